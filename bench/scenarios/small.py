@@ -32,7 +32,8 @@ def twenty_targets(options: Options) -> list[Section]:
                 costs.append(cpu_seconds(one.pid))
                 starts.append(one.start_seconds)
                 # The pages are part of a server, and are loaded for their first client.
-                ask(one.directory / "rrdns.sock", "GET", "/api/v1/status")
+                for path in ("/api/v1/status", "/metrics"):
+                    ask(one.directory / "rrdns.sock", "GET", path)
                 time.sleep(_SETTLED_SECONDS)
                 sizes.append(proportional_bytes(one.pid) / 1e6)
     figures = {"start_seconds": median(starts), "cpu_seconds": median(costs), "mb": median(sizes)}

@@ -17,6 +17,7 @@ from typing import Any, Protocol
 from rrdns.model.alerts import AlertSettings
 from rrdns.prober.hostname import full_host_name
 from rrdns.process.aside import aside
+from rrdns.process.authorities import unread_authorities
 from rrdns.process.programs import how_ended, why_not_started
 from rrdns.web.alerts import chat, mail, one_line
 
@@ -193,7 +194,8 @@ class Page:
 
     async def send(self, message: Document) -> None:
         """Post the message; a redirect is not followed."""
-        import aiohttp
+        with unread_authorities():
+            import aiohttp
 
         from rrdns.sources.fetcher import FetchError
         from rrdns.sources.url import about_tls, reason_of, trust

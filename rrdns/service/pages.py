@@ -19,7 +19,6 @@ from rrdns.model.settings import Config
 from rrdns.model.zonemap import own_zones
 from rrdns.prober.hostname import HostName
 from rrdns.process.aside import aside
-from rrdns.process.authorities import unread_authorities
 from rrdns.process.descriptors import Reserve
 from rrdns.process.lane import Lane
 from rrdns.service.parts import Part
@@ -27,9 +26,8 @@ from rrdns.service.publisher import Publisher
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
 if TYPE_CHECKING:
-    from aiohttp.web import AppRunner
-
     from rrdns.web.app import Backend
+    from rrdns.web.connections import Connections
     from rrdns.web.verbs import Control
 
 _log = logging.getLogger("rrdns")
@@ -48,7 +46,7 @@ async def _run_here(work: Coroutine[Any, Any, T]) -> T:
 class Listener:
     """One listener: its socket is bound as soon as possible, and served once a client comes.
 
-    The application takes a fifth of a start to import, and no answer needs it. `socket` is None
+    The application takes a tenth of a start to import, and no answer needs it. `socket` is None
     while it cannot be bound, such as for a busy port; `bind` is tried again then. `run_there` runs
     a coroutine on the event loop that serves.
     """
@@ -57,7 +55,7 @@ class Listener:
         self,
         what: str,
         bind: Callable[[], socket.socket],
-        serve: Callable[[socket.socket], Awaitable["AppRunner"]],
+        serve: Callable[[socket.socket], Awaitable["Connections"]],
         run_there: Callable[[Coroutine[Any, Any, Any]], Awaitable[Any]] = _run_here,
     ) -> None:
         self.socket: socket.socket | None = None
@@ -65,7 +63,7 @@ class Listener:
         self._bind = bind
         self._serve = serve
         self._run_there = run_there
-        self._runner: AppRunner | None = None
+        self._connections: Connections | None = None
         # Whoever asks why there is no descriptor left must get an answer.
         self._for_loading = Reserve(_LOADING_DESCRIPTORS)
         self._trouble = ""
@@ -83,21 +81,21 @@ class Listener:
             await asyncio.sleep(_RETRY_SECONDS)
             if self._try():
                 _log.info("event=listening what=%s: it is served now", self._what)
-        self._runner = await self._run_there(self._load(self.socket))
+        self._connections = await self._run_there(self._load(self.socket))
 
-    async def _load(self, sock: socket.socket) -> "AppRunner":
+    async def _load(self, sock: socket.socket) -> "Connections":
         await _client(sock)
         self._for_loading.let_go()
         while True:
             try:
-                runner = await self._serve(sock)
+                connections = await self._serve(sock)
             except Exception:
                 _log.exception("event=not_listening what=%s", self._what)
                 await asyncio.sleep(_RETRY_SECONDS)
             else:
                 # What was free for us is for nobody else: a shortage has to show.
                 self._for_loading.hold()
-                return runner
+                return connections
 
     def _try(self) -> bool:
         try:
@@ -111,8 +109,8 @@ class Listener:
 
     async def _close(self) -> None:
         self._for_loading.let_go()
-        if self._runner is not None:
-            await self._run_there(self._runner.cleanup())
+        if self._connections is not None:
+            await self._run_there(self._connections.close())
         elif self.socket is not None:
             self.socket.close()
 
@@ -136,9 +134,8 @@ async def _client(sock: socket.socket) -> None:
 
 
 def _load() -> None:
-    with unread_authorities():
-        for module in ("rrdns.service.pagebackend", "rrdns.web.verbs", "rrdns.web.listen"):
-            importlib.import_module(module)
+    for module in ("service.pagebackend", "web.callers", "web.connections", "web.verbs"):
+        importlib.import_module(f"rrdns.{module}")
 
 
 class Pages(Part):
@@ -176,15 +173,15 @@ class Pages(Part):
         assert endpoint is not None  # noqa: S101 - `start` has looked
         return bind_tcp(endpoint)
 
-    async def _serve(self, sock: socket.socket) -> "AppRunner":
+    async def _serve(self, sock: socket.socket) -> "Connections":
         await aside(_load)
         from rrdns.service.pagebackend import PageBackend
         from rrdns.web.app import make_app
-        from rrdns.web.listen import serve_tcp
+        from rrdns.web.callers import known_hosts
+        from rrdns.web.connections import Bounds, serve
 
-        backend = PageBackend(self._backend, self._main)
-        app = make_app(backend, names=self._names)
-        return await serve_tcp(app, sock)
+        app = make_app(PageBackend(self._backend, self._main))
+        return await serve(sock, known_hosts(self._names, app), Bounds())
 
     def _names(self) -> Collection[str]:
         """Return this server's names: the machine's, those of the configuration, of its zones."""
@@ -224,12 +221,12 @@ class ControlSocket(Part):
         server = self._publisher.config.server
         return bind_unix(Path(server.control), server.control_group)
 
-    async def _serve(self, sock: socket.socket) -> "AppRunner":
+    async def _serve(self, sock: socket.socket) -> "Connections":
         await aside(_load)
         from rrdns.web.app import make_app
-        from rrdns.web.listen import serve_unix
+        from rrdns.web.connections import serve
         from rrdns.web.verbs import add_verbs
 
         app = make_app(self._backend, control=True)
         add_verbs(app, self._backend)
-        return await serve_unix(app, sock)
+        return await serve(sock, app)

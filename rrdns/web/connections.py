@@ -1,99 +1,211 @@
-"""Limits on HTTP clients: the number of connections, and how long each may be idle.
+"""The connections of HTTP clients: how many there may be, and how long each may be idle.
 
-aiohttp limits sizes. This module limits time and number, so that slow or many clients do not
-disturb the DNS server in the same process.
+h11 reads and writes the messages, and limits their heads. Slow or many clients must not disturb the
+DNS server in the same process.
 """
 
 import asyncio
-from collections.abc import Callable
-from typing import Any
+import logging
+import socket
+import time
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from http import HTTPStatus
+from typing import NamedTuple
+from wsgiref.handlers import format_date_time
 
-from aiohttp import web
+import h11
 
-MAX_CONNECTIONS = 100
-# From the start of a connection to the end of the first request's head.
-HEAD_SECONDS = 10.0
-# From the end of a request's head to that of the next; Prometheus scrapes at least once a minute.
-REQUEST_SECONDS = 90.0
+from rrdns.process.tasks import Tasks
+from rrdns.web.replies import Reply, error_reply, with_headers
+from rrdns.web.routes import Handler, Request
+from rrdns.web.sockets import BACKLOG
+
+_log = logging.getLogger("rrdns.http")
+
+_MAX_HEAD_OCTETS = 32 * 1024
+# So much is parsed before other clients have their turn.
+_READ_OCTETS = 16 * 1024
+_CLOSE_SECONDS = 2.0
+# h11 quotes what it refuses.
+_WHY_LETTERS = 200
+
+
+class Bounds(NamedTuple):
+    """The limits of a listener that strangers reach.
+
+    `head_seconds` count from the start of a connection to the end of its first request's head,
+    `request_seconds` from there to the end of the next one. Prometheus asks each minute or sooner.
+    """
+
+    connections: int = 100
+    head_seconds: float = 10.0
+    request_seconds: float = 90.0
+
+
+async def serve(
+    sock: socket.socket, handler: Handler, bounds: Bounds | None = None
+) -> "Connections":
+    """Answer the clients of a socket that listens; without `bounds`, however many and slow."""
+    connections = Connections(handler, bounds)
+    await connections.accept(sock)
+    return connections
 
 
 class Connections:
-    """The connections of one listener, the longest idle first."""
+    """The clients of one listener, from `accept` to `close`."""
 
-    def __init__(
-        self,
-        *,
-        limit: int = MAX_CONNECTIONS,
-        head_seconds: float = HEAD_SECONDS,
-        request_seconds: float = REQUEST_SECONDS,
-    ) -> None:
-        self._limit = limit
-        self._head_seconds = head_seconds
-        self._request_seconds = request_seconds
-        self._timers: dict[web.RequestHandler, asyncio.TimerHandle] = {}
+    def __init__(self, handler: Handler, bounds: Bounds | None) -> None:
+        self._handler = handler
+        self._bounds = bounds
+        self._server: asyncio.Server | None = None
+        self._tasks = Tasks()
+        # The longest idle one comes first.
+        self._timers: dict[_Client, asyncio.TimerHandle | None] = {}
 
     def __len__(self) -> int:
         return len(self._timers)
 
-    def factory(self, server: web.Server, **settings: Any) -> Callable[[], web.RequestHandler]:
-        """Return the factory of protocols for new connections; `settings` are for aiohttp."""
-        loop = asyncio.get_running_loop()
-        return lambda: _Connection(self, server, loop=loop, **settings)
+    async def accept(self, sock: socket.socket) -> None:
+        """Begin to accept clients."""
+        self._server = await asyncio.start_server(self._open, sock=sock, backlog=BACKLOG)
 
-    def opened(self, connection: web.RequestHandler) -> None:
-        """Add a new connection; over the limit, close the one that is idle for longest."""
-        if len(self._timers) >= self._limit:
-            longest_idle = next(iter(self._timers))
-            self.closed(longest_idle)
-            _abort(longest_idle)
-        self._arm(connection, self._head_seconds)
+    async def close(self) -> None:
+        """Close the socket and all connections; requests under way have two seconds to end."""
+        server, self._server = self._server, None
+        if server is not None:
+            server.close()
+        for client in [*self._timers]:
+            if client.is_idle:
+                self._cut(client)
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=_CLOSE_SECONDS)
+        self._tasks.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    def requested(self, connection: web.RequestHandler) -> None:
-        """Record that a request's head is complete."""
-        if connection in self._timers:
-            self._arm(connection, self._request_seconds)
+    def _open(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if self._bounds is not None and len(self._timers) >= self._bounds.connections:
+            self._cut(next(iter(self._timers)))
+        client = _Client(reader, writer)
+        self._allow(client, self._bounds and self._bounds.head_seconds)
+        self._tasks.start(self._converse(client), "http-client")
 
-    def closed(self, connection: web.RequestHandler) -> None:
-        """Remove a closed connection."""
-        if timer := self._timers.pop(connection, None):
+    def _allow(self, client: "_Client", seconds: float | None) -> None:
+        if timer := self._timers.pop(client, None):
             timer.cancel()
+        later = asyncio.get_running_loop().call_later
+        self._timers[client] = later(seconds, self._cut, client) if seconds else None
 
-    def _arm(self, connection: web.RequestHandler, seconds: float) -> None:
-        self.closed(connection)
-        loop = asyncio.get_running_loop()
-        self._timers[connection] = loop.call_later(seconds, _abort, connection)
+    def _cut(self, client: "_Client") -> None:
+        """End a connection, but not its handler: an operator's change is never half done."""
+        if timer := self._timers.pop(client, None):
+            timer.cancel()
+        client.writer.transport.abort()
+
+    async def _converse(self, client: "_Client") -> None:
+        try:
+            # Neither is logged: a stranger can cause thousands of them a second.
+            with suppress(OSError):
+                try:
+                    await self._answer_all(client)
+                except h11.RemoteProtocolError as error:
+                    await client.refuse(str(error))
+        finally:
+            self._cut(client)
+
+    async def _answer_all(self, client: "_Client") -> None:
+        while self._server is not None and (request := await client.request()):
+            if client not in self._timers:
+                return
+            self._allow(client, self._bounds and self._bounds.request_seconds)
+            await client.send(await self._reply(request), is_head=request.method == "HEAD")
+            if not await client.goes_on():
+                return
+
+    async def _reply(self, request: Request) -> Reply:
+        try:
+            return await self._handler(request)
+        except h11.RemoteProtocolError:
+            raise
+        except TimeoutError:
+            _log.error("event=request_failed path=%r: the main event loop hangs", request.path)
+            return error_reply(HTTPStatus.GATEWAY_TIMEOUT)
+        except Exception:
+            _log.exception("event=request_failed path=%r", request.path)
+            return error_reply(HTTPStatus.INTERNAL_SERVER_ERROR)
 
 
-class _Connection(web.RequestHandler):
-    __slots__ = ("_connections",)
+class _Client:
+    """The messages of one connection. Its methods raise OSError and h11.RemoteProtocolError."""
 
-    def __init__(self, connections: Connections, server: web.Server, **settings: Any) -> None:
-        super().__init__(server, **settings)
-        self._connections = connections
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self.writer = writer
+        self._reader = reader
+        self._http = h11.Connection(h11.SERVER)
+        # A connection ends with `abort`, so a reply counts as sent only when the kernel has all.
+        writer.transport.set_write_buffer_limits(0)
 
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        super().connection_made(transport)
-        self._connections.opened(self)
+    @property
+    def is_idle(self) -> bool:
+        is_asking = self._http.our_state is h11.SEND_RESPONSE
+        return not is_asking and not self.writer.transport.get_write_buffer_size()
 
-    def connection_lost(self, exc: BaseException | None) -> None:
-        self._connections.closed(self)
-        super().connection_lost(exc)
+    async def request(self) -> Request | None:
+        """Return the next request as soon as its head is there; None if no more come."""
+        data = self._http.trailing_data[0]
+        # Empty lines may come first (RFC 9112, section 2.2), which h11 would refuse.
+        while not (data := data.lstrip(b"\r\n")):
+            if not (data := await self._reader.read(_READ_OCTETS)):
+                return None
+        self._http = h11.Connection(h11.SERVER, _MAX_HEAD_OCTETS)
+        self._http.receive_data(data)
+        head = await self._event()
+        assert isinstance(head, h11.Request)  # noqa: S101 - h11 raises for all else
+        headers = [(name.decode(), value.decode(errors="replace")) for name, value in head.headers]
+        return Request(head.method.decode(), head.target.decode(), headers, self._body())
 
-    def requested(self) -> None:
-        self._connections.requested(self)
+    async def send(self, reply: Reply, *, is_head: bool = False) -> None:
+        more = {"Content-Length": str(len(reply.body)), "Date": format_date_time(time.time())}
+        head = h11.Response(
+            status_code=reply.status,
+            reason=HTTPStatus(reply.status).phrase,
+            headers=[*reply.headers.items(), *more.items()],
+        )
+        self._write(head, h11.Data(b"" if is_head else reply.body), h11.EndOfMessage())
+        await self.writer.drain()
 
+    async def refuse(self, why: str) -> None:
+        """Tell a client that it sent no valid request, unless it has its reply already."""
+        if self._http.our_state in (h11.IDLE, h11.SEND_RESPONSE):
+            # Whether a body may follow depends on a request that is broken.
+            self._http = h11.Connection(h11.SERVER)
+            reply = error_reply(HTTPStatus.BAD_REQUEST, why[:_WHY_LETTERS])
+            await self.send(with_headers(reply, {"Connection": "close"}))
 
-def _abort(connection: web.RequestHandler) -> None:
-    if connection.transport is not None:
-        connection.transport.abort()
+    async def goes_on(self) -> bool:
+        """Drop what is unread of a request, and return whether another one may follow.
 
+        To close with octets unread would reset the connection, and the client could lose its reply.
+        """
+        while self._http.their_state is h11.SEND_BODY:
+            await self._event()
+        return self._http.states == {h11.CLIENT: h11.DONE, h11.SERVER: h11.DONE}
 
-@web.middleware
-async def note_request(
-    request: web.Request, handler: Callable[[web.Request], Any]
-) -> web.StreamResponse:
-    """Middleware that reports each new request to its connection."""
-    if isinstance(request.protocol, _Connection):
-        request.protocol.requested()
-    response: web.StreamResponse = await handler(request)
-    return response
+    async def _body(self) -> AsyncIterator[bytes]:
+        if self._http.they_are_waiting_for_100_continue:
+            self._write(h11.InformationalResponse(status_code=100, reason="Continue", headers=[]))
+        while isinstance(event := await self._event(), h11.Data):
+            yield event.data
+
+    async def _event(self) -> object:
+        # What has come already is read without a wait, and one client could keep the event loop.
+        await asyncio.sleep(0)
+        while (event := self._http.next_event()) is h11.NEED_DATA:
+            data = b""
+            with suppress(OSError):
+                data = await self._reader.read(_READ_OCTETS)
+            self._http.receive_data(data)
+        return event
+
+    def _write(self, *events: h11.Event) -> None:
+        self.writer.write(b"".join(self._http.send(event) or b"" for event in events))

@@ -2,12 +2,10 @@
 
 import asyncio
 import json
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict
 from heapq import nsmallest
 from typing import Any, Protocol
-
-from aiohttp import web
 
 from rrdns.config.lists.claims import Lists, claim
 from rrdns.config.lists.domains import parse_texts
@@ -16,15 +14,14 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, RrdnsError, UnfitOrderError
 from rrdns.model.names import Name, to_text
 from rrdns.model.primaries import WholeState
-from rrdns.web.replies import json_reply
+from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.routes import Handler, Request, Routes
 
 DEFAULT_LIMIT = 1000
 MAX_LIMIT = 100_000
 # About a million names in one request.
 MAX_BODY_BYTES = 64 * 1024 * 1024
 _STATUS: dict[type[RrdnsError], int] = {UnfitOrderError: 400, NoListError: 409, NotKeptError: 503}
-
-Handler = Callable[[web.Request], Awaitable[web.Response]]
 
 
 class DomainBackend(Protocol):
@@ -51,29 +48,29 @@ class DomainBackend(Protocol):
         ...
 
 
-def add_domain_routes(app: web.Application, backend: DomainBackend, *, control: bool) -> None:
+def add_domain_routes(routes: Routes, backend: DomainBackend, *, control: bool) -> None:
     """Add the pages of domains; only with `control` the requests that change them."""
     pages = _Domains(backend)
-    app.router.add_get("/api/v1/domains", pages.page)
-    app.router.add_get("/api/v1/domains/{name}", pages.one)
+    routes["GET", "/api/v1/domains"] = pages.page
+    routes["GET", "/api/v1/domains/{name}"] = pages.one
     if control:
-        app.router.add_put("/api/v1/domains", _refusing(pages.add_many))
-        app.router.add_delete("/api/v1/domains", _refusing(pages.remove_many))
-        app.router.add_put("/api/v1/domains/{name}", _refusing(pages.add))
-        app.router.add_delete("/api/v1/domains/{name}", _refusing(pages.remove))
-        app.router.add_post("/api/v1/sources/accept", _refusing(pages.accept))
+        routes["PUT", "/api/v1/domains"] = _refusing(pages.add_many)
+        routes["DELETE", "/api/v1/domains"] = _refusing(pages.remove_many)
+        routes["PUT", "/api/v1/domains/{name}"] = _refusing(pages.add)
+        routes["DELETE", "/api/v1/domains/{name}"] = _refusing(pages.remove)
+        routes["POST", "/api/v1/sources/accept"] = _refusing(pages.accept)
 
 
 def _refusing(handler: Handler) -> Handler:
     """Return a handler that returns errors as JSON."""
 
-    async def handle(request: web.Request) -> web.Response:
+    async def handle(request: Request) -> Reply:
         try:
             return await handler(request)
         except ValueError as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         except tuple(_STATUS) as error:
-            return json_reply({"error": str(error)}, status=_STATUS[type(error)])
+            return error_reply(_STATUS[type(error)], error)
 
     return handle
 
@@ -84,61 +81,63 @@ class _Domains:
         # One page at a time, however many clients ask: each one takes time of the interpreter.
         self._searching = asyncio.Lock()
 
-    async def page(self, request: web.Request) -> web.Response:
-        after, limit = request.query.get("after"), request.query.get("limit", str(DEFAULT_LIMIT))
+    async def page(self, request: Request) -> Reply:
+        after, limit = request.asked("after"), request.query.get("limit", [str(DEFAULT_LIMIT)])[0]
         if not (limit.isascii() and limit.isdigit() and 1 <= int(limit) <= MAX_LIMIT):
             text = f"limit must be a whole number from 1 to {MAX_LIMIT}"
-            return json_reply({"error": text}, status=400)
+            return error_reply(400, text)
         try:
             start = b"" if after is None else _sort_key(_name(after))
         except ValueError as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         # Each page searches up to a million domains.
         async with self._searching:
             domains, lists = await asyncio.to_thread(self._backend.all)
             found = await asyncio.to_thread(_page, domains, lists, start, int(limit))
         return json_reply(found)
 
-    async def one(self, request: web.Request) -> web.Response:
+    async def one(self, request: Request) -> Reply:
         _, lists = await asyncio.to_thread(self._backend.all)
         try:
-            name = _name(request.match_info["name"])
+            name = _name(request.parts["name"])
         except ValueError as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         found = _entry(lists, name)
         if found is None:
-            return json_reply({"error": f"{_text(name)} is no domain of this server"}, status=404)
+            return error_reply(404, f"{_text(name)} is no domain of this server")
         sources = [source for source, domains in lists.items() if name in domains]
         zone = self._backend.zone(name)
         more = {} if zone is None else {"zone": asdict(zone)}
         return json_reply(found | {"sources": sources} | more)
 
-    async def add(self, request: web.Request) -> web.Response:
-        name = request.match_info["name"]
+    async def add(self, request: Request) -> Reply:
+        name = request.parts["name"]
         _name(name)
         body = read_object(await request.read(), ("profile",))
         done = await self._backend.add([name], _profile(body))
         if done.refused:
-            return json_reply({"error": _refusal(*done.refused[0])}, status=409)
+            return error_reply(409, _refusal(*done.refused[0]))
         return json_reply(_added(done))
 
-    async def add_many(self, request: web.Request) -> web.Response:
-        body = await asyncio.to_thread(read_object, await _whole(request), ("profile", "names"))
+    async def add_many(self, request: Request) -> Reply:
+        body = await asyncio.to_thread(
+            read_object, await request.read(MAX_BODY_BYTES), ("profile", "names")
+        )
         return json_reply(_added(await self._backend.add(_names(body), _profile(body))))
 
-    async def remove(self, request: web.Request) -> web.Response:
-        name = request.match_info["name"]
+    async def remove(self, request: Request) -> Reply:
+        name = request.parts["name"]
         _name(name)
         done = await self._backend.remove([name])
         if done.refused:
-            return json_reply({"error": _refusal(*done.refused[0])}, status=409)
+            return error_reply(409, _refusal(*done.refused[0]))
         return json_reply({"ok": True, "removed": len(done.changed)} | _warnings(done))
 
-    async def remove_many(self, request: web.Request) -> web.Response:
-        body = await asyncio.to_thread(read_object, await _whole(request), ("names",))
+    async def remove_many(self, request: Request) -> Reply:
+        body = await asyncio.to_thread(read_object, await request.read(MAX_BODY_BYTES), ("names",))
         return json_reply(_removed(await self._backend.remove(_names(body))))
 
-    async def accept(self, request: web.Request) -> web.Response:
+    async def accept(self, request: Request) -> Reply:
         source = read_object(await request.read(), ("source",)).get("source")
         if not isinstance(source, str):
             raise ValueError('say which source: {"source": "domains.txt"}')
@@ -147,16 +146,6 @@ class _Domains:
 
 
 # --- requests ---------------------------------------------------------------------------------
-
-
-async def _whole(request: web.Request) -> bytes:
-    """Return a body that may be larger than those of other requests."""
-    body = bytearray()
-    async for piece in request.content.iter_any():
-        body += piece
-        if len(body) > MAX_BODY_BYTES:
-            raise web.HTTPRequestEntityTooLarge(MAX_BODY_BYTES, len(body))
-    return bytes(body)
 
 
 def read_object(body: bytes, keys: Sequence[str]) -> dict[str, Any]:

@@ -3,9 +3,10 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Hashable
+from http import HTTPStatus
 from typing import NamedTuple
 
-from aiohttp import web
+from rrdns.web.replies import Reply
 
 KEPT_SECONDS = 1.0
 # Smaller pages cost little and are always new.
@@ -15,8 +16,7 @@ _MOST_PAGES = 8
 
 class _Page(NamedTuple):
     until: float
-    body: bytes
-    headers: dict[str, str]
+    reply: Reply
 
 
 class Kept:
@@ -27,21 +27,15 @@ class Kept:
         self._pages: dict[Hashable, _Page] = {}
         self._making = asyncio.Lock()
 
-    async def get(self, key: Hashable, make: Callable[[], Awaitable[web.Response]]) -> web.Response:
+    async def get(self, key: Hashable, make: Callable[[], Awaitable[Reply]]) -> Reply:
         """Return the page of that key, made by `make` unless a large one is still there."""
         async with self._making:
             now = time.monotonic()
             self._pages = {old: page for old, page in self._pages.items() if page.until > now}
             if (page := self._pages.get(key)) is not None:
-                return web.Response(body=page.body, headers=page.headers)
+                return page.reply
             made = await make()
-            body = made.body
-            if (
-                isinstance(body, bytes)
-                and len(body) >= LARGE_OCTETS
-                and made.status == web.HTTPOk.status_code
-                and len(self._pages) < _MOST_PAGES
-            ):
-                until = time.monotonic() + self._seconds
-                self._pages[key] = _Page(until, body, dict(made.headers))
+            is_large = len(made.body) >= LARGE_OCTETS
+            if is_large and made.status == HTTPStatus.OK and len(self._pages) < _MOST_PAGES:
+                self._pages[key] = _Page(time.monotonic() + self._seconds, made)
             return made

@@ -5,13 +5,13 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from aiohttp import web
-
 from rrdns.audit.lists import read_domains
 from rrdns.model.mtasts import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.settings import Config
 from rrdns.process.aside import aside
+from rrdns.web.replies import Reply, text_reply
+from rrdns.web.routes import Request, Routes
 
 ASK = "/api/v1/mta-sts/ask"
 _PATIENCE_SECONDS = 5.0
@@ -60,19 +60,19 @@ class _Policies:
                 self._stamp = stamp
 
 
-def add_mta_sts_routes(app: web.Application, config: Callable[[], Config]) -> None:
+def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
     """Add the policy, by the name that the client asks for, and the answer whether there is one."""
     policies = _Policies(config)
 
-    async def policy(request: web.Request) -> web.Response:
-        found = await policies.find(request.host.partition(":")[0])
+    async def policy(request: Request) -> Reply:
+        found = await policies.find(request.headers.get("host", "").partition(":")[0])
         if found is None:
-            return web.Response(status=404, text="there is no policy for this name\n")
-        return web.Response(text=found.policy, content_type="text/plain")
+            return text_reply("there is no policy for this name\n", status=404)
+        return text_reply(found.policy)
 
-    async def ask(request: web.Request) -> web.Response:
-        is_ours = await policies.find(request.query.get("domain", "")) is not None
-        return web.Response(status=200 if is_ours else 404, text="yes\n" if is_ours else "no\n")
+    async def ask(request: Request) -> Reply:
+        is_ours = await policies.find(request.asked("domain") or "") is not None
+        return text_reply("yes\n") if is_ours else text_reply("no\n", status=404)
 
-    app.router.add_get(PATH, policy)
-    app.router.add_get(ASK, ask)
+    routes["GET", PATH] = policy
+    routes["GET", ASK] = ask

@@ -3,9 +3,9 @@
 import json
 from typing import Any, Protocol
 
-from aiohttp import web
-
 from rrdns.model.errors import RrdnsError
+from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.routes import Request, Routes
 
 
 class SignedZones(Protocol):
@@ -36,38 +36,39 @@ class SignedZones(Protocol):
         ...
 
 
-def add_routes(app: web.Application, zones: SignedZones, *, control: bool) -> None:
+def add_routes(routes: Routes, zones: SignedZones, *, control: bool) -> None:
     """Add `/api/v1/dnssec`; with `control`, also what changes keys."""
 
     async def others(name: str | None) -> dict[str, Any]:
         # Only those who may change something can make the server ask others.
         return {"others": await zones.other_keys(name)} if control else {}
 
-    async def all_zones(_: web.Request) -> web.Response:
+    async def all_zones(_: Request) -> Reply:
         found = {"zones": zones.describe(), "troubles": zones.unusable()}
-        return web.json_response(found | await others(None))
+        return json_reply(found | await others(None))
 
-    async def one_zone(request: web.Request) -> web.Response:
-        name = request.match_info["name"]
+    async def one_zone(request: Request) -> Reply:
+        name = request.parts["name"]
         try:
-            return web.json_response(zones.describe_one(name) | await others(name))
+            return json_reply(zones.describe_one(name) | await others(name))
         except RrdnsError as error:
-            return web.json_response({"error": str(error)}, status=404)
+            return error_reply(404, error)
 
-    async def change(request: web.Request) -> web.Response:
-        name, verb = request.match_info["name"], request.match_info["verb"]
+    async def change(request: Request) -> Reply:
+        name, verb = request.parts["name"], request.segments[-1]
         try:
             body = json.loads(await request.read() or b"{}")
             confirmed = isinstance(body, dict) and body.get("confirmed") is True
             if verb == "roll":
-                return web.json_response(await zones.roll(name, ds_seen=confirmed))
-            return web.json_response(await zones.withdraw(name, ds_gone=confirmed))
+                return json_reply(await zones.roll(name, ds_seen=confirmed))
+            return json_reply(await zones.withdraw(name, ds_gone=confirmed))
         except ValueError:
-            return web.json_response({"error": "the body is not JSON"}, status=400)
+            return error_reply(400, "the body is not JSON")
         except RrdnsError as error:
-            return web.json_response({"error": str(error)}, status=409)
+            return error_reply(409, error)
 
-    app.router.add_get("/api/v1/dnssec", all_zones)
-    app.router.add_get("/api/v1/dnssec/{name}", one_zone)
+    routes["GET", "/api/v1/dnssec"] = all_zones
+    routes["GET", "/api/v1/dnssec/{name}"] = one_zone
     if control:
-        app.router.add_post("/api/v1/dnssec/{name}/{verb:roll|withdraw}", change)
+        routes["POST", "/api/v1/dnssec/{name}/roll"] = change
+        routes["POST", "/api/v1/dnssec/{name}/withdraw"] = change

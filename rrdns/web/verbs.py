@@ -4,8 +4,6 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from aiohttp import web
-
 from rrdns.config.scalars import duration
 from rrdns.model.errors import RrdnsError
 from rrdns.model.others import OtherServer
@@ -16,7 +14,8 @@ from rrdns.web import others, targets
 from rrdns.web.app import Backend
 from rrdns.web.domains import read_object
 from rrdns.web.overrides import done_entry, read_override, read_seconds
-from rrdns.web.replies import json_reply
+from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.routes import Request, Routes
 from rrdns.web.view import Reloaded
 
 _read_short = duration(1, LONGEST_SECONDS)
@@ -49,30 +48,30 @@ class Control(Backend, Protocol):
         ...
 
 
-def add_verbs(app: web.Application, control: Control) -> None:
+def add_verbs(routes: Routes, control: Control) -> None:
     """Add the verbs to the application of the control socket."""
     verbs = _Verbs(control)
-    app.router.add_put("/api/v1/acme/{host}", verbs.set_texts)
-    app.router.add_post("/api/v1/reload", verbs.reload)
-    app.router.add_post("/api/v1/alerts/test", verbs.try_alerts)
-    app.router.add_get("/api/v1/compare", verbs.compare)
-    app.router.add_get("/api/v1/targets", verbs.targets)
-    app.router.add_put("/api/v1/nodes/{name}", verbs.override)
-    app.router.add_put("/api/v1/nodes/{name}/{role}", verbs.override)
+    routes["PUT", "/api/v1/acme/{host}"] = verbs.set_texts
+    routes["POST", "/api/v1/reload"] = verbs.reload
+    routes["POST", "/api/v1/alerts/test"] = verbs.try_alerts
+    routes["GET", "/api/v1/compare"] = verbs.compare
+    routes["GET", "/api/v1/targets"] = verbs.targets
+    routes["PUT", "/api/v1/nodes/{name}"] = verbs.override
+    routes["PUT", "/api/v1/nodes/{name}/{role}"] = verbs.override
 
 
 class _Verbs:
     def __init__(self, backend: Control) -> None:
         self._backend = backend
 
-    async def try_alerts(self, _: web.Request) -> web.Response:
+    async def try_alerts(self, _: Request) -> Reply:
         return json_reply({"hooks": dict(await self._backend.try_alerts())})
 
-    async def reload(self, request: web.Request) -> web.Response:
+    async def reload(self, request: Request) -> Reply:
         try:
             accept = _may_lose(await request.read())
         except ValueError as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         done = await self._backend.reload(accept=accept)
         if done.refused:
             return json_reply({"ok": False, "errors": list(done.errors)}, status=422)
@@ -83,11 +82,11 @@ class _Verbs:
             answer |= {"errors": list(done.errors), "held_back": list(done.held_back)}
         return json_reply(answer)
 
-    async def targets(self, _: web.Request) -> web.Response:
+    async def targets(self, _: Request) -> Reply:
         return json_reply(targets.document(targets.checked(self._backend.view().config)))
 
-    async def set_texts(self, request: web.Request) -> web.Response:
-        host = request.match_info["host"]
+    async def set_texts(self, request: Request) -> Reply:
+        host = request.parts["host"]
         try:
             body = read_object(await request.read(), ("texts", "for"))
             texts, seconds = body.get("texts"), read_seconds(body.get("for", "10m"), _read_short)
@@ -95,31 +94,31 @@ class _Verbs:
                 raise ValueError('texts must be a list of texts: {"texts": ["..."]}')
             troubles = await self._backend.set_texts(host, texts, seconds)
         except (ValueError, RrdnsError) as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         return json_reply({"ok": True, "troubles": troubles})
 
-    async def compare(self, request: web.Request) -> web.Response:
+    async def compare(self, request: Request) -> Reply:
         try:
             found = await self._backend.compare(
-                others.read_servers(request.query.getall("server", []))
+                others.read_servers(request.query.get("server", []))
             )
         except ValueError as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         answer: dict[str, object] = {"other_servers": [others.document(each) for each in found]}
         # What is stuck here may be why others answer otherwise, or soon will.
         if troubles := self._backend.troubles():
             answer["troubles"] = list(troubles)
         return json_reply(answer)
 
-    async def override(self, request: web.Request) -> web.Response:
-        pattern = "/".join(request.match_info.values())
+    async def override(self, request: Request) -> Reply:
+        pattern = "/".join(request.parts.values())
         try:
             order = read_override(pattern, await request.read())
             return json_reply(done_entry(await self._backend.override(order)))
         except ValueError as error:
-            return json_reply({"error": str(error)}, status=400)
+            return error_reply(400, error)
         except NoSuchNodeError as error:
-            return json_reply({"error": str(error)}, status=404)
+            return error_reply(404, error)
 
 
 def _may_lose(body: bytes) -> bool:

@@ -8,14 +8,17 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from aiohttp import web
 from support.machines.browser import OPTIONS, browser
 from support.machines.programs import require_program
 from support.stages.web import FakeBackend
 from support.worlds.views import cluster, host, make_view, member, state
 
+from rrdns.model.settings import Endpoint
 from rrdns.model.targets import ProbeResult, Reason, Verdict
 from rrdns.web.app import make_app
+from rrdns.web.connections import serve
+from rrdns.web.replies import with_headers
+from rrdns.web.sockets import bind_tcp, tcp_endpoint
 from rrdns.web.view import View
 
 GROUND = "getComputedStyle(document.body).backgroundColor"
@@ -30,15 +33,14 @@ class Server:
         self.port = 0
         self.policy: str | None = None
 
-    @web.middleware
-    async def note(self, request: web.Request, handler: object) -> web.StreamResponse:
+    async def answer(self, request):
         self.asked.append(request.path)
         now = self.backend.now
         self.backend.now = replace(now, generation=now.generation + 1)
-        response: web.StreamResponse = await handler(request)  # type: ignore[operator]
-        if self.policy is not None:
-            response.headers["Content-Security-Policy"] = self.policy
-        return response
+        reply = await make_app(self.backend)(request)
+        if self.policy is None:
+            return reply
+        return with_headers(reply, {"Content-Security-Policy": self.policy})
 
 
 @contextmanager
@@ -46,13 +48,9 @@ def serving() -> Iterator[Server]:
     server, ready, loop = Server(), threading.Event(), asyncio.new_event_loop()
 
     async def start() -> None:
-        app = make_app(server.backend)
-        app.middlewares.append(server.note)
-        runner = web.AppRunner(app)
-        await runner.setup()
-        site = web.TCPSite(runner, "127.0.0.1", 0)
-        await site.start()
-        server.port = runner.addresses[0][1]
+        sock = bind_tcp(Endpoint("127.0.0.1", 0))
+        server.connections = await serve(sock, server.answer)
+        server.port = tcp_endpoint(sock).port
         ready.set()
 
     def run() -> None:
@@ -63,8 +61,10 @@ def serving() -> Iterator[Server]:
     thread.start()
     assert ready.wait(20)
     yield server
+    asyncio.run_coroutine_threadsafe(server.connections.close(), loop).result(20)
     loop.call_soon_threadsafe(loop.stop)
     thread.join(20)
+    loop.close()
 
 
 def browse(server: Server, directory: Path, *options: str) -> str:

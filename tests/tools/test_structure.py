@@ -29,12 +29,13 @@ CLOCKS = frozenset({"now", "utcnow", "today"})
 # library -> the places that may import it
 OWNERS = {
     "aetcd": ("cluster.etcd",),
-    "aiohttp": ("web", "service", "cli", "sources.url", "sources.webreply", "survey.policies"),
+    "aiohttp": ("service.alerthooks", "sources.url", "sources.webreply", "survey.policies"),
     "cryptography": ("smtp.certificates", "smtp.dane", "dnssec"),
     "click": ("cli", "demo"),
     "dns": ("dns.anyrdata", "survey"),
     "dnslib": ("dns.message",),
     "grpc": ("cluster.etcd",),
+    "h11": ("web.connections",),
     "idna": ("config",),
     "prometheus_client": ("web",),
     "psycopg": ("sources.sql", "sources.sqlconnection", "sources.sqllisten"),

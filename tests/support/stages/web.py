@@ -18,7 +18,8 @@ from rrdns.model.primaries import WholeState
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
 from rrdns.web.app import make_app
-from rrdns.web.listen import serve_tcp, serve_unix
+from rrdns.web.callers import known_hosts
+from rrdns.web.connections import Bounds, serve
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 from rrdns.web.verbs import add_verbs
 from rrdns.web.view import Reloaded, View
@@ -131,10 +132,10 @@ class FakeSignedZones:
 @asynccontextmanager
 async def tcp_client(backend: FakeBackend) -> AsyncIterator[ClientSession]:
     sock = bind_tcp(Endpoint("127.0.0.1", 0))
-    runner = await serve_tcp(make_app(backend), sock)
+    connections = await serve(sock, known_hosts(tuple, make_app(backend)), Bounds())
     async with ClientSession(f"http://{tcp_endpoint(sock)}") as session:
         yield session
-    await runner.cleanup()
+    await connections.close()
 
 
 @asynccontextmanager
@@ -142,7 +143,7 @@ async def control_client(backend: FakeBackend, directory: Path) -> AsyncIterator
     path = str(directory / "control.sock")
     app = make_app(backend, control=True)
     add_verbs(app, backend)
-    runner = await serve_unix(app, bind_unix(Path(path)))
+    connections = await serve(bind_unix(Path(path)), app)
     async with ClientSession("http://localhost", connector=UnixConnector(path)) as session:
         yield session
-    await runner.cleanup()
+    await connections.close()

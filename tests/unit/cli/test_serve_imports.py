@@ -21,6 +21,7 @@ LATE = {
     "difflib",
     "dns",
     "email.utils",
+    "h11",
     "idna",
     "prometheus_client",
     "rich",

@@ -31,13 +31,13 @@ async def test_a_busy_port_is_taken_when_it_is_free(
             raise StartError("the port is taken")
         return sock
 
-    class Runner:
-        async def cleanup(self) -> None:
+    class Connections:
+        async def close(self) -> None:
             closed.append(self)
 
     async def serve(found: Any) -> Any:
         served.append(found)
-        return Runner()
+        return Connections()
 
     listening = Listener("http", bind, serve)
     async with AsyncExitStack() as stack:

@@ -125,14 +125,9 @@ def test_the_requests_are_those_that_there_are(documents: Documents) -> None:
     assert documents["Reload"][0]["ok"] is False
     listed = {
         # Words in capitals stand for any, and one route has both verbs for keys.
-        (method, re.sub(r"\b[A-Z]+\b|\b(?:roll|withdraw)$", "*", path))
+        (method, re.sub(r"\b[A-Z]+\b", "*", path))
         for method, path in re.findall(r"`(GET|POST|PUT|DELETE) (/[^`?]*)", PAGE)
     }
     app = make_app(Mock(), control=True)
     add_verbs(app, Mock())
-    routes = app.router.routes()
-    assert listed == {
-        (route.method, re.sub(r"\{\w+\}", "*", route.resource.canonical))
-        for route in routes
-        if route.resource is not None and route.method != "HEAD"
-    }
+    assert listed == {(method, re.sub(r"\{\w+\}", "*", path)) for method, path in app}

@@ -1,7 +1,6 @@
-"""Who is answered by name, and what a request that is none leaves in the log."""
+"""Who is answered by name."""
 
 import asyncio
-import logging
 import socket
 
 import pytest
@@ -10,17 +9,17 @@ from support.worlds.views import cluster
 
 from rrdns.model.settings import Endpoint
 from rrdns.web.app import make_app
-from rrdns.web.callers import request_log
-from rrdns.web.listen import serve_tcp
+from rrdns.web.callers import known_hosts
+from rrdns.web.connections import serve
 from rrdns.web.sockets import bind_tcp, tcp_endpoint
 
 
 async def ask(head: str) -> int:
     """Return the status that a server known as ns1.example.com gives to a request."""
-    app = make_app(FakeBackend(cluster()), names=lambda: ["NS1.example.com."])
+    app = known_hosts(lambda: ["NS1.example.com."], make_app(FakeBackend(cluster())))
     sock = bind_tcp(Endpoint("127.0.0.1", 0))
     endpoint = tcp_endpoint(sock)
-    runner = await serve_tcp(app, sock)
+    connections = await serve(sock, app)
     try:
         reader, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
         writer.write(head.encode() + b"\r\n\r\n")
@@ -29,7 +28,7 @@ async def ask(head: str) -> int:
         await writer.wait_closed()
         return status
     finally:
-        await runner.cleanup()
+        await connections.close()
 
 
 @pytest.mark.parametrize(
@@ -63,11 +62,5 @@ async def test_no_page_of_a_browser_reads_metrics_by_a_foreign_name(header: str)
     assert await ask(f"GET /metrics HTTP/1.1\r\nHost: rebound.example\r\n{header}") == 421
 
 
-async def test_a_malformed_request_is_no_traceback(caplog: pytest.LogCaptureFixture) -> None:
-    assert await ask("GET / HTTP/1.1\r\nHost: localhost\r\nbroken\0header") == 400
-    assert caplog.records == []
-    try:
-        raise ValueError("a fault of ours")
-    except ValueError:
-        request_log().exception("event=page_failed")
-    assert [record.levelno for record in caplog.records] == [logging.ERROR]
+async def test_a_load_balancer_that_names_no_host_is_answered():
+    assert await ask("GET /api/v1/status HTTP/1.0") == 200

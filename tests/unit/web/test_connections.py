@@ -2,29 +2,46 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
-from aiohttp import web
+import pytest
 from support.waiting import until
 
 from rrdns.model.settings import Endpoint
-from rrdns.web.connections import Connections, note_request
-from rrdns.web.listen import serve_tcp
-from rrdns.web.sockets import bind_tcp, tcp_endpoint
+from rrdns.web import connections as module
+from rrdns.web.connections import Bounds, Connections, serve
+from rrdns.web.replies import Reply, text_reply
+from rrdns.web.routes import Routes
+from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
+PUT = b"PUT / HTTP/1.1\r\nHost: x\r\n"
 REQUEST = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
+async def index(_):
+    return text_reply("ok")
+
+
+async def echo(request):
+    return Reply(200, {}, await request.read())
+
+
+async def broken(request):
+    raise {"slow": TimeoutError, "disk": OSError}[request.parts["why"]]
+
+
+ROUTES = Routes({("GET", "/"): index, ("PUT", "/"): echo, ("GET", "/broken/{why}"): broken})
+
+
+def bounded(**bounds):
+    return Connections(ROUTES, Bounds(**bounds))
+
+
 @asynccontextmanager
 async def serving(connections: Connections) -> AsyncIterator[Endpoint]:
-    async def index(_: web.Request) -> web.Response:
-        return web.Response(text="ok")
-
-    app = web.Application(middlewares=[note_request])
-    app.router.add_get("/", index)
     sock = bind_tcp(Endpoint("127.0.0.1", 0))
-    runner = await serve_tcp(app, sock, connections)
+    await connections.accept(sock)
     yield tcp_endpoint(sock)
-    await runner.cleanup()
+    await connections.close()
 
 
 async def connect(endpoint: Endpoint) -> Streams:
@@ -54,7 +71,7 @@ async def close(*opened: Streams) -> None:
 
 
 async def test_a_client_that_sends_no_whole_request_is_cut_off() -> None:
-    connections = Connections(head_seconds=0.2)
+    connections = bounded(head_seconds=0.2)
     async with serving(connections) as endpoint:
         silent, slow = await connect(endpoint), await connect(endpoint)
         slow[1].write(REQUEST[:-2])
@@ -65,7 +82,7 @@ async def test_a_client_that_sends_no_whole_request_is_cut_off() -> None:
 
 
 async def test_a_client_that_asks_keeps_its_connection_until_it_idles_too_long() -> None:
-    connections = Connections(head_seconds=30, request_seconds=0.2)
+    connections = bounded(head_seconds=30, request_seconds=0.2)
     async with serving(connections) as endpoint:
         client = await connect(endpoint)
         assert await ask(client) == b"HTTP/1.1 200 OK"
@@ -75,7 +92,7 @@ async def test_a_client_that_asks_keeps_its_connection_until_it_idles_too_long()
 
 
 async def test_at_the_limit_the_longest_idle_connection_makes_room() -> None:
-    connections = Connections(limit=3)
+    connections = bounded(connections=3)
     async with serving(connections) as endpoint:
         first, second = await connect(endpoint), await connect(endpoint)
         await ask(second)
@@ -90,7 +107,7 @@ async def test_at_the_limit_the_longest_idle_connection_makes_room() -> None:
 
 
 async def test_a_flood_of_silent_clients_does_not_keep_others_out() -> None:
-    connections = Connections(limit=10)
+    connections = bounded(connections=10)
     async with serving(connections) as endpoint:
         flood = [await connect(endpoint) for _ in range(50)]
         client = await connect(endpoint)
@@ -100,9 +117,113 @@ async def test_a_flood_of_silent_clients_does_not_keep_others_out() -> None:
 
 
 async def test_connections_that_end_are_forgotten() -> None:
-    connections = Connections()
+    connections = bounded()
     async with serving(connections) as endpoint:
         client = await connect(endpoint)
         await ask(client)
         await close(client)
         await until(lambda: not len(connections), "the server forgets it")
+
+
+async def replies(sent):
+    """Return all that a client gets who says no more than this."""
+    async with serving(bounded()) as endpoint:
+        reader, writer = client = await connect(endpoint)
+        writer.write(sent)
+        writer.write_eof()
+        found = await reader.read()
+        await close(client)
+    return found
+
+
+def statuses(found):
+    return [int(reply[:3]) for reply in found.split(b"HTTP/1.1 ")[1:]]
+
+
+@pytest.mark.parametrize(
+    ("sent", "wanted", "end"),
+    [
+        (REQUEST * 3, [200] * 3, b"ok"),
+        (b"\r\n" + REQUEST + b"\r\n" + REQUEST + b"\r\n", [200] * 2, b"ok"),
+        (b"HEAD" + REQUEST[3:], [200], b"GMT\r\n\r\n"),
+        (b"GET / HTTP/1.0\r\n\r\n" + REQUEST, [200], b"close\r\n\r\nok"),
+        (b"GET http://x HTTP/1.1\r\nHost: x\r\n\r\n", [200], b"ok"),
+        (PUT + b"Content-Length: 2\r\n\r\nab" + REQUEST, [200, 200], b"ok"),
+        (PUT + b"Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n", [200], b"ab"),
+        # A body that nobody reads is no request.
+        (REQUEST[:-2] + b"Content-Length: 27\r\n\r\n" + REQUEST, [200], b"ok"),
+        (PUT + b"Content-Length: 900000\r\n\r\n" + bytes(900_000) + REQUEST, [413, 200], b"ok"),
+        (PUT + b"Content-Length: 3\r\n\r\nab", [400], b'"}\n'),
+        (PUT + b"Transfer-Encoding: chunked\r\n\r\nno number\r\n", [400], b'"}\n'),
+        (REQUEST + b"GET / HTTP/1.1\r\nHost: x\r\nbroken\0header\r\n\r\n", [200, 400], b'"}\n'),
+        (b"\x16\x03\x01 as TLS begins", [400], b'"}\n'),
+        (REQUEST[:-2] + b"Cookie: " + b"x" * 40_000, [400], b'"}\n'),
+    ],
+    ids=lambda value: repr(value)[:60],
+)
+async def test_what_clients_send_is_answered_and_not_logged(sent, wanted, end, caplog):
+    found = await replies(sent)
+    assert statuses(found) == wanted
+    assert found.endswith(end)
+    assert not caplog.records
+
+
+async def test_a_client_that_asks_whether_to_send_its_body_is_told():
+    async with serving(bounded()) as endpoint:
+        reader, writer = client = await connect(endpoint)
+        writer.write(PUT + b"Content-Length: 2\r\nExpect: 100-continue\r\n\r\n")
+        assert await reader.readuntil(b"\r\n\r\n") == b"HTTP/1.1 100 Continue\r\n\r\n"
+        writer.write(b"ab")
+        assert statuses(await reader.readuntil(b"\r\n\r\nab")) == [200]
+        await close(client)
+
+
+@pytest.mark.parametrize(("why", "status"), [("slow", 504), ("disk", 500)])
+async def test_a_fault_of_ours_is_answered_and_logged(why, status, caplog):
+    found = await replies(REQUEST.replace(b"/", f"/broken/{why}".encode(), 1) + REQUEST)
+    assert statuses(found) == [status, 200]
+    assert f"event=request_failed path='/broken/{why}'" in caplog.text
+
+
+@pytest.mark.parametrize("hangs", [False, True])
+async def test_the_end_waits_for_a_request_under_way_but_not_for_ever(tmp_path, monkeypatch, hangs):
+    monkeypatch.setattr(module, "_CLOSE_SECONDS", 0.01 if hangs else 60)
+    path, begun, go_on = tmp_path / "control.sock", asyncio.Event(), asyncio.Event()
+
+    async def slow(_):
+        begun.set()
+        await go_on.wait()
+        return Reply(200, {}, bytes(1_000_000))
+
+    connections = await serve(bind_unix(path), slow)
+    idle, busy = [await asyncio.open_unix_connection(path) for _ in range(2)]
+    busy[1].write(REQUEST)
+    await begun.wait()
+    closing = asyncio.create_task(connections.close())
+    assert await ended(idle)
+    assert not path.exists()
+    if not hangs:
+        go_on.set()
+    assert (await busy[0].read()).count(0) == (0 if hangs else 1_000_000)
+    await closing
+    await close(idle, busy)
+
+
+async def test_a_change_is_carried_out_whole_for_a_client_that_is_cut_off():
+    begun, go_on, done = asyncio.Event(), asyncio.Event(), asyncio.Event()
+
+    async def change(_):
+        begun.set()
+        await go_on.wait()
+        done.set()
+        return text_reply("ok")
+
+    async with serving(Connections(change, Bounds(connections=1))) as endpoint:
+        first = await connect(endpoint)
+        first[1].write(REQUEST)
+        await begun.wait()
+        second = await connect(endpoint)
+        assert await ended(first)
+        go_on.set()
+        await done.wait()
+        await close(first, second)

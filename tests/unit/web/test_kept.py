@@ -2,24 +2,23 @@
 
 import asyncio
 
-from aiohttp import web
-
 from rrdns.web.kept import LARGE_OCTETS, Kept
+from rrdns.web.replies import Reply, text_reply
 
 
 async def test_a_large_page_is_made_once_for_many() -> None:
     made = 0
 
-    async def make() -> web.Response:
+    async def make():
         nonlocal made
         made += 1
         await asyncio.sleep(0)
-        return web.Response(body=bytes(LARGE_OCTETS), content_type="text/html")
+        return Reply(200, {"Content-Type": "text/html"}, bytes(LARGE_OCTETS))
 
     kept = Kept(seconds=60)
     pages = await asyncio.gather(*(kept.get("page", make) for _ in range(20)))
     assert made == 1
-    assert {(page.content_type, page.body) for page in pages} == {
+    assert {(page.headers["Content-Type"], page.body) for page in pages} == {
         ("text/html", bytes(LARGE_OCTETS))
     }
     await kept.get("another", make)
@@ -34,11 +33,11 @@ async def test_a_large_page_is_made_once_for_many() -> None:
 async def test_small_pages_and_errors_are_always_new() -> None:
     numbers = iter(range(100))
 
-    async def small() -> web.Response:
-        return web.Response(text=str(next(numbers)))
+    async def small():
+        return text_reply(str(next(numbers)))
 
-    async def error() -> web.Response:
-        return web.Response(status=500, body=bytes(LARGE_OCTETS) + bytes([next(numbers)]))
+    async def error():
+        return Reply(500, {}, bytes(LARGE_OCTETS) + bytes([next(numbers)]))
 
     kept = Kept(seconds=60)
     for make in (small, error):

@@ -1,0 +1,90 @@
+"""A request, and which handler gets it."""
+
+import re
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from urllib.parse import parse_qs, unquote
+
+from rrdns.web.replies import Reply, error_reply, with_headers
+
+MAX_BODY_BYTES = 64 * 1024
+# A client that talks to a proxy puts scheme and host before the path (RFC 9112, section 3.2.2).
+_TARGET = re.compile(r"(?:[A-Za-z]+://[^/?#]*)?([^?#]*)\??([^#]*)")
+
+
+class TooLargeError(Exception):
+    """A request's body is longer than its handler allows."""
+
+
+class Request:
+    """The head of a request, and its body for the handler that reads it.
+
+    `headers` are by their lowercase names. `parts` has the variable parts of the route's path.
+    """
+
+    def __init__(
+        self,
+        method: str,
+        target: str,
+        headers: Iterable[tuple[str, str]],
+        body: AsyncIterator[bytes],
+    ) -> None:
+        self.method = method
+        path, query = _TARGET.findall(target)[0]
+        self.segments = [unquote(segment) for segment in (path or "/").split("/")]
+        self.path = "/".join(self.segments)
+        self.query = parse_qs(query, keep_blank_values=True)
+        self.headers: dict[str, str] = {}
+        for name, value in headers:
+            self.headers[name] = f"{self.headers[name]}, {value}" if name in self.headers else value
+        self.parts: dict[str, str] = {}
+        self._body = body
+
+    def asked(self, key: str) -> str | None:
+        """Return the first value of a key of the query."""
+        return self.query[key][0] if key in self.query else None
+
+    async def read(self, most_bytes: int = MAX_BODY_BYTES) -> bytes:
+        """Return the body; raises TooLargeError."""
+        body = bytearray()
+        async for piece in self._body:
+            body += piece
+            if len(body) > most_bytes:
+                raise TooLargeError
+        return bytes(body)
+
+
+Handler = Callable[[Request], Awaitable[Reply]]
+
+
+class Routes(dict[tuple[str, str], Handler]):
+    """Handlers by method and path; `{name}` in a path stands for any one segment."""
+
+    async def __call__(self, request: Request) -> Reply:
+        """Return the reply of a request's handler; that for GET serves HEAD, too."""
+        allowed = set()
+        for (method, path), handler in self.items():
+            if (parts := _parts(path.split("/"), request.segments)) is None:
+                continue
+            allowed |= {"GET", "HEAD"} if method == "GET" else {method}
+            if request.method in allowed:
+                request.parts = parts
+                try:
+                    return await handler(request)
+                except TooLargeError:
+                    return error_reply(413, "Request Entity Too Large")
+        if not allowed:
+            return error_reply(404)
+        return with_headers(error_reply(405), {"Allow": ",".join(sorted(allowed))})
+
+
+def _parts(route: list[str], segments: list[str]) -> dict[str, str] | None:
+    """Return the variable parts of a path by their names; None if it is another route's."""
+    if len(route) != len(segments):
+        return None
+    parts = {}
+    for wanted, segment in zip(route, segments, strict=True):
+        if wanted.startswith("{") and segment:
+            parts[wanted[1:-1]] = segment
+        elif wanted != segment:
+            return None
+    return parts
