@@ -91,14 +91,9 @@ class Scheduler:
         """Return the effective state of every target."""
         return self._healths.copy()
 
-    @property
-    def beats(self) -> bool:
-        """Whether the timer runs that lets verdicts lapse and looks after the probes."""
-        return self._clock() - self._pulse.due < _STOPPED_SECONDS
-
     def troubles(self) -> Iterable[str]:
         """Describe what keeps checks from giving results. Nodes that are down do not count."""
-        if not self.beats:
+        if self._timer is not None and self._clock() - self._pulse.due >= _STOPPED_SECONDS:
             yield "the timer that looks after the checks has stopped"
         if self.blind:
             yield f"this machine is too busy to check {self.blind} addresses in time"
@@ -177,9 +172,7 @@ class Scheduler:
 
     async def close(self) -> None:
         """Stop all probes and wait until their connections are closed."""
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
+        self._disarm()
         await self._pacer.close()
 
     # --- one probe ----------------------------------------------------------------------------
@@ -267,6 +260,11 @@ class Scheduler:
     def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(BEAT_SECONDS, self._beat)
 
+    def _disarm(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
     def _beat(self) -> None:
         # A plain timer, not a task, so that it never depends on the probes.
         self._arm()
@@ -277,6 +275,9 @@ class Scheduler:
         if now >= self._look_at:
             self._look_at = now + _LOOK_SECONDS
             self._look_round(now)
+            if not any(is_probed(watched.target) for watched in self._watched.values()):
+                # Until there are targets again, beats would only take time from the answers.
+                self._disarm()
 
     def _excuse(self, stall: float, now: float) -> None:
         """Let no verdict age, and no probe count as hung, by a time in which nothing ran."""

@@ -8,9 +8,12 @@ class TcpCore(NativeExecutor):
     All other methods are for one thread, the control side. `wake` is an eventfd; it is written to
     when a miss waits and the control side sleeps, and when there is a shortage. Raises MemoryError
     and OSError.
+
+    `is_alone`, set before `listen`, promises one thread: that spares a system call for each client.
     """
 
     wake: int
+    is_alone: bool
 
     def run(self) -> None:
         """Answer until `stop`."""

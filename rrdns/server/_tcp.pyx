@@ -34,6 +34,7 @@ from rrdns.server._posix cimport (
     pthread_mutex_init, pthread_mutex_lock, pthread_mutex_t, pthread_mutex_unlock,
 )
 
+include "native/tcpbuffers.pxi"
 include "native/tcploops.pxi"
 
 _RESPONSE = b"\0\0\x80" + bytes(9)

@@ -28,6 +28,7 @@ class NativeTcpServer(TcpServer):
 
     def __init__(self, limits: Limits, table: NativeTable, stagger: int, threads: int) -> None:
         self._core = TcpCore(table, stagger)
+        self._core.is_alone = threads == 1
         self._threads = [LoopThread(f"tcp-{number}", self._core.run) for number in range(threads)]
         self._listeners: list[socket.socket] = []
         self.wake = self._core.wake

@@ -1,30 +1,5 @@
 # The threads' side: accept, read, answer, send.
 
-cdef enum:
-    EVENTS = 8
-    ACCEPTED_AT_ONCE = 16
-    IDLE_MILLISECONDS = 1000
-    # So little of a client that pipelines is answered in a turn: about a hundred queries.
-    INPUT_OCTETS = 2 + QUERY_OCTETS
-    # With more than this unsent, a client has to read before it gets further answers.
-    ENOUGH_OCTETS = 64 * 1024
-    REPLY_OCTETS = 65535
-    OUTPUT_OCTETS = ENOUGH_OCTETS + 2 * (2 + REPLY_OCTETS)
-
-cdef struct worker_t:
-    epoll_event events[EVENTS]
-    epoll_event greedy[EVENTS]
-    uint8_t input[INPUT_OCTETS]
-    uint8_t output[OUTPUT_OCTETS]
-
-# What one turn has of a connection's octets.
-cdef struct turn_t:
-    uint32_t at              # what of the input is answered
-    uint32_t size
-    uint32_t written
-    uint8_t is_miss
-
-
 cdef class TcpLoops(NativeExecutor):
     """What the threads do; `TcpCore` adds the control side."""
 
@@ -36,6 +11,7 @@ cdef class TcpLoops(NativeExecutor):
     cdef int _epoll
     cdef int _greedy                 # a second epoll, which stands in the first like a connection
     cdef connection_t _crowd         # stands for it there
+    cdef public bint is_alone        # one thread: no other one could take a listener's event
     cdef int _end
     cdef readonly int wake
     cdef uint64_t _stopping
@@ -136,7 +112,7 @@ cdef class TcpLoops(NativeExecutor):
         while most and self._accept_one(listener, &accepted[count]):
             count += accepted[count] != NULL
             most -= 1
-        if not __atomic_load_n(&self._shortage, __ATOMIC_SEQ_CST):
+        if not self.is_alone and not __atomic_load_n(&self._shortage, __ATOMIC_SEQ_CST):
             # Another thread may accept the next ones meanwhile.
             self._arm(EPOLL_CTL_MOD, listener, EPOLLIN)
         for index in range(count):
@@ -149,13 +125,17 @@ cdef class TcpLoops(NativeExecutor):
         cdef uint8_t name[28]        # sockaddr_in6
         cdef uint32_t octets = sizeof(name)
         cdef connection_t *connection
+        cdef int shortage
         cdef int descriptor = accept4(
             listener.descriptor, <sockaddr *> name, &octets, SOCK_NONBLOCK | SOCK_CLOEXEC
         )
         if descriptor < 0:
             if errno == EMFILE or errno == ENFILE or errno == ENOBUFS or errno == ENOMEM:
                 # The control side frees some, and then has the listener armed.
-                __atomic_store_n(&self._shortage, errno, __ATOMIC_SEQ_CST)
+                shortage = errno
+                if self.is_alone:
+                    self._arm(EPOLL_CTL_MOD, listener, 0)
+                __atomic_store_n(&self._shortage, shortage, __ATOMIC_SEQ_CST)
                 eventfd_write(self.wake, 1)
             return False
         accepted[0] = NULL
@@ -300,7 +280,8 @@ cdef class TcpLoops(NativeExecutor):
     ) noexcept nogil:
         """Have the next event go to one thread; False: the kernel has no memory to add it."""
         cdef epoll_event event
-        event.events = events | EPOLLONESHOT
+        cdef bint stays_armed = events and connection.is_listener and self.is_alone
+        event.events = events if stays_armed else events | EPOLLONESHOT
         event.data.ptr = connection
         return epoll_ctl(self._line(connection), operation, connection.descriptor, &event) == 0
 

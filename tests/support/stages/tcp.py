@@ -61,7 +61,7 @@ class Stage:
         await asyncio.sleep(0)
 
 
-def make_server(kind: str, limits: Limits, table: Table) -> Any:
+def make_server(kind: str, limits: Limits, table: Table, threads: int = 2) -> Any:
     """A server of a kind, python or native, that is not started."""
     if kind == "python":
         return TcpServer(limits, PythonExecutor(table))
@@ -69,7 +69,7 @@ def make_server(kind: str, limits: Limits, table: Table) -> Any:
     from rrdns.executor._native import NativeTable
     from rrdns.server.nativetcp import NativeTcpServer
 
-    return NativeTcpServer(limits, NativeTable(table), 0, threads=2)
+    return NativeTcpServer(limits, NativeTable(table), 0, threads)
 
 
 @asynccontextmanager
@@ -78,8 +78,9 @@ async def serving(
     limits: Limits = STRANGERS,
     snapshot: Snapshot = SNAPSHOT,
     address: str = "127.0.0.1",
+    threads: int = 2,
 ) -> AsyncIterator[Stage]:
-    server = make_server(kind, limits, compile_table(snapshot, 1))
+    server = make_server(kind, limits, compile_table(snapshot, 1), threads)
     listener = socket.create_server(
         (address, 0), family=socket.AF_INET6 if ":" in address else socket.AF_INET
     )

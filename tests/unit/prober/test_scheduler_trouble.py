@@ -13,6 +13,7 @@ from support.stages.scheduler import ADDRESS, SETTINGS, VIRTUAL_TIME, Stage, now
 
 from rrdns.health.state import lapse_seconds
 from rrdns.model.targets import (
+    Check,
     Health,
     ProbeResult,
     Reason,
@@ -192,3 +193,16 @@ async def test_closing_twice_and_without_targets() -> None:
         assert math.isfinite(now())
     scheduler = Scheduler(concurrency=1, on_change=lambda _key, _state: None)
     await scheduler.close()
+
+
+async def test_without_probes_it_rests_and_goes_on_when_there_are_some(caplog):
+    async with Stage(target(settings=replace(SETTINGS, check=Check.NONE))) as stage:
+        await asyncio.sleep(60)
+        assert stage.scheduler._timer is None
+        assert not list(stage.scheduler.troubles())
+        stage.set([target()], reload=True)
+        await stage.until(Health.UP)
+        # Only the timer lets a verdict lapse.
+        stage.peers.modes[ADDRESS] = "local"
+        await stage.until(Health.UNKNOWN)
+    assert "event=stalled" not in caplog.text

@@ -9,6 +9,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
+import pytest
 from support.stages.tcp import (
     MX1,
     big_snapshot,
@@ -86,7 +87,8 @@ async def test_a_client_that_was_cut_keeps_no_place_in_the_line_of_misses() -> N
         assert server.misses.count == 0
 
 
-async def test_without_a_descriptor_a_client_waits_until_there_is_one() -> None:
+@pytest.mark.parametrize("threads", [1, 2])
+async def test_without_a_descriptor_a_client_waits_until_there_is_one(threads):
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     errors: list[object] = []
 
@@ -94,7 +96,7 @@ async def test_without_a_descriptor_a_client_waits_until_there_is_one() -> None:
         errors.append(context["exception"])
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
-    async with serving("native") as stage:
+    async with serving("native", threads=threads) as stage:
         asyncio.get_running_loop().set_exception_handler(free_some)
         with socket.socket() as knocking:
             lowest_free = os.dup(knocking.fileno())
@@ -106,6 +108,10 @@ async def test_without_a_descriptor_a_client_waits_until_there_is_one() -> None:
             finally:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
         assert [error.errno for error in errors if isinstance(error, OSError)] == [errno.EMFILE]
+        for _ in range(3):
+            reader, writer = await stage.connect()
+            writer.write(framed(make_query(MX1, ANY)))
+            assert await message(reader)
 
 
 async def test_another_thread_reads_the_drops_while_a_new_reason_comes() -> None:
