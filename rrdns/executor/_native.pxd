@@ -269,6 +269,7 @@ cdef class NativeTable:
     cdef object seals
     cdef dict profiles
     cdef object refused
+    cdef list _options           # NSID and keepalive
     cdef list _moves             # where its rotors start after those of the table before
     cdef object _before          # that one, weakly
     cdef object __weakref__
@@ -276,7 +277,7 @@ cdef class NativeTable:
     cdef void _fill_wholes(self, object previous) except *
     cdef void _check_rotors(self, NativeTable previous) except *
     cdef void _fill_domains(self, NativeTable previous) except *
-    cdef void _fill_options(self, object snapshot) except *
+    cdef void _fill_options(self, object snapshot, NativeTable previous) except *
     cdef list moves(self, NativeTable before, NativeExecutor executor)
 
 cdef class NativeNetworks:

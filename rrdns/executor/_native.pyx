@@ -9,6 +9,7 @@ The pure function from packet and table to reply (query, lookup, reply) knows no
 
 from collections import Counter
 from ipaddress import collapse_addresses
+from operator import attrgetter
 from weakref import ref
 
 from rrdns.dns.options import Asker, Transport, reply_options

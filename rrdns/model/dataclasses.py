@@ -136,11 +136,7 @@ def _keep(self: object, name: str, *_value: object) -> None:
 
 
 def _pickling(names: Sequence[str]) -> dict[str, Callable[..., Any]]:
-    def __getstate__(self: object) -> list[Any]:  # noqa: N807
-        return [getattr(self, name) for name in names]
+    def __reduce__(self: object) -> tuple[type, tuple[Any, ...]]:  # noqa: N807
+        return type(self), tuple(map(self.__getattribute__, names))
 
-    def __setstate__(self: object, state: Sequence[Any]) -> None:  # noqa: N807
-        for name, value in zip(names, state, strict=True):
-            object.__setattr__(self, name, value)
-
-    return {"__getstate__": __getstate__, "__setstate__": __setstate__}
+    return {"__reduce__": __reduce__}

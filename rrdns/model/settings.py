@@ -62,7 +62,7 @@ class ServerSettings:
     http_hosts: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Limits:
     """The configuration's `limits`; sizes are octets."""
 
@@ -74,6 +74,11 @@ class Limits:
     tcp_connections_per_client: int = 50
     tcp_idle_timeout_seconds: float = 10.0
     all_per_second: int = 0
+
+    @cached_property
+    def exempts_loopback(self) -> bool:
+        """Whether clients on this machine are exempt; every publish asks."""
+        return any(str(network).startswith("127.") for network in self.exempt)
 
 
 @dataclass(frozen=True, slots=True)

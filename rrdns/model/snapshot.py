@@ -18,6 +18,8 @@ from rrdns.model.zones import Profile, Zone
 # The hosts (names as text without the final dot) that each target has left for its certificate.
 Unfit = Mapping[TargetKey, frozenset[str]]
 NOTHING_UNFIT: Unfit = MappingProxyType({})
+# One for all snapshots: the same object means that nothing changed.
+_NOTHING_SIGNED: Mapping[Name | str, Signed] = {}
 _LIMITS = Limits()
 # A host's name and the type of its addresses.
 HostKey = tuple[Name, int]
@@ -75,7 +77,7 @@ class Snapshot:
     version: bytes | None = None
     cookie_secrets: tuple[bytes, ...] = ()
     apex_ancestors: frozenset[Name] = frozenset()
-    signed: Mapping[Name | str, Signed] = field(default_factory=dict)
+    signed: Mapping[Name | str, Signed] = field(default_factory=lambda: _NOTHING_SIGNED)
     withheld: frozenset[Name | str] = frozenset()
     seals: Seals = NO_SEALS
     transfers: Transfers | None = None

@@ -5,8 +5,8 @@ Pure functions from a host and the states of its targets to selections.
 
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
+from typing import NamedTuple
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Choice, Host, Member, MinHealthy, Selection
 from rrdns.model.names import to_text
 from rrdns.model.targets import Family, Health, Override, TargetKey
@@ -17,6 +17,7 @@ NO_OVERRIDES: Overrides = MappingProxyType({})
 
 _FAMILIES = tuple(Family)
 _OTHER = {Family.IPV4: Family.IPV6, Family.IPV6: Family.IPV4}
+_HEALTHY = (Health.UP, Health.UNKNOWN)
 _HEALTH_TEXT = {
     Health.UP: "healthy",
     Health.UNKNOWN: "unknown, counts as healthy",
@@ -26,8 +27,7 @@ _HEALTH_TEXT = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class _Candidates:
+class _Candidates(NamedTuple):
     """A host's members of one family; other values refer to them by their position in `members`.
 
     `considered` leaves out pending members while another one is healthy. So a reload that adds dead
@@ -36,11 +36,11 @@ class _Candidates:
     """
 
     members: tuple[Member, ...]
-    overrides: tuple[Override | None, ...]
-    healths: tuple[Health, ...]
-    considered: tuple[int, ...]
-    healthy: tuple[int, ...]
-    reaching: tuple[int, ...]
+    overrides: Sequence[Override | None]
+    healths: Sequence[Health]
+    considered: Sequence[int]
+    healthy: Sequence[int]
+    reaching: Sequence[int]
 
 
 _NOBODY = _Candidates((), (), (), (), (), ())
@@ -87,29 +87,25 @@ def _candidates(
     members = host.considered(family)
     if not members:
         return _NOBODY
-    overridden = tuple(
-        overrides.get((member.node, member.role)) or overrides.get((member.node, None))
-        for member in members
-    )
-    states = tuple(
-        healths.get(member.target.key, Health.UNKNOWN)
-        if override is None
-        else Health(override.state.value)
-        for member, override in zip(members, overridden, strict=True)
-    )
-    pending = _positions(states, Health.PENDING)
-    healthy = _positions(states, Health.UP, Health.UNKNOWN)
-    considered = tuple(range(len(members)))
-    if healthy:
-        considered = tuple(position for position in considered if position not in pending)
-    else:
-        healthy = pending
+    overridden: list[Override | None] = []
+    states: list[Health] = []
+    healthy: list[int] = []
+    pending: list[int] = []
+    settled: list[int] = []
+    for position, member in enumerate(members):
+        override = overrides.get((member.node, member.role)) or overrides.get((member.node, None))
+        state = healths.get(member.target.key, Health.UNKNOWN)
+        if override is not None:
+            state = Health(override.state.value)
+        overridden.append(override)
+        states.append(state)
+        (pending if state is Health.PENDING else settled).append(position)
+        if state in _HEALTHY:
+            healthy.append(position)
+    considered = settled if healthy else range(len(members))
+    healthy = healthy or pending
     reaching = _reaching(members, healthy, _need(host.min_healthy, considered))
     return _Candidates(members, overridden, states, considered, healthy, reaching)
-
-
-def _positions(states: Sequence[Health], *wanted: Health) -> tuple[int, ...]:
-    return tuple(position for position, state in enumerate(states) if state in wanted)
 
 
 def _need(min_healthy: MinHealthy, considered: Sequence[int]) -> int:
@@ -118,7 +114,7 @@ def _need(min_healthy: MinHealthy, considered: Sequence[int]) -> int:
     return min(count, wanted)
 
 
-def _reaching(members: Sequence[Member], healthy: tuple[int, ...], need: int) -> tuple[int, ...]:
+def _reaching(members: Sequence[Member], healthy: Sequence[int], need: int) -> Sequence[int]:
     for tier in sorted({members[position].tier for position in healthy}):
         in_tier = _of_tier(members, healthy, tier)
         if len(in_tier) >= need:
@@ -126,8 +122,8 @@ def _reaching(members: Sequence[Member], healthy: tuple[int, ...], need: int) ->
     return healthy if len(healthy) >= need else ()
 
 
-def _of_tier(members: Sequence[Member], positions: Sequence[int], tier: int) -> tuple[int, ...]:
-    return tuple(position for position in positions if members[position].tier == tier)
+def _of_tier(members: Sequence[Member], positions: Sequence[int], tier: int) -> list[int]:
+    return [position for position in positions if members[position].tier == tier]
 
 
 def _selection(
@@ -137,7 +133,9 @@ def _selection(
     asked: _Candidates | None,
     answers: set[Family],
 ) -> Selection:
-    failopen = bool(own.members) and not answers
+    if not own.members:
+        return Selection(host, family, (), False, False)
+    failopen = not answers
     selected = set(own.reaching)
     instead = ""
     if failopen:
@@ -152,7 +150,7 @@ def _selection(
         family=family,
         choices=_choices(own, selected, instead),
         failopen=failopen,
-        degraded=bool(own.members) and not own.healthy,
+        degraded=not own.healthy,
         stand_ins=() if asked is None else _stand_ins(asked),
     )
 

@@ -80,7 +80,7 @@ def make_snapshot(
         transfers=config.transfers,
         feeds=config.intake.feeds,
         # Behind a forwarder on this machine every client is loopback: then it is not exempt.
-        tells_states=any(str(network).startswith("127.") for network in config.limits.exempt),
+        tells_states=config.limits.exempts_loopback,
         healths=healths,
         overrides=overrides,
         unfit=unfit,
@@ -146,11 +146,12 @@ def _changed_hosts(
 
 
 def _turned(old: Mapping[K, object], new: Mapping[K, object]) -> Collection[K]:
-    return {key for key in (*old, *new) if old.get(key) != new.get(key)}
+    return () if old is new else {key for key in (*old, *new) if old.get(key) != new.get(key)}
 
 
 def _changed_own(previous: Snapshot, config: Config) -> Collection[Name]:
-    return differing(own_zones(previous.zones), own_zones(config.zones))
+    old, new = previous.zones, config.zones
+    return () if old is new else differing(own_zones(old), own_zones(new))
 
 
 def _same_names(previous: Snapshot, config: Config, changed: Collection[Name]) -> bool:
@@ -165,24 +166,19 @@ def _hosts(zones: Mapping[Name, Zone], apex: Name) -> Mapping[Prefix, Host]:
 
 
 def _host_answer(selection: Selection, seed: bytes, before: HostAnswer | None) -> HostAnswer:
-    if before is not None and _same_addresses(before.selection, selection):
-        return replace(before, selection=selection)
-    found = selection.stand_ins if selection.by_fallback else selection.choices
+    members, by_fallback = selection.selected, selection.by_fallback
+    if before is not None:
+        had = before.selection
+        if had.host is selection.host and (had.selected, had.by_fallback) == (members, by_fallback):
+            return replace(before, selection=selection)
+    found = selection.stand_ins if by_fallback else selection.choices
     # Two nodes may have the same address; an RRset holds it once (RFC 2181, section 5).
     weights: dict[bytes, int] = {}
     for choice in found:
         weights.setdefault(choice.member.target.packed, choice.member.weight)
-    selected = {member.target.packed for member in selection.selected}
+    selected = {member.target.packed for member in members}
     orders = _orders(selection.host, weights, selected, seed)
     return HostAnswer(selection, orders.variants, orders.marks)
-
-
-def _same_addresses(one: Selection, other: Selection) -> bool:
-    return (
-        one.host is other.host
-        and one.by_fallback is other.by_fallback
-        and one.selected == other.selected
-    )
 
 
 def _orders(

@@ -187,6 +187,8 @@ class Signing(Part):
         return self._with(self.current, snapshot)
 
     def _with(self, found: Signings, snapshot: Snapshot) -> Snapshot:
+        if not (found.signed or found.withheld):
+            return snapshot
         seals = self._seals(found.signed)
         return replace(snapshot, signed=found.signed, withheld=found.withheld, seals=seals)
 

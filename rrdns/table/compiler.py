@@ -7,6 +7,7 @@ from the one before it, and takes over the names of zones that are the same obje
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from operator import attrgetter, is_
 
 from rrdns.dns.places import find_place
 from rrdns.dns.query import HEADER_OCTETS
@@ -36,6 +37,7 @@ from rrdns.table.variants import bodies_of, turned_entry
 # How many of a host's orders the responder is asked for: at first, and when something changes.
 _SAMPLES = 3
 _SAMPLES_AGAIN = 1
+_sources = attrgetter("zones", "profiles", "domains", "apex_ancestors", "signed")
 
 
 def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = None) -> Table:
@@ -49,9 +51,12 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     old = previous.snapshot
     turned = _turned(old.answers, snapshot.answers)
     rotors, numbers = _rotors(previous, snapshot.answers, turned)
-    profiles = _profiles(previous, snapshot)
-    proved_anew = _proved_anew(old, snapshot, turned)
-    names = dict(_changed_names(old, snapshot, profiles, numbers, proved_anew))
+    profiles, names = previous.profiles, {}
+    # A verdict changes none of these, and no name of an unsigned zone.
+    if snapshot.signed or not all(map(is_, _sources(old), _sources(snapshot))):
+        profiles = _profiles(previous, snapshot)
+        proved_anew = _proved_anew(old, snapshot, turned)
+        names = dict(_changed_names(old, snapshot, profiles, numbers, proved_anew))
     hosts: dict[Name, Node] = {}
     for key in turned:
         host, rrtype = key

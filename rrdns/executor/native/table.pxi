@@ -3,8 +3,9 @@
 
 from cpython.buffer cimport PyBUF_SIMPLE, PyBuffer_Release, PyObject_GetBuffer
 
-_ASKS_NSID = Edns(0, 0, False, ((OPTION_NSID, b""),))
-_ASKS_KEEPALIVE = Edns(0, 0, False, ((OPTION_KEEPALIVE, b""),))
+_ASKS = [Edns(0, 0, False, ((option, b""),)) for option in (OPTION_NSID, OPTION_KEEPALIVE)]
+# All that these two options tell of a snapshot.
+_told = attrgetter("identity", "tcp_idle_timeout_seconds")
 
 
 cdef class _Domains:
@@ -187,11 +188,11 @@ cdef int check_bodies(object node, object rotors) except -1:
 cdef class NativeTable:
     def __cinit__(self, object table, NativeTable previous=None):
         cdef _Names names = None if previous is None else previous.names
-        cdef _Node refused = _Node(Node({}, table.refused))
         self.table = table
         self.arena = Arena()
-        self.refused = refused
-        self.raw.refused = refused.raw.nodata
+        is_same = previous is not None and previous.table.refused is table.refused
+        self.refused = previous.refused if is_same else _Node(Node({}, table.refused))
+        self.raw.refused = (<_Node> self.refused).raw.nodata
         self._fill_domains(previous)
         self.seals = None if previous is None else previous.seals
         if self.seals is None or (<_Seals> self.seals).source is not table.snapshot.seals:
@@ -206,7 +207,7 @@ cdef class NativeTable:
             self._check_rotors(previous)
         self.names = names
         self.raw.names = names.raw
-        self._fill_options(table.snapshot)
+        self._fill_options(table.snapshot, previous)
 
     cdef void _fill_wholes(self, object previous) except *:
         cdef object snapshot = self.table.snapshot, packed = packed_zones(snapshot.zones)
@@ -247,7 +248,7 @@ cdef class NativeTable:
         self.raw.domains = (<_Domains> self.domains).raw
         self.raw.domains.profiles = profiles
 
-    cdef void _fill_options(self, object snapshot) except *:
+    cdef void _fill_options(self, object snapshot, NativeTable previous) except *:
         cdef bytes secrets = b"".join(snapshot.cookie_secrets)
         if len(secrets) != SECRET * len(snapshot.cookie_secrets):
             raise ValueError(f"a cookie secret has {SECRET} octets")
@@ -256,10 +257,14 @@ cdef class NativeTable:
         self.raw.secrets = copied(self.arena, secrets)
         self.raw.secret_count = len(snapshot.cookie_secrets)
         # The options as the responder writes them; whether to send one is decided for each reply.
-        nsid = reply_options(_ASKS_NSID, snapshot, Asker(Transport.TCP))
+        if previous is not None and _told(previous.table.snapshot) == _told(snapshot):
+            self._options = previous._options
+        else:
+            asker = Asker(Transport.TCP)
+            self._options = [reply_options(asks, snapshot, asker) for asks in _ASKS]
+        nsid, keepalive = self._options
         self.raw.nsid = copied(self.arena, nsid)
         self.raw.nsid_size = len(nsid)
-        keepalive = reply_options(_ASKS_KEEPALIVE, snapshot, Asker(Transport.TCP))
         memcpy(self.raw.keepalive, <const uint8_t *> <bytes> keepalive, KEEPALIVE_OPTION)
 
     cdef list moves(self, NativeTable before, NativeExecutor executor):

@@ -5,9 +5,10 @@ from typing import Any
 
 import pytest
 from support.stages.executors import require_native
-from support.wire.queries import make_query
+from support.wire.queries import make_query, opt
 from support.worlds.tables import UDP4, expected, rcode, usual
 
+from rrdns.dns.query import OPTION_KEEPALIVE, OPTION_NSID
 from rrdns.model.domains import DomainMap
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
@@ -16,7 +17,7 @@ from rrdns.model.shards import Shards
 from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
-from rrdns.table.table import Table
+from rrdns.table.table import SLOTS, Table
 
 CONFIG, SNAPSHOT, TABLE = usual()
 MX1 = from_text("mx1.example.com.")
@@ -85,3 +86,11 @@ def test_domains_of_any_depth_are_found() -> None:
         said = executor.execute(packet, UDP4)
         assert said == expected(packet, snapshot)
         assert said is not None
+
+
+@pytest.mark.parametrize("change", [{}, {"identity": b"other"}, {"tcp_idle_timeout_seconds": 77}])
+def test_options_are_taken_over_unless_they_changed(change):
+    snapshot, slot = replace(SNAPSHOT, **change), SLOTS.index(("tcp", "ipv4"))
+    executor = executor_of(native(compile_table(snapshot, 2, TABLE), native(TABLE)))
+    query = make_query(MX1, tail=opt(options=[(OPTION_NSID, b""), (OPTION_KEEPALIVE, b"")]))
+    assert executor.execute(query, slot) == expected(query, snapshot, slot)
