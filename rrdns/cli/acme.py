@@ -45,7 +45,7 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str) -> None:
     """
     body = {"texts": list(values), "for": duration}
     name = to_text(host).removesuffix(".").removeprefix("_acme-challenge.")
-    done = client.order(
+    done = client.change(
         client.find_server(path), "PUT", f"/api/v1/acme/{client.quoted(name)}", body
     )
     click.echo(f"_acme-challenge.{name}: answered for {duration}")

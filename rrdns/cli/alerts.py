@@ -24,7 +24,7 @@ def alerts(path: str, test: bool) -> None:
     """
     server = client.find_server(path)
     if test:
-        troubles = client.order(server, "POST", "/api/v1/alerts/test")["hooks"]
+        troubles = client.change(server, "POST", "/api/v1/alerts/test")["hooks"]
         for hook, trouble in troubles.items():
             click.echo(f"{hook}: {trouble or 'sent'}")
     else:

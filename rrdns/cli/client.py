@@ -32,8 +32,8 @@ from rrdns.sources.reading import read_text
 STATUS_TIMEOUT_SECONDS = 10.0
 # A reload reads all domain files before it replies.
 RELOAD_TIMEOUT_SECONDS = 120.0
-# An order may wait some seconds for a slow disk.
-ORDER_TIMEOUT_SECONDS = 30.0
+# A change may wait some seconds for a slow disk.
+CHANGE_TIMEOUT_SECONDS = 30.0
 _DOMAINS_AT_ONCE = 100_000
 # `control` in a file that is not YAML.
 _CONTROL = re.compile(r"""^[^#\n]*\bcontrol:\s*["']?([^"'#,}\s]+)""", re.MULTILINE)
@@ -162,7 +162,7 @@ def domains(server: Server) -> Iterator[dict[str, Any]]:
         after = f"&after={quoted(page['next'])}"
 
 
-def order(
+def change(
     server: Server, method: str, path: str, body: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
     """Ask the server for a change; raises ControlError with its message if it refuses."""
@@ -179,14 +179,14 @@ def post_reload(server: Server, *, accept: bool = False) -> Reply:
     return _request(server, "POST", "/api/v1/reload", RELOAD_TIMEOUT_SECONDS, body, is_long=True)
 
 
-def put_override(server: Server, pattern: str, order: Mapping[str, str]) -> dict[str, Any]:
+def put_override(server: Server, pattern: str, body: Mapping[str, str]) -> dict[str, Any]:
     """Ask the server to override all places that a pattern matches; return its reply.
 
     Raises ControlError with the server's message if it refuses.
     """
     name, slash, role = pattern.partition("/")
     path = f"/api/v1/nodes/{quoted(name)}{slash}{quoted(role)}"
-    return _wanted(server, _request(server, "PUT", path, ORDER_TIMEOUT_SECONDS, order))
+    return _wanted(server, _request(server, "PUT", path, CHANGE_TIMEOUT_SECONDS, body))
 
 
 def fetch_explanation(server: Server, name: str, rrtype: str) -> dict[str, Any]:
@@ -211,7 +211,7 @@ def post_signed(server: Server, name: str, verb: str, *, confirmed: bool) -> dic
     """Ask the server to change the keys of a zone; raises ControlError."""
     path = f"/api/v1/dnssec/{quoted(name)}/{verb}"
     body = {"confirmed": confirmed}
-    return _wanted(server, _request(server, "POST", path, ORDER_TIMEOUT_SECONDS, body))
+    return _wanted(server, _request(server, "POST", path, CHANGE_TIMEOUT_SECONDS, body))
 
 
 def _wanted(server: Server, reply: Reply) -> dict[str, Any]:
@@ -237,7 +237,7 @@ def _request(
     *,
     is_long: bool = False,
 ) -> Reply:
-    # Not by aiohttp, which takes longer to import than most orders to be carried out.
+    # Not by aiohttp, which takes longer to import than most commands to be carried out.
     connection = HTTPConnection("rrdns")
     connection.sock = socket(AF_UNIX, SOCK_STREAM)
     connection.sock.settimeout(timeout_seconds)

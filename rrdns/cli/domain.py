@@ -58,7 +58,7 @@ def add(path: str, names: tuple[str, ...], profile: str | None, listed: str | No
         body: dict[str, Any] = {"names": wanted[start : start + _BULK]}
         if profile is not None:
             body["profile"] = profile
-        done = client.order(server, "PUT", "/api/v1/domains", body)
+        done = client.change(server, "PUT", "/api/v1/domains", body)
         click.echo(f"{done['added']} added, {done['present']} there already")
         for each in done["refused"]:
             click.echo(f"{printable(each['name'])}: {each['error']}", err=True)
@@ -99,7 +99,7 @@ def remove(path: str, names: tuple[str, ...], profile: str | None) -> None:
         try:
             if profile is not None and (has := client.fetch(server, place)["profile"]) != profile:
                 raise RefusedError(f"{name}: it has the profile {has}")
-            done = client.order(server, "DELETE", place)
+            done = client.change(server, "DELETE", place)
         except RefusedError as error:
             click.echo(str(error), err=True)
             refused = True
@@ -177,5 +177,5 @@ def accept(path: str, source: str) -> None:
     \b
     Example: rrdns domain accept domains.txt
     """
-    client.order(client.find_server(path), "POST", "/api/v1/sources/accept", {"source": source})
+    client.change(client.find_server(path), "POST", "/api/v1/sources/accept", {"source": source})
     click.echo(f"{source}: its list is in force as it is")

@@ -85,23 +85,23 @@ class DemoNode:
 
 async def _run(node: DemoNode) -> None:
     loop = asyncio.get_running_loop()
-    orders: asyncio.Queue[str] = asyncio.Queue()
+    commands: asyncio.Queue[str] = asyncio.Queue()
 
     def read_stdin() -> None:
         if not os.read(sys.stdin.fileno(), 1024):
             loop.remove_reader(sys.stdin.fileno())
-            orders.put_nowait("end")
+            commands.put_nowait("end")
 
-    # Ctrl-C in a terminal reaches all processes of the demo; the parent ends the nodes in order.
+    # Ctrl-C in a terminal reaches all processes of the demo; the parent ends the nodes in command.
     loop.add_signal_handler(signal.SIGINT, lambda: None)
-    loop.add_signal_handler(signal.SIGUSR1, orders.put_nowait, "close")
-    loop.add_signal_handler(signal.SIGUSR2, orders.put_nowait, "open")
+    loop.add_signal_handler(signal.SIGUSR1, commands.put_nowait, "close")
+    loop.add_signal_handler(signal.SIGUSR2, commands.put_nowait, "open")
     loop.add_reader(sys.stdin.fileno(), read_stdin)
     await node.open()
     sys.stdout.write(f"listening {node.port}\n")
     sys.stdout.flush()
-    while (order := await orders.get()) != "end":
-        if order == "close":
+    while (command := await commands.get()) != "end":
+        if command == "close":
             node.close()
             continue
         try:

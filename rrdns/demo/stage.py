@@ -16,7 +16,7 @@ from typing import IO, NamedTuple, NoReturn, cast
 import click
 
 from rrdns.model.errors import StartError
-from rrdns.process.signals import ignore_orders
+from rrdns.process.signals import ignore_signals
 from rrdns.service.service import serve
 from rrdns.sources.files import load
 
@@ -74,7 +74,7 @@ async def _serve(path: Path, text: str) -> None:
         await serve(load(path), notify=False, announce=announce)
     finally:
         # A second signal (make forwards its own, too) must not interrupt the clean-up.
-        ignore_orders()
+        ignore_signals()
 
 
 def configuration(

@@ -72,13 +72,13 @@ class RefusedError(ControlError):
     """The running server refused a request, and said why."""
 
 
-class UnfitOrderError(RrdnsError):
-    """An order for domains makes no sense with this configuration."""
+class UnfitChangeError(RrdnsError):
+    """A change of domains makes no sense with this configuration."""
 
 
 class NoListError(RrdnsError):
-    """There is no list that an order could change."""
+    """There is no list that a request could change."""
 
 
 class NotKeptError(RrdnsError):
-    """An order could not be written down, so that it was not carried out."""
+    """A change could not be written down, so that it was not carried out."""

@@ -10,6 +10,7 @@ import gc
 import logging
 import socket
 import sys
+import time
 from collections import deque
 from contextlib import suppress
 
@@ -18,28 +19,33 @@ from rrdns.model.targets import Reason, TargetKey
 from rrdns.prober.messages import Channel, Hurry, Line, Report, Watch
 from rrdns.prober.scheduler import Scheduler
 from rrdns.process.descriptors import allow
-from rrdns.process.signals import ignore_orders
+from rrdns.process.signals import ignore_signals
 
 _REPORT_SECONDS = 0.5
 _REST_SECONDS = 0.02
+# On a core that both share, the end of a probe would interrupt the publish of its verdict.
+_GIVE_WAY_SECONDS = 0.002
+# The server publishes the further changes of this time together: none of them is in a hurry.
+_CALM_SECONDS = 0.1
 _MOST_LINES = 1000
 # Beside those of probes: the channel, the event loop's own, name resolution.
 _OTHER_FILES = 32
 
 
 class Checker:
-    """Carries out the server's orders, and reports."""
+    """Carries out the server's requests, and reports."""
 
     def __init__(self) -> None:
         self.ended = asyncio.Event()
         self.channel = Channel(self._take, self.ended.set)
         self._scheduler = Scheduler(
-            concurrency=1, on_change=self._report_first, on_news=self._report_first
+            concurrency=1, on_change=self._report_change, on_news=self._report_first
         )
         self._lines: deque[logging.LogRecord] = deque(maxlen=_MOST_LINES)
         self._told: dict[TargetKey, TargetState] = {}
         self._counted: dict[tuple[TargetKey, Reason], int] = {}
         self._voided = 0
+        self._calm_at = 0.0
         self._rest: asyncio.TimerHandle | None = None
         logging.getLogger().handlers[:] = [_Keeper(self._lines)]
 
@@ -52,25 +58,31 @@ class Checker:
                     await self.ended.wait()
         await self._scheduler.close()
 
-    def _take(self, order: Watch | Hurry) -> None:
-        if isinstance(order, Hurry):
-            self._scheduler.hurry(order.target)
+    def _take(self, request: Watch | Hurry) -> None:
+        if isinstance(request, Hurry):
+            self._scheduler.hurry(request.target)
             return
-        logging.getLogger().setLevel(order.level)
-        if order.user is not None:
+        logging.getLogger().setLevel(request.level)
+        if request.user is not None:
             # Only a server that was started as root needs it.
             from rrdns.process.privileges import become
 
-            become(order.user, directories=(), readable=())
+            become(request.user, directories=(), readable=())
         scheduler = self._scheduler
-        files = allow(order.concurrency + _OTHER_FILES)
-        scheduler.set_concurrency(max(1, min(order.concurrency, files - _OTHER_FILES)))
+        files = allow(request.concurrency + _OTHER_FILES)
+        scheduler.set_concurrency(max(1, min(request.concurrency, files - _OTHER_FILES)))
         scheduler.set_targets(
-            order.targets, added_by_reload=order.added_by_reload, used_by=order.used_by
+            request.targets, added_by_reload=request.added_by_reload, used_by=request.used_by
         )
-        scheduler.restore(order.states)
+        scheduler.restore(request.states)
         watched = scheduler.states
         self._told = {key: state for key, state in self._told.items() if key in watched}
+
+    def _report_change(self, key: TargetKey, state: TargetState) -> None:
+        self._report_first(key, state)
+        if (now := time.monotonic()) >= self._calm_at:
+            self._calm_at = now + _CALM_SECONDS
+            time.sleep(_GIVE_WAY_SECONDS)
 
     def _report_first(self, key: TargetKey, state: TargetState) -> None:
         """Report a changed state alone and at once; the rest follows when answers have changed.
@@ -131,7 +143,7 @@ def _line(record: logging.LogRecord) -> Line:
 def run(descriptor: int) -> None:
     """Run the checker on this end of the channel, until the other end is closed."""
     # They are for the server, and we end with it.
-    ignore_orders()
+    ignore_signals()
     gc.freeze()
     asyncio.run(_run(socket.socket(fileno=descriptor)))
 

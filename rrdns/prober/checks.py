@@ -59,7 +59,7 @@ class Checks:
         self._on_change = on_change
         self._healths: dict[TargetKey, Health] = {}
         self._unfit: Unfit = {}
-        self._order = Watch((), {}, False, 1)
+        self._watch = Watch((), {}, False, 1)
         self._reports = Reports(self._take, self._lost, self._go_past)
         self._told_late: Mapping[TargetKey, Health] = {}
         self._troubles: tuple[str, ...] = ()
@@ -98,7 +98,7 @@ class Checks:
     ) -> None:
         """Check exactly these targets; a target with the same key keeps its state."""
         wanted = {target.key: target for target in targets}
-        order = Watch(
+        request = Watch(
             tuple(wanted.values()),
             used_by,
             added_by_reload,
@@ -106,7 +106,7 @@ class Checks:
             user=user,
             level=logging.getLogger().getEffectiveLevel(),
         )
-        if order == self._order:
+        if request == self._watch:
             # A zone or a list changed, which may happen every second.
             return
         now = time.monotonic()
@@ -120,8 +120,8 @@ class Checks:
         self.failures = {
             place: count for place, count in self.failures.items() if place[0] in wanted
         }
-        self._order = order
-        self._reports.send(order)
+        self._watch = request
+        self._reports.send(request)
 
     def hurry(self, target: TargetKey) -> None:
         """Have a target checked at once."""
@@ -163,7 +163,7 @@ class Checks:
     async def _connect(self) -> None:
         await self._reports.connect(self._hired.channel)
         self._silent_looks = 0
-        self._reports.send(replace(self._order, states=self.states))
+        self._reports.send(replace(self._watch, states=self.states))
 
     def _lost(self) -> None:
         if not self._closing:
@@ -215,7 +215,7 @@ class Checks:
     def _enter(self, states: Mapping[TargetKey, TargetState]) -> None:
         changed = refitted = False
         for key, state in states.items():
-            # A report may be older than the last order.
+            # A report may be older than the last request.
             if key in self.states:
                 before, self.states[key] = self.states[key], state
                 effective = health(state)
@@ -250,7 +250,7 @@ class Checks:
         self._enter(dict(self._lapsed(time.monotonic())))
 
     def _lapsed(self, now: float) -> Iterable[tuple[TargetKey, TargetState]]:
-        for target in self._order.targets:
+        for target in self._watch.targets:
             state = self.states[target.key]
             after = lapse(state, now, target.settings)
             if after is not state:

@@ -26,7 +26,7 @@ _MOST_OCTETS: Final = 256 * 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """The server's order: check exactly these targets from now on.
+    """The server's request: check exactly these targets from now on.
 
     `used_by` says in words who uses a target. `states` is what is known of them: a new checker goes
     on from there. `user` is who the checker is to become, None for who it is. `level` is how much

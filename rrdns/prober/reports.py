@@ -69,10 +69,10 @@ class Reports:
         """Whether there is a checker."""
         return self._channel is not None
 
-    def send(self, order: Watch | Hurry) -> None:
-        """Send an order, if there is a checker."""
+    def send(self, request: Watch | Hurry) -> None:
+        """Send a request, if there is a checker."""
         if self._channel is not None:
-            self._channel.send(order)
+            self._channel.send(request)
 
     def cut(self) -> None:
         """Close the channel, whatever the checker does."""

@@ -15,7 +15,7 @@ from subprocess import PIPE
 from typing import Any, ParamSpec, TypeVar
 
 from rrdns.process.promptness import be_idle
-from rrdns.process.signals import ignore_orders
+from rrdns.process.signals import ignore_signals
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -72,7 +72,7 @@ class Apart:
 def run() -> None:
     """Do what is asked for on standard input, until that ends."""
     # They are for the server, and we end with it.
-    ignore_orders()
+    ignore_signals()
     be_idle()
     asked, back = sys.stdin.buffer, sys.stdout.buffer
     while asked.peek(1):  # type: ignore[union-attr]

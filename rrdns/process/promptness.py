@@ -14,17 +14,17 @@ _LONGEST_NANOSECONDS = 100_000_000
 
 
 def be_prompt() -> bool:
-    """Give the calling thread the shortest time slices; return whether the kernel took the order.
+    """Give the calling thread the shortest time slices; return whether the kernel agreed.
 
     From Linux 6.12 on, a thread with shorter slices than the running one need not wait for the end
-    of that one's slice, which takes milliseconds. Older kernels take the order and change nothing.
+    of that one's slice, which takes milliseconds. Older kernels agree and change nothing.
     The share of a core stays the same, so this needs no privilege.
     """
     return _set_slice(_SHORTEST_NANOSECONDS)
 
 
 def be_patient() -> bool:
-    """Give the calling thread the longest time slices; return whether the kernel took the order.
+    """Give the calling thread the longest time slices; return whether the kernel agreed.
 
     A thread that is woken does not interrupt one that is at the very end of its slice, and then
     waits for the next tick of the clock: up to four milliseconds. Long slices seldom end.

@@ -12,12 +12,12 @@ from contextlib import contextmanager, suppress
 
 _READ_OCTETS = 64
 # What ends a server, or has it reload.
-_ORDERS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
+_OURS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
-def ignore_orders() -> None:
+def ignore_signals() -> None:
     """Ignore the signals to end and to reload, which all processes of a service may get."""
-    for number in _ORDERS:
+    for number in _OURS:
         signal.signal(number, signal.SIG_IGN)
 
 

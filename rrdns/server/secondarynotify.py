@@ -31,7 +31,7 @@ FIRST_SECONDS = 1.0
 LONGEST_SECONDS = 60.0
 # Who is told fetches the zone at once. After this time it is asked which version it has.
 _FETCH_SECONDS = 0.3
-# Of a long list this many go out at a time; orders and verdicts get most of the event loop.
+# Of a long list this many go out at a time; overrides and verdicts get most of the event loop.
 _BATCH = 25
 _BATCH_SECONDS = 0.05
 _REST_FACTOR = 5.0

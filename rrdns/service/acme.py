@@ -25,7 +25,7 @@ from rrdns.transfer.tsig import Chain
 
 _log = logging.getLogger("rrdns")
 
-# An answer has at most 64 KB; an order needs one or two texts for each host.
+# An answer has at most 64 KB; a certificate needs one or two texts for each host.
 _MOST_TEXTS = 100
 # Clients wait for ten seconds or more.
 _TELL_SECONDS = 5.0

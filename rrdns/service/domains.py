@@ -16,7 +16,7 @@ from rrdns.config.lists.taken import taken_by
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domainchanges import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
-from rrdns.model.errors import NoListError, NotKeptError, UnfitOrderError
+from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import Name
 from rrdns.model.primaries import WholeState
 from rrdns.model.settings import Config
@@ -114,7 +114,7 @@ class Domains:
         """Give domains a profile, and return once they are on the disk and answered.
 
         Without a profile it is that of the configuration's item for them, or the only one. Raises
-        UnfitOrderError, NoListError, or NotKeptError.
+        UnfitChangeError, NoListError, or NotKeptError.
         """
         self._check_item()
         config = self._publisher.config
@@ -126,7 +126,7 @@ class Domains:
             profile = next(items, "default")
         if profile not in config.profiles:
             listed = ", ".join(config.profiles)
-            raise UnfitOrderError(f"there is no profile {profile}: the profiles are {listed}")
+            raise UnfitChangeError(f"there is no profile {profile}: the profiles are {listed}")
         return await self._request(names, profile)
 
     async def remove(self, names: Sequence[str]) -> ListChange:
@@ -174,7 +174,7 @@ class Domains:
         for request in requests:
             profile = None if request.profile is None else config.profiles.get(request.profile)
             if profile is None and request.profile is not None:
-                raise UnfitOrderError(f"a reload has just removed the profile {request.profile}")
+                raise UnfitChangeError(f"a reload has just removed the profile {request.profile}")
             found.append(read_change(request.names, profile, API, lists, taken, ahead))
             if profile is None and self._domain_lists.left_out:
                 # Domains that a zone hides would come back with its end.

@@ -1,7 +1,7 @@
 """The lists of domains of all sources, and the one set of domains that they make.
 
 Every change of that set comes through here, one after the other: a reload, a list that was fetched,
-an order over the API. What is acknowledged is on the disk and answered.
+a request over the API. What is acknowledged is on the disk and answered.
 """
 
 import asyncio

@@ -180,7 +180,7 @@ class Others(Part):
                 async with asyncio.timeout(pause):
                     await woken.wait()
                 round_at = 0.0
-                # A script may give many orders one after the other.
+                # A script may give many overrides one after the other.
                 await asyncio.sleep(_CONFIRM_SECONDS)
 
     def _patience(self, found: Open) -> float:

@@ -272,12 +272,12 @@ class Service:
             await self.domain_lists.accept_all()
         return done
 
-    async def override(self, order: OverrideRequest) -> Done:
-        """Carry out an operator's order; once this returns, answers follow it.
+    async def override(self, request: OverrideRequest) -> Done:
+        """Carry out an operator's request; once this returns, answers follow it.
 
         Raises NoSuchNodeError.
         """
-        done = await self.operator_overrides.order(order)
+        done = await self.operator_overrides.carry_out(request)
         if not done.changes:
             return done
         is_shared = self.cluster_member.cluster is not None and done.not_shared is None

@@ -32,7 +32,7 @@ class Serials:
     `gone` has the last serials of names that are not answered any more, `members` what
     `transfer.profilemembers` makes of the domains. `is_followed`: secondaries
     could transfer zones.
-    `is_complete`: a server that ended in good order wrote this as its last word. `is_copy`: the
+    `is_complete`: a server that ended cleanly wrote this as its last word. `is_copy`: the
     file is not the one that a server wrote, but was restored from somewhere.
     """
 

@@ -21,7 +21,7 @@ ADD: Final = CLASS_IN
 _REMOVE = 254
 _REMOVE_ALL = 255
 _TTL_SECONDS = 60
-# An order at an authority is over after minutes; what nobody removes ends by itself.
+# An authority issues a certificate within minutes; what nobody removes ends by itself.
 LONGEST_SECONDS: Final = 3600.0
 _UDP_OCTETS = 1232
 # For local use (RFC 6891, section 9): another server passes this on, for so many seconds.

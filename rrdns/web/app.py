@@ -60,7 +60,7 @@ class Backend(Protocol):
 def make_app(backend: Backend, *, control: bool = False) -> Routes:
     """Return the application; that for the control socket may change domains and keys."""
     routes = Routes()
-    # An operator sees what an order did, however large the page is.
+    # An operator sees what a command did, however large the page is.
     pages = _Pages(backend, Kept(0.0 if control else KEPT_SECONDS))
     routes["GET", "/"] = pages.page
     routes["GET", "/metrics"] = pages.metrics

@@ -11,7 +11,7 @@ from rrdns.config.lists.claims import Lists, claim
 from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.listed import ListChange
 from rrdns.model.domains import DomainMap
-from rrdns.model.errors import NoListError, NotKeptError, RrdnsError, UnfitOrderError
+from rrdns.model.errors import NoListError, NotKeptError, RrdnsError, UnfitChangeError
 from rrdns.model.names import Name, to_text
 from rrdns.model.primaries import WholeState
 from rrdns.web.replies import Reply, error_reply, json_reply
@@ -21,7 +21,7 @@ DEFAULT_LIMIT = 1000
 MAX_LIMIT = 100_000
 # About a million names in one request.
 MAX_BODY_BYTES = 64 * 1024 * 1024
-_STATUS: dict[type[RrdnsError], int] = {UnfitOrderError: 400, NoListError: 409, NotKeptError: 503}
+_STATUS: dict[type[RrdnsError], int] = {UnfitChangeError: 400, NoListError: 409, NotKeptError: 503}
 
 
 class DomainBackend(Protocol):

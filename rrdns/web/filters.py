@@ -41,10 +41,10 @@ def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
     """Yield which filters are down, since when and why; the last ones first."""
     found: dict[tuple[str, Level], list[str]] = {}
     for each in sorted(down, key=lambda each: -_since(each)):
-        since, order = since_text(_since(each), now), each.entries[0]["override"]
+        since, override = since_text(_since(each), now), each.entries[0]["override"]
         level = Level.CRITICAL if is_all else Level.WARNING
-        if order and all(entry["override"] for entry in each.entries):
-            why = f": {order['reason']}" if order["reason"] else ""
+        if override and all(entry["override"] for entry in each.entries):
+            why = f": {override['reason']}" if override["reason"] else ""
             text = f"taken out by an operator {since}{why}"
             level = Level.CRITICAL if is_all else Level.OK
         elif all(map(_is_kept_out, each.entries)):

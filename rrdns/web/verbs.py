@@ -39,8 +39,8 @@ class Control(Backend, Protocol):
         """Answer ACME challenges for a host; return who lacks the texts. Raises RrdnsError."""
         ...
 
-    async def override(self, order: OverrideRequest) -> Done:
-        """Carry out an operator's order; raises NoSuchNodeError if it matches nothing."""
+    async def override(self, request: OverrideRequest) -> Done:
+        """Carry out an operator's request; raises NoSuchNodeError if it matches nothing."""
         ...
 
     async def try_alerts(self) -> Mapping[str, str | None]:
@@ -113,8 +113,8 @@ class _Verbs:
     async def override(self, request: Request) -> Reply:
         pattern = "/".join(request.parts.values())
         try:
-            order = read_override(pattern, await request.read())
-            return json_reply(done_entry(await self._backend.override(order)))
+            wanted = read_override(pattern, await request.read())
+            return json_reply(done_entry(await self._backend.override(wanted)))
         except ValueError as error:
             return error_reply(400, error)
         except NoSuchNodeError as error:

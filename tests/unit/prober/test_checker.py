@@ -4,11 +4,13 @@ import asyncio
 import logging
 import socket
 from collections.abc import Iterator
+from types import SimpleNamespace
 
 import pytest
 from support.stages.service import Peers
 from support.waiting import until
 
+from rrdns.health.state import new_state
 from rrdns.model.targets import ProbeSettings, Target, Verdict
 from rrdns.prober.checker import Checker
 from rrdns.prober.messages import Channel, Report, Watch
@@ -53,3 +55,14 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     ours.close()
     await asyncio.wait_for(work, 60)
     peers.close()
+
+
+async def test_it_gives_way_to_a_publish_but_not_for_each_of_many_changes(monkeypatch):
+    checker, pauses, times = Checker(), [], iter([10.0, 10.01, 10.05, 10.2])
+    clock = SimpleNamespace(monotonic=lambda: next(times), sleep=pauses.append)
+    monkeypatch.setattr("rrdns.prober.checker.time", clock)
+    counts = []
+    for _ in range(4):
+        checker._report_change(Target("127.0.4.33", ProbeSettings()).key, new_state(1.0))
+        counts.append(len(pauses))
+    assert counts == [1, 1, 1, 2]

@@ -133,7 +133,7 @@ async def test_a_checker_without_memory_is_replaced_and_blames_nobody(peers: Pee
         changes.clear()
         starved = checks._hired.pid
         resource.prlimit(starved, resource.RLIMIT_DATA, (4096, resource.RLIM_INFINITY))
-        [target] = checks._order.targets
+        [target] = checks._watch.targets
         words = {target.key: "much to remember " * 1_000_000}
         checks.watch([target], words, added_by_reload=False, concurrency=9, user=None)
         await until(lambda: checks._hired.pid != starved, "another checker")

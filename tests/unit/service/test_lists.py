@@ -10,7 +10,7 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
 
-from rrdns.model.errors import NoListError, NotKeptError, UnfitOrderError
+from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import from_text
 from rrdns.service import firstlists, lists
 from rrdns.service.service import Service
@@ -167,7 +167,7 @@ async def test_orders_without_a_place_for_them(stage: Stage) -> None:
         text = stage.path.read_text()
         stage.path.write_text(text.replace("domains:\n", f"{parked}domains:\n"))
         assert not (await service.reload()).refused
-        with pytest.raises(UnfitOrderError, match="there is no profile other"):
+        with pytest.raises(UnfitChangeError, match="there is no profile other"):
             await service.domains.add(["one.test"], "other")
         done = await service.domains.add(["one.test"], "parked")
         assert "will not survive a restart" in done.warnings[0]

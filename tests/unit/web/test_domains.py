@@ -12,7 +12,7 @@ from support.worlds.views import cluster
 
 from rrdns.config.lists.listed import ListChange
 from rrdns.model.domains import NO_DOMAINS, DomainMap
-from rrdns.model.errors import NoListError, NotKeptError, UnfitOrderError
+from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import from_text
 from rrdns.model.primaries import WholeState
 from rrdns.model.zones import Profile
@@ -162,7 +162,7 @@ async def test_refusals(
             answer = 409, {"error": "a.test: it comes from domains.txt"}
             assert await _ask(session, method, "/api/v1/domains/a.test") == answer
         for error, status in (
-            (UnfitOrderError("no"), 400),
+            (UnfitChangeError("no"), 400),
             (NoListError("no"), 409),
             (NotKeptError("no"), 503),
         ):
