@@ -1,13 +1,11 @@
 """Keeps the last accepted configuration for the day on which a start finds a broken one."""
 
-import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
 from functools import partial
 from pathlib import Path
 
 from rrdns.model.settings import Config
-from rrdns.process.aside import in_background
 from rrdns.service.lists import DomainLists
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
@@ -15,10 +13,8 @@ from rrdns.service.reloads import Reloads
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.sources.reading import Stamp, stamp
 from rrdns.store.accepted import AcceptedFile
-from rrdns.store.saver import log_trouble
+from rrdns.store.saver import BackgroundSaver
 
-# How soon it is tried again where the disk was full.
-_AGAIN_SECONDS = 5.0
 # What is copied on an average: it takes less than a tenth of a core.
 _FILES_PER_SECOND = 500
 _OCTETS_PER_SECOND = 5_000_000
@@ -38,67 +34,47 @@ class AcceptedConfiguration(Part):
         self._domain_lists = domain_lists
         self._state_directory = state_directory
         self._reloads = reloads
-        self._file: AcceptedFile | None = None
         self._kept: Mapping[str, Stamp | None] = {}
-        self._changed = asyncio.Event()
-        self._saving: asyncio.Future[str | None] | None = None
+        self._saver: BackgroundSaver | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Keep the configuration in force, and each one after it."""
-        self._file = self._state_directory.file(AcceptedFile)
-        if self._file is not None:
-            task = asyncio.create_task(self._run(self._file), name="remember")
-            stack.push_async_callback(self._finish, task)
-            self._changed.set()
+        if (file := self._state_directory.file(AcceptedFile)) is not None:
+            # A reload says which files it read once its configuration is in force.
+            take = partial(self._take, file)
+            self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
+            self._saver.start(stack)
+            self._saver.note_change()
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - its files are what counts
         """Look soon whether other files were accepted."""
-        self._changed.set()
+        if self._saver is not None:
+            self._saver.note_change()
 
-    async def _finish(self, task: "asyncio.Task[None]") -> None:
-        task.cancel()
-        if self._saving is not None:
-            await asyncio.wait({self._saving})
-
-    async def _run(self, file: AcceptedFile) -> None:
-        trouble: str | None = None
-        while True:
-            await self._changed.wait()
-            self._changed.clear()
-            # A reload says which files it read once its configuration is in force.
-            await self._reloads.settled()
-            try:
-                found = await self._keep(file)
-            except Exception as error:
-                found = f"{type(error).__name__}: {error}"
-            if found != trouble:
-                log_trouble(file.path, found)
-            if found is not None:
-                self._kept = {}
-                self._changed.set()
-                await asyncio.sleep(_AGAIN_SECONDS)
-            trouble = found
-
-    async def _keep(self, file: AcceptedFile) -> str | None:
-        """Copy the files in force, if they are other ones; return why that fails."""
-        files, state = self._reloads.files, self._reloads.state
+    def _take(self, file: AcceptedFile) -> Callable[[], None] | None:
+        """Return what copies the files in force, if they are other ones."""
+        files, saver = self._reloads.files, self._saver
         # To compare a hundred thousand files takes milliseconds.
-        if state.stale or files is self._kept or files == self._kept:
+        if saver is None or self._reloads.state.stale or files is self._kept or files == self._kept:
             return None
-        self._kept = files
-        path = self._publisher.config.path
-        copied = [name for name, found in files.items() if not (found and found.is_listing)]
-        counts, domain_lists = self._reloads.counts, self._domain_lists
-        lists = domain_lists.kept_lists.files(self._publisher.config, domain_lists.lists)
-        still = partial(_are_same, files)
-        broken = _absolute(self._reloads.broken_zones)
-        save = in_background(file.save, path, copied, still, counts, lists, broken)
-        self._saving = asyncio.ensure_future(save)
-        trouble = await asyncio.shield(self._saving)
-        # All other files are copied for each change, such as many whole zones.
-        octets = sum(found.octets for name, found in files.items() if found and name not in lists)
-        await asyncio.sleep(len(copied) / _FILES_PER_SECOND + octets / _OCTETS_PER_SECOND)
-        return trouble
+        config, counts, sources = self._publisher.config, self._reloads.counts, self._domain_lists
+        lists, broken = (
+            sources.kept_lists.files(config, sources.lists),
+            [*self._reloads.broken_zones],
+        )
+
+        def write() -> None:
+            copied = [name for name, found in files.items() if not (found and found.is_listing)]
+            # All other files are copied for each change, such as many whole zones.
+            octets = sum(each.octets for name, each in files.items() if each and name not in lists)
+            saver.pause_seconds = len(copied) / _FILES_PER_SECOND + octets / _OCTETS_PER_SECOND
+            self._kept = {}
+            file.save(
+                config.path, copied, partial(_are_same, files), counts, lists, _absolute(broken)
+            )
+            self._kept = files
+
+        return write
 
 
 def _absolute(files: Iterable[str]) -> frozenset[str]:

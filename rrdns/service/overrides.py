@@ -110,7 +110,7 @@ class OperatorOverrides(Part):
 
     # --- changing -----------------------------------------------------------------------------
 
-    async def carry_out(self, request: OverrideRequest) -> Done:
+    async def override(self, request: OverrideRequest) -> Done:
         """Carry out an operator's request; once this returns, answers follow it.
 
         If they do not within some seconds, a warning says so. Raises NoSuchNodeError.

@@ -6,6 +6,7 @@ import time
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack
+from functools import partial
 from itertools import chain, islice
 
 from rrdns.dnssec.changes import has_lost_its_key
@@ -23,6 +24,7 @@ from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.signing import Signing
 from rrdns.service.statedirectory import StateDirectory
+from rrdns.store.saver import BackgroundSaver
 from rrdns.store.seals import SealFile
 from rrdns.table.seals import Task
 from rrdns.table.table import Table
@@ -59,6 +61,7 @@ class DomainSeals(Part):
         # Seals are used between these times: all are checked long before they expire.
         self._from, self._until = 0.0, 0.0
         self._unsaved = 0
+        self._saver: BackgroundSaver | None = None
         self._used: tuple[Seals, object, Seals] = (NO_SEALS, None, NO_SEALS)
         self._wake = asyncio.Event()
         self._is_all_due = False
@@ -71,8 +74,11 @@ class DomainSeals(Part):
         config, now = self._publisher.config, time.time()
         self._from, self._until = now, now + min(_HOUR, config.dnssec.refresh_seconds / 2)
         file = self._state_directory.file(SealFile)
-        if file is not None and config.signed:
-            self._seals = await asyncio.to_thread(file.load, int(self._until))
+        if file is not None:
+            if config.signed:
+                self._seals = await asyncio.to_thread(file.load, int(self._until))
+            self._saver = BackgroundSaver(file.path, lambda: partial(_save, file, self._seals))
+            self._saver.start(stack)
         task = asyncio.create_task(self._keep_sealing(), name="sealing")
         stack.callback(self._apart.close)
         stack.callback(task.cancel)
@@ -199,11 +205,14 @@ class DomainSeals(Part):
         self._from = checked_at
         self._until = checked_at + self._publisher.config.dnssec.refresh_seconds / 2
         await self._change({}, await in_background(task.useless, self._seals))
-        file = self._state_directory.file(SealFile)
-        if file is not None and self._unsaved * _LACKING > len(self._seals):
+        if self._saver is not None and self._unsaved * _LACKING > len(self._seals):
             self._unsaved = 0
-            await in_background(file.save, self._seals)
-            await in_background(give_back_free_pages)
+            self._saver.note_change()
+
+
+def _save(file: SealFile, seals: Seals) -> None:
+    file.save(seals)
+    give_back_free_pages()
 
 
 def _tell_unsigned(names: Sequence[Name]) -> None:

@@ -277,7 +277,7 @@ class Service:
 
         Raises NoSuchNodeError.
         """
-        done = await self.operator_overrides.carry_out(request)
+        done = await self.operator_overrides.override(request)
         if not done.changes:
             return done
         is_shared = self.cluster_member.cluster is not None and done.not_shared is None

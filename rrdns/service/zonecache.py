@@ -3,11 +3,10 @@
 Common files are read again: that takes less time than to read what would be kept of them.
 """
 
-import asyncio
 import json
-import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AsyncExitStack
+from functools import partial
 from pathlib import Path
 
 from rrdns import __version__
@@ -17,20 +16,17 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.shards import Shards, differing
 from rrdns.model.zonemap import ZoneMap, packed_zones
-from rrdns.process.aside import in_background
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.sources.reading import Stamp
 from rrdns.sources.zonefiles import Known, KnownFile
+from rrdns.store.saver import BackgroundSaver
 from rrdns.store.zonecache import MadeZone, ZoneCacheFile
-
-_log = logging.getLogger("rrdns")
 
 # For the device of a file, whose number does not count.
 _NO_DEVICE = 0
-_AGAIN_SECONDS = 10.0
 
 
 class ZoneCache(Part):
@@ -47,63 +43,47 @@ class ZoneCache(Part):
         self._publisher = publisher
         self._state_directory = state_directory
         self._reloads = reloads
-        self._changed = asyncio.Event()
-        self._saving: asyncio.Future[None] | None = None
+        self._saver: BackgroundSaver | None = None
         # The files that were looked at last.
         self._seen: Mapping[str, KnownFile] | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Keep the zones that were read at the start, and those of each reload."""
-        file = self._state_directory.file(ZoneCacheFile)
-        if file is not None:
-            task = asyncio.create_task(self._run(file), name="cache-zones")
-            stack.push_async_callback(self._finish, task)
-            self._changed.set()
+        if (file := self._state_directory.file(ZoneCacheFile)) is not None:
+            # A reload says what it read once its configuration is in force.
+            take = partial(self._take, file)
+            self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
+            self._saver.start(stack)
+            self._saver.note_change()
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - the reload says what it read
         """Look soon whether other files were read."""
-        self._changed.set()
+        if self._saver is not None:
+            self._saver.note_change()
 
-    async def _finish(self, task: "asyncio.Task[None]") -> None:
-        task.cancel()
-        if self._saving is not None:
-            await asyncio.wait({self._saving})
-
-    async def _run(self, file: ZoneCacheFile) -> None:
-        while True:
-            await self._changed.wait()
-            self._changed.clear()
-            # A reload says what it read once its configuration is in force.
-            await self._reloads.settled()
-            known, state = self._reloads.known, self._reloads.state
-            # A zone from a primary may change each second, beside a hundred thousand files.
-            if known.files is self._seen:
-                continue
-            if not state.stale and (known.files or self._kept):
-                self._seen = known.files
-                zones = packed_zones(self._publisher.config.zones)
-                self._saving = asyncio.ensure_future(in_background(self._save, file, known, zones))
-                await asyncio.shield(self._saving)
-                if self._seen is None:
-                    # The disk may take it later.
-                    asyncio.get_running_loop().call_later(_AGAIN_SECONDS, self._changed.set)
+    def _take(self, file: ZoneCacheFile) -> Callable[[], None] | None:
+        known = self._reloads.known
+        # A zone from a primary may change each second, beside a hundred thousand files.
+        if (
+            known.files is self._seen
+            or self._reloads.state.stale
+            or not (known.files or self._kept)
+        ):
+            return None
+        return partial(self._save, file, known, packed_zones(self._publisher.config.zones))
 
     def _save(self, file: ZoneCacheFile, known: Known, zones: Mapping[Name, bytes]) -> None:
         """Write down what differs from the last time."""
         files = {name: each for name, each in known.files.items() if _can_be_kept(name, each)}
-        changed = differing(self._kept, files)
-        if not changed:
-            return
-        rows = (_row(name, files[name], known.earlier, zones) for name in changed if name in files)
-        new = (row for row in rows if row is not None)
-        try:
-            file.save(_about(known.earlier.terms), new, changed if self._kept else None)
+        if changed := differing(self._kept, files):
+            rows = (
+                _row(each, files[each], known.earlier, zones) for each in changed if each in files
+            )
+            # It is a cache: whatever goes wrong with it, it is written anew then.
+            kept, self._kept = self._kept, {}
+            file.save(_about(known.earlier.terms), filter(None, rows), changed if kept else None)
             self._kept = files
-        except Exception as error:
-            # It is a cache: whatever is wrong with it, it is written anew later.
-            self._kept, self._seen = {}, None
-            why = getattr(error, "strerror", None) or error
-            _log.warning("event=save_failed file=%s: %s", file.path, why)
+        self._seen = known.files
 
 
 def kept_zones(directory: Path) -> Known:

@@ -7,11 +7,11 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, fields
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rrdns.config.lists.shrinking import Counts
 from rrdns.model.dataclasses import dataclass
-from rrdns.store.files import replace_file
+from rrdns.store.jsonfiles import read_json, write_json
 from rrdns.store.lists import ListFiles
 
 if TYPE_CHECKING:
@@ -80,13 +80,13 @@ class AcceptedFile:
         counts: Counts,
         lists: Mapping[str, str] = NO_LISTS,
         broken: Collection[str] = (),
-    ) -> str | None:
+    ) -> None:
         """Keep a configuration's files in place of what was kept; blocks for a while.
 
         `still` tells, once all are copied, whether they are the ones that were accepted. `counts`
         stand in a file of their own, which a start reads in no time. Of the `lists` of domains, by
         their files, only the names are kept: see `ListFiles`. Of `broken` files the older copies
-        stay, since their zones stay as they were. Returns why it failed, else None.
+        stay, since their zones stay as they were. Raises OSError.
         """
         import zipfile
 
@@ -117,22 +117,21 @@ class AcceptedFile:
                 os.fsync(file.fileno())
             if still():
                 temporary.replace(self.path)
-                replace_file(self._counts_path, json.dumps({**about, **asdict(counts)}))
-        except (OSError, ValueError) as error:
-            return getattr(error, "strerror", None) or str(error)
+                write_json(self._counts_path, {**about, **asdict(counts)})
         finally:
             with suppress(OSError):
                 temporary.unlink(missing_ok=True)
-        return None
 
     def counts(self, configuration: str) -> Counts | None:
         """Return how much a configuration had; None where that is not known."""
+
+        def make(found: dict[str, Any]) -> Counts | None:
+            is_its = found["configuration"] == configuration
+            return Counts(*(int(found[each.name]) for each in fields(Counts))) if is_its else None
+
         try:
-            found = json.loads(self._counts_path.read_bytes())
-            if found["format"] != _FORMAT or found["configuration"] != configuration:
-                return None
-            return Counts(*(int(found[each.name]) for each in fields(Counts)))
-        except (OSError, ValueError, KeyError, TypeError):
+            return read_json(self._counts_path, make)
+        except (OSError, ValueError):
             return None
 
     def load(self, configuration: str, some: Collection[str] | None = None) -> Accepted | None:

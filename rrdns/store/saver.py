@@ -3,16 +3,17 @@
 import asyncio
 import logging
 import threading
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from rrdns.process.aside import aside
+from rrdns.process.aside import aside, in_background
 
 _log = logging.getLogger("rrdns.store")
 
 _RETRY_SECONDS = 2.0
+_RETRY_LARGE_SECONDS = 5.0
 
 T = TypeVar("T")
 
@@ -49,9 +50,11 @@ class Saver(Generic[T]):
         self.path = path
         self._take = take
         self._write = write
-        self._pause_seconds = pause_seconds
+        self.pause_seconds = pause_seconds
         self._regular_seconds = regular_seconds
         self._log = log
+        self._retry_seconds = _RETRY_SECONDS
+        self._in_thread = aside
         self._changed = asyncio.Event()
         self._is_open = False
         self._waiting: list[asyncio.Future[str | None]] = []
@@ -83,18 +86,21 @@ class Saver(Generic[T]):
 
     async def _run(self) -> None:
         while True:
-            seconds = self._regular_seconds if self.trouble is None else _RETRY_SECONDS
+            seconds = self._regular_seconds if self.trouble is None else self._retry_seconds
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
                     await self._changed.wait()
             await self._save()
-            await asyncio.sleep(self._pause_seconds)
+            await asyncio.sleep(self.pause_seconds)
 
     async def _save(self) -> None:
         self._changed.clear()
+        await self._keep(self._take())
+
+    async def _keep(self, value: T) -> None:
         self._taken += 1
-        value, count = self._take(), len(self._waiting)
-        trouble = await aside(self._write_down, value, self._taken)
+        count = len(self._waiting)
+        trouble = await self._in_thread(self._write_down, value, self._taken)
         if trouble is None:
             self.saved, self._is_open = value, self._changed.is_set()
         before, self.trouble = self.trouble, trouble
@@ -115,3 +121,38 @@ class Saver(Generic[T]):
                     return getattr(error, "strerror", None) or repr(error)
                 self._written = number
         return None
+
+
+async def _at_once() -> None:
+    pass
+
+
+class BackgroundSaver(Saver[Callable[[], None] | None]):
+    """For large files: they are written in spare time, and the end begins no write.
+
+    `take` is called once `settled` has returned. It returns what writes the file, or None if the
+    file is new enough.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        take: Callable[[], Callable[[], None] | None],
+        settled: Callable[[], Awaitable[None]] = _at_once,
+    ) -> None:
+        super().__init__(path, take, lambda write: write and write(), pause_seconds=0.0)
+        self._retry_seconds, self._in_thread = _RETRY_LARGE_SECONDS, in_background
+        self._settled = settled
+        self._under_way: asyncio.Task[None] | None = None
+
+    async def _finish(self, task: "asyncio.Task[None]") -> None:
+        task.cancel()
+        if self._under_way is not None:
+            await asyncio.wait({self._under_way})
+
+    async def _save(self) -> None:
+        await self._settled()
+        self._changed.clear()
+        if (write := self._take()) is not None:
+            self._under_way = asyncio.create_task(self._keep(write))
+            await asyncio.shield(self._under_way)

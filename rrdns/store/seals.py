@@ -20,7 +20,7 @@ class SealFile:
     """The file `seals` of a state directory: the records of `model.seals`, and a digest."""
 
     def __init__(self, directory: Path) -> None:
-        self._path = directory / FILE_NAME
+        self.path = directory / FILE_NAME
 
     def load(self, unix_time: int) -> Seals:
         """Return the seals whose signatures are valid at this time and later.
@@ -28,34 +28,31 @@ class SealFile:
         Without them all is signed anew, so a damaged file is no more than logged.
         """
         try:
-            octets = self._path.read_bytes()
+            octets = self.path.read_bytes()
         except FileNotFoundError:
             return NO_SEALS
         except OSError as error:
-            _log.warning("event=seals_unreadable file=%s: %s", self._path, error.strerror)
+            _log.warning("event=seals_unreadable file=%s: %s", self.path, error.strerror)
             return NO_SEALS
         body = octets[:-_DIGEST_OCTETS]
         if not octets.startswith(_FORMAT) or octets[len(body) :] != _digest(body):
             _log.warning(
                 "event=seals_unreadable file=%s: it is damaged; all domains are signed anew",
-                self._path,
+                self.path,
             )
             return NO_SEALS
         records = [record for record in _records(body) if _end(record) > unix_time]
         return Seals.of(records, len(records))
 
     def save(self, seals: Seals) -> None:
-        """Replace the file; a failure is logged."""
+        """Replace the file. Raises OSError."""
         # There is one copy in memory, and no other beside it.
         content = bytearray(_FORMAT)
         for record in seals:
             content += len(record).to_bytes(_LENGTH_OCTETS, "big")
             content += record
         content += _digest(content)
-        try:
-            replace_file(self._path, content)
-        except OSError as error:
-            _log.error("event=save_failed file=%s: %s", self._path, error.strerror)
+        replace_file(self.path, content)
 
 
 def _digest(body: bytes | bytearray) -> bytes:

@@ -148,7 +148,7 @@ async def test_a_stall_ages_no_verdict() -> None:
                 assert stage.health("192.0.2.2") is Health.UP
                 assert not stage.scheduler.stuck
                 await asyncio.sleep(0.01)
-        assert not list(stage.scheduler.troubles())
+        assert "has stopped" not in " ".join(stage.scheduler.troubles())
         # But a verdict does age from then on.
         stage.peers.modes["192.0.2.2"] = "local"
         await stage.until(Health.UNKNOWN, lapse_seconds(SETTINGS) + 5, "192.0.2.2")

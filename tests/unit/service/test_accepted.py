@@ -2,6 +2,7 @@
 
 import time
 from contextlib import AsyncExitStack
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -23,7 +24,9 @@ async def test_many_files_are_not_copied_again_at_once(monkeypatch: pytest.Monke
         pass
 
     publisher: Any = SimpleNamespace(config=SimpleNamespace(path="rrdns.yaml"))
-    state_directory: Any = SimpleNamespace(file=lambda _: SimpleNamespace(save=save))
+    state_directory: Any = SimpleNamespace(
+        file=lambda _: SimpleNamespace(save=save, path=Path("accepted.zip"))
+    )
     reloads: Any = SimpleNamespace(
         state=SimpleNamespace(stale=False), settled=settled, counts=None, broken_zones={}
     )
@@ -45,20 +48,18 @@ async def test_a_copy_that_fails_is_made_again(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO")
-    monkeypatch.setattr(accepted, "_AGAIN_SECONDS", 0.01)
-    ends: list[str | Exception | None] = ["no space", "no space", TypeError("odd"), None]
+    monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.01)
+    ends = [OSError(28, "no space"), OSError(28, "no space"), TypeError("odd"), None]
 
-    def save(*_: object) -> str | None:
-        end = ends.pop(0)
-        if isinstance(end, Exception):
+    def save(*_: object) -> None:
+        if end := ends.pop(0):
             raise end
-        return end
 
     async def settled() -> None:
         pass
 
     publisher: Any = SimpleNamespace(config=SimpleNamespace(path="rrdns.yaml"))
-    file = SimpleNamespace(save=save, path="accepted.zip")
+    file = SimpleNamespace(save=save, path=Path("accepted.zip"))
     state_directory: Any = SimpleNamespace(file=lambda _: file)
     reloads: Any = SimpleNamespace(
         state=SimpleNamespace(stale=False),

@@ -172,3 +172,16 @@ async def test_a_failure_is_told_and_tried_again(
     await until(lambda: len(publisher.table.snapshot.seals) == 40)
     assert "event=sealing_failed" in caplog.text
     assert world.signing.failures == 1
+
+
+async def test_seals_that_the_disk_did_not_take_are_written_later(world, monkeypatch, caplog):
+    monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.01)
+    caplog.set_level("INFO")
+    file = world.directory / "seals"
+    file.mkdir()
+    await world.start()
+    await until(lambda: f"event=save_failed file={file}:" in caplog.text)
+    file.rmdir()
+    await until(lambda: f"event=save_works_again file={file}" in caplog.text)
+    assert len(module.SealFile(world.directory).load(0)) == len(NAMES)
+    assert caplog.text.count(f"event=save_failed file={file}:") == 1

@@ -139,7 +139,7 @@ def test_a_cache_that_says_nothing_of_itself_is_not_used(tmp_path: Path, about: 
 async def test_a_full_disk_is_told_and_all_is_kept_later(
     stage: Stage, zones: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(zonecache, "_AGAIN_SECONDS", 0.1)
+    monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.1)
     real = ZoneCacheFile.save
 
     def save(*_: object) -> None:

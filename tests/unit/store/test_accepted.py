@@ -96,7 +96,8 @@ def test_trouble_is_logged_and_harms_nobody(
     tmp_path: Path, files: list[str], caplog: pytest.LogCaptureFixture
 ) -> None:
     lost = AcceptedFile(tmp_path / "missing")
-    assert lost.save(HERE, files, lambda: True, COUNTS) == "No such file or directory"
+    with pytest.raises(FileNotFoundError):
+        lost.save(HERE, files, lambda: True, COUNTS)
     archive = AcceptedFile(tmp_path)
     (tmp_path / "accepted.zip").write_bytes(b"no archive")
     assert archive.load(HERE) is None

@@ -35,5 +35,5 @@ def test_a_damaged_file_is_of_no_use(tmp_path: Path, caplog: pytest.LogCaptureFi
     (tmp_path / "seals").unlink()
     (tmp_path / "seals").mkdir()
     assert not file.load(0)
-    file.save(NO_SEALS)
-    assert "event=save_failed" in caplog.text
+    with pytest.raises(IsADirectoryError):
+        file.save(NO_SEALS)
