@@ -96,6 +96,8 @@ class _Pages:
 
     async def metrics(self, request: Request) -> Reply:
         accept = request.headers.get("accept", "")
+        # The library repeats a part of it in the reply's header.
+        accept = accept if accept.isascii() else ""
 
         async def make() -> Reply:
             content_type, slices = self._exposition.render(self._backend.view(), accept)

@@ -59,6 +59,7 @@ class Connections:
         self._handler = handler
         self._bounds = bounds
         self._server: asyncio.Server | None = None
+        self._is_closed = False
         self._tasks = Tasks()
         # The longest idle one comes first.
         self._timers: dict[_Client, asyncio.TimerHandle | None] = {}
@@ -72,9 +73,9 @@ class Connections:
 
     async def close(self) -> None:
         """Close the socket and all connections; requests under way have two seconds to end."""
-        server, self._server = self._server, None
-        if server is not None:
-            server.close()
+        self._is_closed = True
+        if self._server is not None:
+            self._server.close()
         for client in [*self._timers]:
             if client.is_idle:
                 self._cut(client)
@@ -114,7 +115,7 @@ class Connections:
             self._cut(client)
 
     async def _answer_all(self, client: "_Client") -> None:
-        while self._server is not None and (request := await client.request()):
+        while not self._is_closed and (request := await client.request()):
             if client not in self._timers:
                 return
             self._allow(client, self._bounds and self._bounds.request_seconds)

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from collections.abc import Sequence
 from dataclasses import asdict
 from heapq import nsmallest
@@ -83,7 +84,7 @@ class _Domains:
 
     async def page(self, request: Request) -> Reply:
         after, limit = request.asked("after"), request.query.get("limit", [str(DEFAULT_LIMIT)])[0]
-        if not (limit.isascii() and limit.isdigit() and 1 <= int(limit) <= MAX_LIMIT):
+        if not (re.fullmatch("[0-9]{1,20}", limit) and 1 <= int(limit) <= MAX_LIMIT):
             text = f"limit must be a whole number from 1 to {MAX_LIMIT}"
             return error_reply(400, text)
         try:

@@ -182,3 +182,20 @@ async def test_a_file_name_that_is_no_utf_8_stands_in_pages() -> None:
         for path in ("/", "/healthz"):
             async with session.get(path) as response:
                 assert "zones/B\\udcfccher.zone" in await response.text()
+
+
+@pytest.mark.parametrize(
+    ("path", "accept", "status"),
+    [
+        ("/metrics", "application/openmetrics-text;version=1.0.0.\u00e9", 200),
+        (f"/api/v1/domains?limit={'9' * 5000}", "*/*", 400),
+    ],
+    ids=["version", "limit"],
+)
+async def test_odd_numbers_are_no_fault_of_ours(path, accept, status, caplog):
+    async with (
+        tcp_client(FakeBackend(cluster())) as session,
+        session.get(path, headers={"Accept": accept}) as response,
+    ):
+        assert response.status == status
+    assert not caplog.records
