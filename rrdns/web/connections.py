@@ -26,6 +26,8 @@ _log = logging.getLogger("rrdns.http")
 _MAX_HEAD_OCTETS = 32 * 1024
 # So much is parsed before other clients have their turn.
 _READ_OCTETS = 16 * 1024
+# A page of many megabytes leaves in pieces, so that no client gets a copy of all of it.
+_WRITE_OCTETS = 128 * 1024
 _CLOSE_SECONDS = 2.0
 # h11 quotes what it refuses.
 _WHY_LETTERS = 200
@@ -148,7 +150,7 @@ class _Client:
 
     @property
     def is_idle(self) -> bool:
-        is_asking = self._http.our_state is h11.SEND_RESPONSE
+        is_asking = self._http.our_state in (h11.SEND_RESPONSE, h11.SEND_BODY)
         return not is_asking and not self.writer.transport.get_write_buffer_size()
 
     async def request(self) -> Request | None:
@@ -172,7 +174,12 @@ class _Client:
             reason=HTTPStatus(reply.status).phrase,
             headers=[*reply.headers.items(), *more.items()],
         )
-        self._write(head, h11.Data(b"" if is_head else reply.body), h11.EndOfMessage())
+        body = b"" if is_head else reply.body
+        self._write(head, h11.Data(body[:_WRITE_OCTETS]))
+        for start in range(_WRITE_OCTETS, len(body), _WRITE_OCTETS):
+            await self.writer.drain()
+            self._write(h11.Data(body[start : start + _WRITE_OCTETS]))
+        self._write(h11.EndOfMessage())
         await self.writer.drain()
 
     async def refuse(self, why: str) -> None:
