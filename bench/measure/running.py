@@ -1,5 +1,6 @@
 """A server under measurement: started, checked to give the right answers, loaded, stopped."""
 
+import itertools
 import os
 import random
 import signal
@@ -32,6 +33,8 @@ _PATIENCE_SECONDS = 20.0
 _END_SECONDS = 10.0
 # The tests take theirs above.
 _PORTS = range(10_000, 12_000)
+# In turn, because a port that was given may not be bound yet.
+_turns = itertools.count(random.SystemRandom().randrange(len(_PORTS)))
 _IN_MEMORY = Path("/dev/shm")
 
 
@@ -152,7 +155,7 @@ def free_port() -> int:
     Linux gives clients the ports from 32768 on.
     """
     while True:
-        port = random.choice(_PORTS)
+        port = _PORTS[next(_turns) % len(_PORTS)]
         try:
             for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
                 with socket.socket(socket.AF_INET, kind) as one:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
+from support.machines.ports import free_port
 from support.stages.control_stub import ControlStub, control_stub
 from support.stages.verbs import CONFIGURATION, NODE_ADDRESSES, Rrdns, SmtpNode, start_node
 
@@ -14,7 +15,7 @@ from rrdns.cli import cli
 @pytest.fixture
 def smtp_node() -> Iterator[SmtpNode]:
     """A node of the demo that listens on NODE_ADDRESSES."""
-    with start_node("server1", "0", *NODE_ADDRESSES) as process:
+    with start_node("server1", str(free_port(NODE_ADDRESSES[0])), *NODE_ADDRESSES) as process:
         assert process.stdout is not None
         word, port = process.stdout.readline().split()
         assert word == "listening"

@@ -9,6 +9,7 @@ from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
+from support.machines.ports import free_port
 
 
 class Answering(asyncio.DatagramProtocol):
@@ -45,7 +46,7 @@ class Answering(asyncio.DatagramProtocol):
 async def answering(snapshot: Snapshot, address: str = "127.53.1.1") -> AsyncIterator[Answering]:
     """Listen over UDP and TCP on one free port while the block runs."""
     made = Answering(snapshot)
-    async with await asyncio.start_server(made.serve, address, 0) as server:
+    async with await asyncio.start_server(made.serve, address, free_port(address)) as server:
         made.endpoint = Endpoint(*server.sockets[0].getsockname())
         loop = asyncio.get_running_loop()
         transport, _ = await loop.create_datagram_endpoint(

@@ -12,6 +12,7 @@ from rrdns.model.settings import Endpoint
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.service.service import Service
 from rrdns.sources.files import Loaded, load
+from support.machines.ports import free_port
 from support.smtp.peers import Handler, script
 from support.wire.accepting import accepting
 from support.wire.queries import make_query
@@ -70,9 +71,8 @@ class Peers:
                 await self.handlers[address](reader, writer)
 
         self.handlers[address] = handler
-        server = await asyncio.start_server(accepting(talk), address, self.port)
-        self.port = server.sockets[0].getsockname()[1]
-        self._servers.append(server)
+        self.port = self.port or free_port(address)
+        self._servers.append(await asyncio.start_server(accepting(talk), address, self.port))
 
     def close(self) -> None:
         for server in self._servers:

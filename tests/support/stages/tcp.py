@@ -18,6 +18,7 @@ from rrdns.server.desk import MissDesk
 from rrdns.server.tcp import TcpServer
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
+from support.machines.ports import free_port
 from support.stages.executors import require_native
 from support.waiting import until
 from support.worlds.tables import TCP4, TCP6, usual
@@ -82,7 +83,7 @@ async def serving(
 ) -> AsyncIterator[Stage]:
     server = make_server(kind, limits, compile_table(snapshot, 1), threads)
     listener = socket.create_server(
-        (address, 0), family=socket.AF_INET6 if ":" in address else socket.AF_INET
+        (address, free_port(address)), family=socket.AF_INET6 if ":" in address else socket.AF_INET
     )
     await server.start([(listener, TCP6 if ":" in address else TCP4)])
     stage = Stage(server, listener.getsockname()[:2])

@@ -7,6 +7,7 @@ import socket
 from functools import partial
 
 import pytest
+from support.machines.ports import free_port
 from support.stages.verbs import NODE_ADDRESSES, SmtpNode, start_node
 from support.waiting import wait_until
 
@@ -56,7 +57,7 @@ def test_it_ends_with_its_standard_input(smtp_node: SmtpNode) -> None:
 
 
 def test_a_busy_port_is_told_in_one_line() -> None:
-    with socket.create_server((NODE_ADDRESSES[0], 0)) as owner:
+    with socket.create_server((NODE_ADDRESSES[0], free_port(NODE_ADDRESSES[0]))) as owner:
         port = owner.getsockname()[1]
         with start_node("server1", str(port), *NODE_ADDRESSES) as process:
             output, _ = process.communicate(timeout=20)

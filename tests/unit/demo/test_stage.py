@@ -5,6 +5,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from support.machines.ports import free_port
 
 from rrdns.demo.stage import (
     ADDRESSES,
@@ -55,7 +56,7 @@ def test_the_trust_anchor_is_the_key_of_the_zone(tmp_path: Path) -> None:
 
 
 def test_a_taken_port_for_http_is_told() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as owner:
+    with socket.create_server(("127.0.0.1", free_port())) as owner:
         port = owner.getsockname()[1]
         with pytest.raises(StartError, match=f"cannot serve HTTP on 127.0.0.1:{port}: Address"):
             _check_http(port)

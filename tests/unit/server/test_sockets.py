@@ -88,11 +88,10 @@ def test_without_the_privilege_the_buffer_is_what_the_kernel_lets(
 @pytest.mark.parametrize("kind", [socket.SOCK_STREAM, socket.SOCK_DGRAM])
 def test_a_busy_port_is_one_line_and_leaves_nothing_bound(kind: int) -> None:
     with closing(socket.socket(socket.AF_INET, kind)) as owner:
-        owner.bind(("127.0.0.1", 0))
+        port, other = free_port(), free_port()
+        owner.bind(("127.0.0.1", port))
         if kind == socket.SOCK_STREAM:
             owner.listen()
-        port = owner.getsockname()[1]
-        other = free_port()
         with pytest.raises(StartError) as refused:
             bind_all([Endpoint("127.0.0.1", other), Endpoint("127.0.0.1", port)])
         assert str(refused.value) == (

@@ -4,6 +4,7 @@ import signal
 import socket
 
 import pytest
+from support.machines.ports import free_port
 from support.smtp.peers import silent
 from support.stages.service import GREETS, REFUSES, Stage
 from support.waiting import until
@@ -25,7 +26,7 @@ async def test_answers_after_the_first_round_and_stops_clean(stage: Stage) -> No
     await stage.peers.add("127.0.4.1")
     await stage.peers.add("127.0.4.2", REFUSES)
     stage.write("127.0.4.1", "127.0.4.2")
-    async with stage.running() as service:
+    async with stage.running(listen=(Endpoint("127.0.0.1", free_port()),)) as service:
         workers = cores() if available() == "native" else 1
         # The very first answer knows who is down.
         assert await stage.addresses() == {"127.0.4.1"}
@@ -94,7 +95,7 @@ async def test_a_stop_during_the_first_round_does_not_wait_for_it(stage: Stage) 
 
 async def test_a_busy_port_is_told_and_leaves_no_control_socket(stage: Stage) -> None:
     stage.write("127.0.4.1", check="none")
-    with socket.create_server(("127.0.0.1", 0)) as owner:
+    with socket.create_server(("127.0.0.1", free_port())) as owner:
         port = owner.getsockname()[1]
         with pytest.raises(StartError, match=f"cannot listen on 127.0.0.1:{port}"):
             await serve(stage.loaded(listen=(Endpoint("127.0.0.1", port),)), notify=False)

@@ -5,6 +5,7 @@ import socket
 
 import dns.message
 import dns.rrset
+from support.machines.ports import free_port
 
 from rrdns.dnssec.keys import tag_of
 from rrdns.model.names import from_text
@@ -41,7 +42,7 @@ async def test_it_asks_over_udp_and_over_tcp() -> None:
         question, client = await asyncio.get_running_loop().sock_recvfrom(connection, 4096)
         connection.sendto(_answer(question), client)
 
-    async with await asyncio.start_server(serve, "127.53.0.2", 0) as server:
+    async with await asyncio.start_server(serve, "127.53.0.2", free_port("127.53.0.2")) as server:
         where = Endpoint(*server.sockets[0].getsockname())
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as datagrams:
             datagrams.setblocking(False)
@@ -58,7 +59,7 @@ async def test_it_asks_over_udp_and_over_tcp() -> None:
 
 async def test_nobody_there_is_none() -> None:
     with socket.socket() as busy:
-        busy.bind(("127.0.0.1", 0))
+        busy.bind(("127.0.0.1", free_port()))
         where = Endpoint(*busy.getsockname())
         assert await ask_server(where, APEX, SOA) is None
         assert await ask_server(where, APEX, SOA, over_tcp=True) is None

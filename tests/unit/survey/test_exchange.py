@@ -7,6 +7,7 @@ import dns.flags
 import dns.message
 import dns.rcode
 import pytest
+from support.machines.ports import free_port
 
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
@@ -73,7 +74,7 @@ async def test_a_truncated_reply_is_fetched_over_tcp() -> None:
         writer.write(len(reply).to_bytes(2, "big") + reply)
         writer.close()
 
-    async with await asyncio.start_server(serve, "127.53.0.1", 0) as server:
+    async with await asyncio.start_server(serve, "127.53.0.1", free_port("127.53.0.1")) as server:
         where = Endpoint(*server.sockets[0].getsockname())
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as datagrams:
             datagrams.setblocking(False)
@@ -86,7 +87,7 @@ async def test_a_truncated_reply_is_fetched_over_tcp() -> None:
 
 async def test_nobody_there_is_no_reply() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
-        silent.bind(("127.0.0.1", 0))
+        silent.bind(("127.0.0.1", free_port()))
         where = Endpoint(*silent.getsockname())
         assert await exchange(QUESTION, where, 0.01) is None
     assert await exchange(QUESTION, where, 30) is None
@@ -99,7 +100,7 @@ def test_the_interface_of_a_link_local_resolver_is_heeded():
 
 async def test_what_this_machine_knows_of_a_silence_is_told() -> None:
     with socket.socket() as busy, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
-        busy.bind(("127.0.0.1", 0))
+        busy.bind(("127.0.0.1", free_port()))
         where = Endpoint(*busy.getsockname())
         for over_tcp in (False, True):
             why = await what_fails(QUESTION, where, 30, over_tcp=over_tcp)

@@ -7,6 +7,7 @@ import stat
 from pathlib import Path
 
 import pytest
+from support.machines.ports import free_port
 
 from rrdns.model.errors import StartError
 from rrdns.model.settings import Endpoint
@@ -32,8 +33,13 @@ def test_port_0_takes_a_free_one_and_tells_it(address: str) -> None:
     assert found.address == address
     socket.create_connection((found.address, found.port)).close()
     bound.close()
+
+
+def test_a_closed_port_takes_no_connection() -> None:
+    port = free_port()
+    bind_tcp(Endpoint("127.0.0.1", port)).close()
     with pytest.raises(ConnectionRefusedError):
-        socket.create_connection((found.address, found.port))
+        socket.create_connection(("127.0.0.1", port))
 
 
 def test_a_busy_port_is_one_clear_line() -> None:
