@@ -9,16 +9,17 @@ import io
 import pickle
 import struct
 import sys
-from collections.abc import Callable, Mapping
-from dataclasses import field
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import field, fields
 from enum import Enum
+from operator import attrgetter
 from typing import Any, Final
 
 from rrdns.health import state
 from rrdns.health.state import TargetState
 from rrdns.model import targets
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.targets import Reason, Target, TargetKey
+from rrdns.model.targets import Check, ProbeResult, Reason, Target, TargetKey, Verdict
 
 _LENGTH: Final = struct.Struct("!I")
 _MOST_OCTETS: Final = 256 * 1024 * 1024
@@ -95,7 +96,8 @@ class Channel(asyncio.Protocol):
     def send(self, message: Watch | Hurry | Report) -> None:
         """Send a message; never blocks."""
         if self._transport is not None:
-            data = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
+            plain = _plain(message) if type(message) is Report else message
+            data = pickle.dumps(plain, pickle.HIGHEST_PROTOCOL)
             self._transport.write(_LENGTH.pack(len(data)) + data)
 
     def close(self) -> None:
@@ -122,12 +124,43 @@ class Channel(asyncio.Protocol):
                 return
             message = bytes(received[_LENGTH.size : end])
             del received[:end]
-            self._on_message(_Reader(io.BytesIO(message)).load())
+            found = _Reader(io.BytesIO(message)).load()
+            self._on_message(_report(*found) if type(found) is tuple else found)
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         """Report that the other end is closed."""
         self._transport = None
         self._on_lost()
+
+
+# A verdict waits for its report, and a pickle takes longer to find a class or a member of an
+# enumeration than to read all values. So the states of a report travel as plain tuples.
+_OF_STATE: Final = attrgetter(*(each.name for each in fields(TargetState)))
+_OF_RESULT: Final = attrgetter(*(each.name for each in fields(ProbeResult)))
+_CHECKS: Final = {each.value: each for each in Check}
+_VERDICTS: Final = {each.value: each for each in Verdict}
+_REASONS: Final = {each.value: each for each in Reason}
+
+
+def _plain(report: Report) -> tuple[Any, ...]:
+    states = []
+    for (address, port, check), each in report.states.items():
+        verdict, since, successes, failures, last, *rest = _OF_STATE(each)
+        last = last and (str(last.reason), *_OF_RESULT(last)[1:])
+        states.append(
+            (address, port, str(check), str(verdict), since, successes, failures, last, rest)
+        )
+    return states, report.failures, report.voided, report.troubles, report.log
+
+
+def _report(plain: Iterable[tuple[Any, ...]], *others: Any) -> Report:
+    states = {}
+    for address, port, check, verdict, since, successes, failures, last, rest in plain:
+        result = last and ProbeResult(_REASONS[last[0]], *last[1:])
+        states[TargetKey(address, port, _CHECKS[check])] = TargetState(
+            _VERDICTS[verdict], since, successes, failures, result, *rest
+        )
+    return Report(states, *others)
 
 
 _CLASSES: Final = {

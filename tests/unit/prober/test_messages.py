@@ -5,13 +5,23 @@ import io
 import pickle
 import socket
 import struct
+from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from support.waiting import until
 
-from rrdns.health.state import new_state, step
-from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, TlsSession
+from rrdns.health.state import Fit, TargetState, new_state, step
+from rrdns.model.targets import (
+    ProbeResult,
+    ProbeSettings,
+    Reason,
+    Target,
+    TlsaRecords,
+    TlsSession,
+    Verdict,
+)
 from rrdns.prober.messages import Channel, Line, Report, Watch, _Reader
 
 TARGET = Target("192.0.2.1", ProbeSettings(), "mx1.example.com")
@@ -19,7 +29,7 @@ RESULT = ProbeResult(
     Reason.TLS, "tls", 220, "no", {"connect": 0.1}, TlsSession("TLSv1.3", "X", ("a",), 1.5)
 )
 STATE = step(new_state(1.0), RESULT, 2.0, TARGET.settings)
-ORDER = Watch((TARGET,), {TARGET.key: "server1/primary"}, True, 5, {TARGET.key: STATE}, None, 20)
+WATCH = Watch((TARGET,), {TARGET.key: "server1/primary"}, True, 5, {TARGET.key: STATE}, None, 20)
 REPORT = Report(
     {TARGET.key: STATE},
     {(TARGET.key, Reason.TLS): 1},
@@ -52,7 +62,7 @@ async def test_messages_arrive_whole_and_in_order() -> None:
     assert not ends.ours.is_clear
     await ends.connect()
     large = Watch(tuple(Target(f"192.0.2.{n}", ProbeSettings()) for n in range(9999)), {}, False, 1)
-    sent: list[Watch | Report] = [ORDER, large, REPORT]
+    sent: list[Watch | Report] = [WATCH, large, REPORT]
     for message in sent:
         ends.ours.send(message)
     await until(lambda: len(ends.got) == 3)
@@ -60,8 +70,22 @@ async def test_messages_arrive_whole_and_in_order() -> None:
     assert ends.ours.is_clear
     ends.theirs.close()
     await until(lambda: ends.lost == 2)
-    ends.ours.send(ORDER)
+    ends.ours.send(WATCH)
     ends.ours.close()
+
+
+def test_every_field_of_a_state_arrives_with_its_type() -> None:
+    result = replace(RESULT, tlsa=(TlsaRecords("mx1.example.com", (b"\3\1\1",)),))
+    full = TargetState(Verdict.DOWN, 1.0, 2, 3, result, 4.0, True, 5.0, {"mx1": Fit(1, 2, True)})
+    other = TARGET.key._replace(port=587)
+    sent = replace(REPORT, states={TARGET.key: full, other: new_state(1.0)})
+    written, got = bytearray(), []
+    channel = Channel(got.append, list)
+    channel._transport = SimpleNamespace(write=written.extend)
+    channel.send(sent)
+    channel.data_received(written)
+    # A text is equal to the member of an enumeration, and a tuple to a named one.
+    assert repr(got) == repr([sent])
 
 
 async def test_a_length_out_of_bounds_ends_the_channel() -> None:
