@@ -65,10 +65,16 @@ class Agenda(Generic[Key]):
 
         Some targets start at the same moment, because probes that wake the process one by one take
         twice the CPU time. Where that many are planned at all moments, starts are spread.
+
+        Narrow limits are those of short intervals, as when a change is being confirmed. These start
+        between the moments of the others, so that a verdict does not wait behind routine probes.
         """
-        first = math.ceil(earliest * _SLOTS_PER_SECOND)
-        if first > latest * _SLOTS_PER_SECOND:
+        if (latest - earliest) * _SLOTS_PER_SECOND < 1:
+            between = (math.ceil(earliest * _SLOTS_PER_SECOND - 0.5) + 0.5) / _SLOTS_PER_SECOND
+            if between <= latest and self._load[_slot(between)] < _TOGETHER:
+                return between
             return earliest + (latest - earliest) * toss
+        first = math.ceil(earliest * _SLOTS_PER_SECOND)
         slots = range(first, max(first + 1, _slot(latest)))
         place = toss * len(slots)
         turn = int(place)

@@ -93,8 +93,18 @@ def test_a_start_is_placed_where_others_are() -> None:
     assert {agenda.place(1.02, 1.41, toss / 10) for toss in range(10)} == {1.2}
     taken(agenda, 1.26)
     assert agenda.place(1.02, 1.41, 0.0) == 1.3
-    # No tenth of a second begins within the limits.
-    assert agenda.place(1.02, 1.08, 0.5) == pytest.approx(1.05)
+
+
+def test_short_intervals_start_together_between_the_routine_probes() -> None:
+    agenda: Agenda[TargetKey] = Agenda()
+    agenda.plan(key(1), 1.1)
+    assert {agenda.place(1.04, 1.11, toss / 10) for toss in range(10)} == {1.05}
+    assert agenda.place(1.09, 1.16, 0.0) == 1.15
+    # No such moment is within the limits.
+    assert agenda.place(1.06, 1.11, 0.2) == pytest.approx(1.07)
+    for number in range(32):
+        agenda.plan(key(number), 1.05)
+    assert agenda.place(1.04, 1.09, 0.8) == pytest.approx(1.08)
 
 
 def test_many_starts_are_spread() -> None:
