@@ -38,9 +38,8 @@ def set_up(level: str, form: str, stream: TextIO | None = None) -> None:
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(level.upper())
-    # Leave out asyncio's lines about its selector, aiohttp's about each request, and watchfiles'
-    # about each event in a directory.
-    for name in ("asyncio", "aiohttp.access", "watchfiles"):
+    # Leave out asyncio's lines about its selector, and watchfiles' about each event in a directory.
+    for name in ("asyncio", "watchfiles"):
         logging.getLogger(name).setLevel(logging.WARNING)
 
 
