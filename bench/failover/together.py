@@ -33,7 +33,7 @@ from bench.servers.world import installed
 TITLE = "A cluster of three, and one server alone"
 ALONE, MEMBERS = "alone", ("ns1", "ns2", "ns3")
 _NODES = ("127.60.0.1", "127.60.0.2", "127.60.0.3")
-_ORDERED = "node2"
+_OVERRIDDEN = "node2"
 _REST_PORT = 2525
 _READY_SECONDS = 60.0
 _PATIENCE_SECONDS = 30.0
@@ -46,14 +46,14 @@ class Plan:
     """How often a node dies, how many targets all watch, and for how long they rest.
 
     The next death comes after `apart_seconds` to twice that, so that none keeps step with checks.
-    Then a member gets so many `orders`, and etcd has each of its troubles for `outage_seconds`.
+    Then a member gets so many `overrides`, and etcd has each of its troubles for `outage_seconds`.
     """
 
     deaths: int = 21
     targets: int = 200
     rest_seconds: float = 30.0
     apart_seconds: float = 3.0
-    orders: int = 5
+    overrides: int = 5
     outage_seconds: float = 3.0
 
 
@@ -62,14 +62,14 @@ class Seen:
     """The seconds from each death to the changed answer, by server; and what a rest took.
 
     `cores` is the share of a core that each server took; `writes` are etcd's for each member and
-    second. `orders` are the seconds from an order at one member to the last one's answer, `waits`
-    those that members' answers took while etcd was in trouble.
+    second. `overrides` are the seconds from an override at one member to the last one's answer,
+    `waits` those that members' answers took while etcd was in trouble.
     """
 
     out: list[dict[str, float]] = field(default_factory=list)
     cores: dict[str, float] = field(default_factory=dict)
     writes: float = 0.0
-    orders: list[float] = field(default_factory=list)
+    overrides: list[float] = field(default_factory=list)
     waits: list[float] = field(default_factory=list)
 
 
@@ -80,7 +80,7 @@ def compare(program: Path, plan: Plan) -> Section:
     words = ["unshare", "--net", sys.executable, "-m", "bench.failover.together"]
     words += [str(program), *(str(value) for value in asdict(plan).values())]
     limit = 2 * _READY_SECONDS + plan.rest_seconds + 3 * plan.outage_seconds
-    limit += (plan.deaths + plan.orders) * 2 * _PATIENCE_SECONDS
+    limit += (plan.deaths + plan.overrides) * 2 * _PATIENCE_SECONDS
     done = run(words, limit)
     if done.returncode != 0:
         raise RuntimeError(f"the comparison failed: {done.stderr[-2000:]}")
@@ -106,8 +106,8 @@ def section(seen: Seen, plan: Plan) -> Section:
         f"| at rest, of a core: a member (the busiest), the one alone | {busiest:.1%}, "
         f"{seen.cores[ALONE]:.1%} |",
         f"| at rest, writes to etcd for each member and second | {seen.writes:.2f} |",
-        f"| from an order at one member to the last member's answer | {median(seen.orders):.2f} "
-        f"({max(seen.orders):.2f}) |",
+        f"| from an override at one member to the last member's answer "
+        f"| {median(seen.overrides):.2f} ({max(seen.overrides):.2f}) |",
         f"| p99 of answers, asked every 5 ms, while etcd is paused, slow and gone | {p99 * 1e3:.1f}"
         " ms |",
     ]
@@ -116,7 +116,7 @@ def section(seen: Seen, plan: Plan) -> Section:
         "apart": max(apart),
         "core": busiest * 100,
         "writes": seen.writes,
-        "order": max(seen.orders),
+        "override": max(seen.overrides),
         "p99": p99 * 1e3,
     }
     return Section("together", TITLE, lines, figures)
@@ -207,10 +207,10 @@ async def _rest(pids: dict[str, int], endpoint: str, seconds: float, seen: Seen)
     seen.writes = (_revision(endpoint) - revision) / took / len(MEMBERS)
 
 
-async def _order(control: Path, ports: Sequence[int], state: str) -> float:
-    """Give an order for a node to one member; return the seconds until all answer so."""
+async def _override(control: Path, ports: Sequence[int], state: str) -> float:
+    """Give an override for a node to one member; return the seconds until all answer so."""
     body = {"state": state}
-    ordering = asyncio.to_thread(ask, control, "PUT", f"/api/v1/nodes/{_ORDERED}", body)
+    overriding = asyncio.to_thread(ask, control, "PUT", f"/api/v1/nodes/{_OVERRIDDEN}", body)
     with ExitStack() as stack:
         askers = [
             stack.enter_context(closing(Asker(port, Kind.DEATH, _NODES[1]))) for port in ports
@@ -219,9 +219,9 @@ async def _order(control: Path, ports: Sequence[int], state: str) -> float:
             asker.took(lambda: None, answered=state != "down", patience=_PATIENCE_SECONDS)
             for asker in askers
         )
-        order = asyncio.create_task(ordering)
+        request = asyncio.create_task(overriding)
         found = await asyncio.gather(*watching)
-        await order
+        await request
     return max(_PATIENCE_SECONDS if at is None else at for at in found)
 
 
@@ -269,9 +269,11 @@ async def _watch(program: Path, plan: Plan, stack: ExitStack) -> Seen:
         )
     await _settle(top)
     members = [ports[name] for name in MEMBERS]
-    for _ in range(plan.orders):
+    for _ in range(plan.overrides):
         for state in ("down", "auto"):
-            seen.orders.append(await _order(top / MEMBERS[0] / "control.sock", members, state))
+            seen.overrides.append(
+                await _override(top / MEMBERS[0] / "control.sock", members, state)
+            )
     seen.waits = await waits([askers[name] for name in MEMBERS], store, plan.outage_seconds)
     return seen
 
@@ -284,7 +286,7 @@ def main() -> int:
     parser.add_argument("targets", type=int)
     parser.add_argument("rest_seconds", type=float)
     parser.add_argument("apart_seconds", type=float)
-    parser.add_argument("orders", type=int)
+    parser.add_argument("overrides", type=int)
     parser.add_argument("outage_seconds", type=float)
     options = vars(parser.parse_args())
     program = options.pop("program")

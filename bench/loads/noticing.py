@@ -15,12 +15,12 @@ from bench.measure.running import Running
 _PATIENCE_SECONDS = 60.0
 _LOST_SECONDS = 5.0
 _PAUSE_SECONDS = 0.01
-_ORDERS_APART_SECONDS = 0.1
+_OVERRIDES_APART_SECONDS = 0.1
 
 
 @dataclass(frozen=True, slots=True)
 class Noticed:
-    """How long the node was still answered, and how long each answer and order took, in seconds.
+    """How long the node was still answered, and how long each answer and override took, in seconds.
 
     Infinity: the node was answered for a minute. No answer counts as five seconds.
     """
@@ -38,7 +38,7 @@ def percentile(values: Sequence[float]) -> float:
 
 
 def notice(server: Running, host: str, address: str, hang: Callable[[], None]) -> Noticed:
-    """Let the node with this address hang, which a host answers with; `other0` gets the orders."""
+    """Let the node with this address hang, which a host answers with; `other0` is overridden."""
     over = threading.Event()
     control, place = server.directory / "rrdns.sock", ("127.0.0.1", server.port)
     query, wanted = message(1, host, "A"), socket.inet_aton(address)
@@ -48,14 +48,14 @@ def notice(server: Running, host: str, address: str, hang: Callable[[], None]) -
             asking.sendall(framed(query))
             asking.recv(4096)
 
-    def orders() -> tuple[list[float], list[float]]:
+    def overrides() -> tuple[list[float], list[float]]:
         overrides, statuses = [], []
         while not over.is_set():
             for state in ("down", "auto"):
                 put = partial(ask, control, "PUT", "/api/v1/nodes/other0", {"state": state})
                 overrides.append(_timed(put))
             statuses.append(_timed(partial(ask, control, "GET", "/api/v1/status")))
-            time.sleep(_ORDERS_APART_SECONDS)
+            time.sleep(_OVERRIDES_APART_SECONDS)
         return overrides, statuses
 
     def connections() -> list[float]:
@@ -68,7 +68,7 @@ def notice(server: Running, host: str, address: str, hang: Callable[[], None]) -
     with ThreadPoolExecutor(2) as pool, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:
         asking.settimeout(_LOST_SECONDS)
         asking.connect(place)
-        ordering, connecting = pool.submit(orders), pool.submit(connections)
+        overriding, connecting = pool.submit(overrides), pool.submit(connections)
         udp: list[float] = []
         reply = wanted
 
@@ -87,7 +87,7 @@ def notice(server: Running, host: str, address: str, hang: Callable[[], None]) -
             took = time.monotonic() - began
             over.set()
         out_seconds = float("inf") if wanted in reply else took
-        return Noticed(out_seconds, udp, connecting.result(), *ordering.result())
+        return Noticed(out_seconds, udp, connecting.result(), *overriding.result())
 
 
 def _timed(work: Callable[[], object]) -> float:

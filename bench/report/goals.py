@@ -74,9 +74,9 @@ GOALS: Sequence[Goal] = (
     Goal("1,000,000 domains: octets each beyond the names", "million.octets", 64, "", 0),
     Goal("random MX over 1,000,000 domains by that over one", "million.ratio", 1.3, " x"),
     Goal("1,000,000 domains: memory after the reloads by before", "million.growth", 1.05, " x"),
-    Goal("one more domain with 1,000,000: order to answer", "million.order_ms", 50, " ms", 0),
-    Goal("one more domain with 1,000,000: octets", "million.order_octets", 1024, "", 0),
-    Goal("memory after 10,000 came and went by before", "million.order_kept", 1.1, " x"),
+    Goal("one more domain with 1,000,000: request to answer", "million.addition_ms", 50, " ms", 0),
+    Goal("one more domain with 1,000,000: octets", "million.addition_octets", 1024, "", 0),
+    Goal("memory after 10,000 came and went by before", "million.addition_kept", 1.1, " x"),
     Goal("p99 of answers beside reloads of 1,000,000", "million.reload_p99_ms", 1.0, " ms"),
     Goal("two loops on two cores: rate by one loop's", "loops.ratio", 1.7, " x", at_least=True),
     Goal("audit with 200 questions a second: of a core", "audit.core", 0.3),
@@ -112,7 +112,7 @@ GOALS: Sequence[Goal] = (
     Goal("from its first member to its last", "together.apart", 0.5, " s"),
     Goal("a member at rest with 200 targets, of a core", "together.core", 5.0, " %", 1),
     Goal("its writes to etcd, each second", "together.writes", 1.0),
-    Goal("an order at one member, until all answer so", "together.order", 1.0, " s"),
+    Goal("an override at one member, until all answer so", "together.override", 1.0, " s"),
     Goal("p99 of a member's answers while etcd is in trouble", "together.p99", 20.0, " ms", 1),
     *(
         Goal(f"good answers over TCP under fire by {name}'s", key, 1.0, " x", at_least=True)

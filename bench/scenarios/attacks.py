@@ -127,7 +127,7 @@ ATTACKS = (
 
 
 def on_the_checks(options: Options) -> list[Section]:
-    """Let a node hang under each attack; ask over UDP and TCP, and give orders meanwhile."""
+    """Let a node hang under each attack; ask over UDP and TCP, and set overrides meanwhile."""
     rows = {attack.words: _under(attack, options) for attack in ATTACKS}
     ordinary = rows[ATTACKS[0].words].out_seconds
     lines = [

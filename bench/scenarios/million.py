@@ -4,7 +4,7 @@ from functools import partial
 from pathlib import Path
 from statistics import median
 
-from bench.loads import client, orders
+from bench.loads import additions, client
 from bench.loads.client import Stream, write_messages
 from bench.loads.names import domain_names, questions, typical, wire_octets
 from bench.loads.reloads import Reloads, lines_of, measure
@@ -38,8 +38,8 @@ def a_million(options: Options) -> list[Section]:
         resident, peak = resident_bytes(one.pid), peak_bytes(one.pid)
         rounds = _one_and_all(options, one, names)
         reloads = measure(options, one, names, options.size(RELOADS, 3))
-        ordered = orders.measure(
-            one, options.size(orders.SINGLE, 5), options.size(orders.MANY, 200)
+        added = additions.measure(
+            one, options.size(additions.SINGLE, 5), options.size(additions.MANY, 200)
         )
         in_the_end = peak_bytes(one.pid)
     octets = octets_beyond(resident - alone_bytes, names)
@@ -58,7 +58,7 @@ def a_million(options: Options) -> list[Section]:
         f"| CPU us/query, MX of random domains | {cpu_us(rounds['all']):.2f} |",
         f"| random by one, median of pairs | {grown:.2f} |",
         *lines_of(reloads),
-        *orders.lines_of(ordered),
+        *additions.lines_of(added),
         f"| highest memory in the end, MB | {in_the_end / _MEGABYTE:.0f} |",
     ]
     figures = {
@@ -67,9 +67,9 @@ def a_million(options: Options) -> list[Section]:
         "octets": octets,
         "ratio": grown,
         **_figures(reloads),
-        "order_ms": median(ordered.seconds) * 1e3,
-        "order_octets": ordered.octets,
-        "order_kept": ordered.kept,
+        "addition_ms": median(added.seconds) * 1e3,
+        "addition_octets": added.octets,
+        "addition_kept": added.kept,
     }
     title = f"{len(names):,} domains, {options.executor} executor"
     return [Section("million", title, lines, figures)]

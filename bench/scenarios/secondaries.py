@@ -87,7 +87,7 @@ def of_four_makes(options: Options) -> list[Section]:
                         times[kind].append(at - began)
                     times[_TOLD].append(told_at.result() - began)
     lines = [
-        "A node is taken out and comes back. Seconds from the order to the changed answer.",
+        "A node is taken out and comes back. Seconds from the override to the changed answer.",
         "",
         "| server | median | longest | how many |",
         "|---|--:|--:|--:|",

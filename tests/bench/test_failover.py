@@ -144,7 +144,7 @@ def test_a_cluster_is_compared_by_its_last_member() -> None:
         "apart": 0.5,
         "core": 4.0,
         "writes": 0.1,
-        "order": 0.4,
+        "override": 0.4,
         "p99": 500.0,
     }
     assert "| the last of three members | 2.00 (3.00) |" in found.lines

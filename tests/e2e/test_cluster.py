@@ -83,7 +83,7 @@ def _order(made: Cluster, member: str, state: str, **more: Any) -> dict[str, Any
     return made.members[member].put("server2", state, **more)
 
 
-def test_an_order_holds_everywhere_until_it_ends_or_is_lifted(made: Cluster) -> None:
+def test_an_override_holds_everywhere_until_it_ends_or_is_lifted(made: Cluster) -> None:
     assert not _order(made, "ns2", "down", reason="new disks", **{"for": "1h"})["warnings"]
     made.wait_until_all(server2=False)
     (held,) = made.members["ns1"].overrides().values()
@@ -96,7 +96,7 @@ def test_an_order_holds_everywhere_until_it_ends_or_is_lifted(made: Cluster) -> 
     made.wait_until_all()
 
 
-def test_of_two_orders_at_once_all_follow_one(made: Cluster) -> None:
+def test_of_two_overrides_at_once_all_follow_one(made: Cluster) -> None:
     with ThreadPoolExecutor(2) as together:
         list(together.map(lambda one: _order(made, *one), (("ns1", "down"), ("ns2", "up"))))
 

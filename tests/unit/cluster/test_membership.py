@@ -70,7 +70,7 @@ async def member(settings: ClusterSettings, name: str) -> AsyncIterator[tuple[Me
             await running
 
 
-async def test_votes_wakes_and_orders_reach_the_others(etcd: EtcdServer) -> None:
+async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> None:
     settings = _settings(etcd, "/one")
     async with member(settings, "ns1") as (one, _), AsyncExitStack() as stack:
         await until(lambda: one.connected, "ns1 is connected")
@@ -116,7 +116,7 @@ async def test_votes_count_while_a_member_connects_again(
     assert all(votes[TARGET] is Verdict.DOWN for votes in seen)
 
 
-async def test_orders_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_path: Path) -> None:
+async def test_overrides_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_path: Path) -> None:
     server = EtcdServer(tmp_path)
     async with member(_settings(server, "/two"), "ns1") as (one, _):
         assert await one.share({PLACE: DOWN}, 30.0) is not None
@@ -135,7 +135,7 @@ async def test_orders_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_pat
         await until(lambda: one.alone, "ns1 is alone again")
 
 
-async def test_a_backup_of_etcd_brings_no_order_back(tmp_path: Path) -> None:
+async def test_a_backup_of_etcd_brings_no_override_back(tmp_path: Path) -> None:
     server = EtcdServer(tmp_path)
     settings = _settings(server, "/backup")
     with server.running():

@@ -14,7 +14,7 @@ def item(record: Record, revision: int = 1) -> Item:
     return Item(encode(record), revision)
 
 
-def test_an_order_is_written_until_etcd_has_it() -> None:
+def test_an_override_is_written_until_etcd_has_it() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = DOWN
@@ -29,7 +29,7 @@ def test_an_order_is_written_until_etcd_has_it() -> None:
     assert orders.are_shared({ONE: DOWN})
 
 
-def test_a_new_order_of_another_server_is_followed_once() -> None:
+def test_a_new_override_of_another_server_is_followed_once() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     assert orders.follow("server1", item(DOWN)) == (ONE, DOWN)
@@ -38,7 +38,7 @@ def test_a_new_order_of_another_server_is_followed_once() -> None:
     assert (orders.known, orders.synced) == ({ONE: DOWN}, {})
 
 
-def test_late_news_of_an_order_does_not_bring_it_back() -> None:
+def test_late_news_of_an_override_does_not_bring_it_back() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = DOWN
@@ -56,7 +56,7 @@ def test_late_news_of_an_order_does_not_bring_it_back() -> None:
     assert orders.follow("server1", item(DOWN, 9)) == (ONE, DOWN)
 
 
-def test_an_order_that_comes_meanwhile_is_not_overwritten() -> None:
+def test_an_override_that_comes_meanwhile_is_not_overwritten() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = DOWN
@@ -67,7 +67,7 @@ def test_an_order_that_comes_meanwhile_is_not_overwritten() -> None:
     assert list(writes) == []
 
 
-def test_an_order_is_written_anew_with_the_times_of_now() -> None:
+def test_an_override_is_written_anew_with_the_times_of_now() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.follow("server1", item(DOWN, 3))
@@ -78,7 +78,7 @@ def test_an_order_is_written_anew_with_the_times_of_now() -> None:
     assert orders.known == {ONE: later}
 
 
-def test_after_a_gap_the_later_order_counts() -> None:
+def test_after_a_gap_the_later_override_counts() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = DOWN
@@ -86,7 +86,7 @@ def test_after_a_gap_the_later_order_counts() -> None:
     assert orders.known == {ONE: UP}
 
 
-def test_an_etcd_from_a_backup_brings_no_order_back() -> None:
+def test_an_etcd_from_a_backup_brings_no_override_back() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = orders.synced[ONE] = UP

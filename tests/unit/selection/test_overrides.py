@@ -96,13 +96,13 @@ def test_of_many_nodes_some_are_named() -> None:
         carried_out({}, order("zzz"), roles, NOW)
 
 
-def test_an_order_for_a_node_replaces_what_its_roles_had() -> None:
+def test_an_override_for_a_node_replaces_what_its_roles_had() -> None:
     before: Overrides = {("server1", "primary"): PRIMARY, ("server2", "primary"): PRIMARY}
     after = carried_out(before, order("server1"), ROLES, NOW)
     assert set(after) == {("server1", None), ("server2", "primary")}
 
 
-def test_an_order_for_a_role_stands_beside_that_for_its_node() -> None:
+def test_an_override_for_a_role_stands_beside_that_for_its_node() -> None:
     after = carried_out({("server1", None): WHOLE}, order("server1/primary"), ROLES, NOW)
     assert set(after) == {("server1", None), ("server1", "primary")}
     assert after["server1", None] is WHOLE
@@ -260,7 +260,7 @@ def snapshot(out: dict[str, Health], failopen: bool = False) -> Snapshot:
 ALL_DOWN = dict.fromkeys(("192.0.2.11", "192.0.2.21"), Health.DOWN)
 
 
-def test_a_host_that_an_order_leaves_without_addresses_is_told_of_once() -> None:
+def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> None:
     fine, broken = snapshot({}), snapshot(ALL_DOWN, failopen=True)
     line = (
         "mx1.example.com. ipv4: degraded: none of its own addresses is healthy;"

@@ -27,7 +27,7 @@ LIFTED = Record(None, NOW + 9, "ns1")
 # --- records and overrides ----------------------------------------------------------------------
 
 
-def test_an_order_becomes_a_record_and_an_override_elsewhere() -> None:
+def test_an_override_becomes_a_record_and_holds_elsewhere() -> None:
     given = Override(Verdict.DOWN, NOW, NOW + 7200, "new disks")
     assert record(given, "ns1", NOW) == DOWN
     # The other machine's clock is ten minutes slow: the override ends after the same time.
@@ -73,7 +73,7 @@ def test_times_are_refreshed_for_those_who_come_later() -> None:
         (LIFTED, LIFTED, None, None, LIFTED),
     ],
 )
-def test_the_last_order_counts(
+def test_the_last_override_counts(
     known: Record | None,
     synced: Record | None,
     stored: Record | None,
@@ -99,7 +99,7 @@ def test_after_a_restart_what_changed_without_a_record_gets_one() -> None:
         assert implied({THERE: kept}, {THERE: held}, "ns1", NOW)[THERE].state is Verdict.DOWN
 
 
-def test_after_a_restart_the_store_knows_whether_an_endless_order_was_lifted() -> None:
+def test_after_a_restart_the_store_knows_whether_an_endless_override_was_lifted() -> None:
     known = implied({HERE: LATER}, {}, "ns1", NOW + 100)
     assert known == {}
     assert settle(known, {HERE: LATER}, {HERE: LATER}).follow == {HERE: LATER}

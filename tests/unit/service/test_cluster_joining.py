@@ -68,7 +68,7 @@ async def stage(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         yield made
 
 
-async def test_an_order_is_passed_on_and_followed_and_kept(stage: Stage, tmp_path: Path) -> None:
+async def test_an_override_is_passed_on_and_followed_and_kept(stage: Stage, tmp_path: Path) -> None:
     done = await stage.operator_overrides.override(
         OverrideRequest("server1", Verdict.DOWN, None, "new disks")
     )

@@ -85,7 +85,7 @@ async def test_a_profile_that_is_missing_or_unknown() -> None:
         await _ordering("gold", source="api").add(["shop.test"], "lead")
 
 
-async def test_a_configuration_without_a_list_for_orders() -> None:
+async def test_a_configuration_without_a_list_for_changes() -> None:
     both = (_ordering("gold").add(["shop.test"], None), _ordering("gold").remove(["shop.test"]))
     for order in both:
         with pytest.raises(NoListError, match=r"add the item \{api: true\} to domains"):

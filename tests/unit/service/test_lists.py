@@ -157,7 +157,7 @@ async def test_a_move_from_a_file_to_a_database_loses_nobody(stage: Stage, sql: 
         assert all(_has(service, name) for name in names)
 
 
-async def test_orders_without_a_place_for_them(stage: Stage) -> None:
+async def test_changes_without_a_place_for_them(stage: Stage) -> None:
     _write(stage)
     async with stage.running() as service:
         with pytest.raises(NoListError, match="the configuration takes no domains from here"):
@@ -179,7 +179,7 @@ async def test_orders_without_a_place_for_them(stage: Stage) -> None:
         assert found == ["parked", "default"]
 
 
-async def test_an_order_that_the_disk_refuses_changes_nothing(
+async def test_a_change_that_the_disk_refuses_changes_nothing(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(*_: object) -> None:

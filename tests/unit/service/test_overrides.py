@@ -89,7 +89,7 @@ async def owning(directory: Path, *, with_file: bool = True) -> AsyncIterator[St
         yield stage
 
 
-async def test_an_order_is_on_the_disk_when_it_is_answered(tmp_path: Path) -> None:
+async def test_an_override_is_on_the_disk_when_it_is_answered(tmp_path: Path) -> None:
     async with owning(tmp_path) as stage:
         done, why = await stage.owner.carry_out(DOWN, ROLES)
         assert why is None
@@ -106,7 +106,7 @@ async def test_an_order_is_on_the_disk_when_it_is_answered(tmp_path: Path) -> No
             await stage.owner.carry_out(OverrideRequest("nobody", Verdict.UP), ROLES)
 
 
-async def test_an_order_is_answered_although_nothing_can_be_published(
+async def test_an_override_is_answered_although_nothing_can_be_published(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(overrides_module, "_PUBLISH_SECONDS", 0.01)
@@ -152,7 +152,7 @@ async def test_an_override_ends_by_itself(tmp_path: Path, caplog: pytest.LogCapt
     ]
 
 
-async def test_a_new_order_has_a_time_of_its_own(tmp_path: Path) -> None:
+async def test_a_new_override_has_a_time_of_its_own(tmp_path: Path) -> None:
     async with owning(tmp_path) as stage:
         await stage.owner.carry_out(replace(DOWN, seconds=0.05), ROLES)
         await stage.owner.carry_out(replace(DOWN, seconds=3600.0), ROLES)
@@ -259,7 +259,7 @@ async def test_a_disk_that_hangs_holds_up_no_override(
         await until(lambda: len(stage.kept) == 2)
 
 
-async def test_orders_at_once_leave_the_last_state_on_the_disk(tmp_path: Path) -> None:
+async def test_overrides_at_once_leave_the_last_state_on_the_disk(tmp_path: Path) -> None:
     async with owning(tmp_path) as stage:
         stage.disk.release.clear()
         orders = [

@@ -20,7 +20,7 @@ async def put(stage: Stage, pattern: str, state: Verdict | None) -> Done:
     return await stage.service.override(OverrideRequest(pattern, state))
 
 
-async def test_answers_follow_an_order_before_it_is_answered(stage: Stage) -> None:
+async def test_answers_follow_an_override_before_it_is_answered(stage: Stage) -> None:
     stage.write(ONE, TWO, check="none")
     async with stage.running():
         # One right after another: changes within 100 ms are published together.
@@ -34,7 +34,7 @@ async def test_answers_follow_an_order_before_it_is_answered(stage: Stage) -> No
             await put(stage, "server3", DOWN)
 
 
-async def test_an_order_that_takes_the_last_node_out_warns(stage: Stage) -> None:
+async def test_an_override_that_takes_the_last_node_out_warns(stage: Stage) -> None:
     stage.write(ONE, TWO, check="none")
     async with stage.running():
         await put(stage, "server1", DOWN)
@@ -110,7 +110,7 @@ async def test_an_override_that_ends_by_itself_is_published(stage: Stage) -> Non
         await until(both, "the end of the override")
 
 
-async def test_an_order_before_the_first_answer_counts_for_it(
+async def test_an_override_before_the_first_answer_counts_for_it(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("rrdns.service.checks._FIRST_ROUND_SECONDS", 0.5)

@@ -20,7 +20,7 @@ ORIGINS = {
 }
 
 
-def test_each_origin_has_its_fetcher_and_orders_need_none() -> None:
+def test_each_origin_has_its_fetcher_and_changes_need_none() -> None:
     for kind, origin in ORIGINS.items():
         assert type(fetcher_for(Source("a", "default", origin))) is kind
     assert fetcher_for(Source("api", "default", ApiDomains())) is None

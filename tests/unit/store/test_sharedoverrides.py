@@ -13,7 +13,7 @@ KEPT = KeptOverrides(
 )
 
 
-def test_orders_survive(tmp_path: Path) -> None:
+def test_overrides_survive(tmp_path: Path) -> None:
     file = SharedOverridesFile(tmp_path)
     assert file.load() == NOTHING
     file.save(KEPT)

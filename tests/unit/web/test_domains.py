@@ -99,7 +99,7 @@ async def test_nothing_is_changed_over_tcp(backend: FakeBackend) -> None:
     assert backend.domains.orders == []
 
 
-async def test_orders(backend: FakeBackend, tmp_path: Path) -> None:
+async def test_changes(backend: FakeBackend, tmp_path: Path) -> None:
     new = from_text("new.test.")
     async with control_client(backend, tmp_path) as session:
         backend.domains.done = ListChange({new: DEFAULT}, 0, ())
@@ -144,7 +144,7 @@ async def test_orders(backend: FakeBackend, tmp_path: Path) -> None:
         ("POST", "sources/accept", {}),
     ],
 )
-async def test_orders_that_make_no_sense(
+async def test_changes_that_make_no_sense(
     backend: FakeBackend, tmp_path: Path, method: str, path: str, body: Any
 ) -> None:
     async with control_client(backend, tmp_path) as session:

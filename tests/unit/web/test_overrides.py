@@ -24,7 +24,7 @@ from rrdns.web.overrides import MAX_REASON_CHARACTERS, read_override
         ),
     ],
 )
-def test_orders(body: dict[str, Any], order: OverrideRequest) -> None:
+def test_overrides(body: dict[str, Any], order: OverrideRequest) -> None:
     assert read_override("a", json.dumps(body).encode()) == order
 
 
@@ -62,7 +62,7 @@ def test_orders(body: dict[str, Any], order: OverrideRequest) -> None:
         ),
     ],
 )
-def test_what_is_no_order_is_refused_with_the_reason(body: bytes, words: str) -> None:
+def test_what_is_no_override_is_refused_with_the_reason(body: bytes, words: str) -> None:
     with pytest.raises(ValueError, match=r".") as caught:
         read_override("a", body)
     assert words in str(caught.value)

@@ -73,7 +73,7 @@ async def test_a_pattern_in_the_path_arrives_as_it_was_written(
     assert backend.orders == [OverrideRequest(pattern, None)]
 
 
-async def test_orders_that_cannot_be_are_refused(tmp_path: Path) -> None:
+async def test_requests_that_cannot_be_are_refused(tmp_path: Path) -> None:
     backend = FakeBackend(cluster())
     async with control_client(backend, tmp_path) as session:
         for path, body, status in (

@@ -78,7 +78,7 @@ def test_the_first_odd_names_are_told_and_all_are_counted() -> None:
     assert (odd.count, len(odd.first)) == (MAX_TOLD + 5, MAX_TOLD)
 
 
-def test_an_order_adds_what_is_new() -> None:
+def test_a_change_adds_what_is_new() -> None:
     lists = {"api": DomainMap.of({ONE: DEFAULT})}
     written = ["One.test.", "two.test", "TWO.test", "not a name", "zone.test"]
     done = read_change(written, DEFAULT, "api", lists, TAKEN, {})
@@ -99,7 +99,7 @@ def test_the_website_of_a_domain_that_is_not_there_is_told() -> None:
     assert said == "www.two.test is a website, and mail goes to two.test, which is not listed"
 
 
-def test_an_order_removes_what_is_there() -> None:
+def test_a_change_removes_what_is_there() -> None:
     lists = {"api": DomainMap.of({ONE: DEFAULT})}
     done = read_change(["one.test", "two.test", "zone.test"], None, "api", lists, TAKEN, {})
     assert (done.changed, done.same, done.refused) == ({ONE: None}, 2, [])

@@ -1,6 +1,6 @@
 """Domains added over the API of a server with many others: their time and memory.
 
-An order is acknowledged when the domain is on the disk; the first question for it follows then.
+A request is acknowledged when the domain is on the disk; the first question for it follows then.
 """
 
 import socket
@@ -21,8 +21,8 @@ _DOMAINS = "/api/v1/domains"
 
 
 @dataclass(frozen=True, slots=True)
-class Orders:
-    """Seconds from each order to its answer, and resident octets: before, with many more, after."""
+class Additions:
+    """Seconds from each request to its answer, and resident octets: before, with more, after."""
 
     seconds: Sequence[float]
     before: int
@@ -41,7 +41,7 @@ class Orders:
         return self.removed / self.before
 
 
-def measure(server: Running, single: int, many: int) -> Orders:
+def measure(server: Running, single: int, many: int) -> Additions:
     """Add domains one by one and ask for each, then add and remove many."""
     seconds = []
     connection = connected(server.directory / "rrdns.sock")
@@ -63,12 +63,12 @@ def measure(server: Running, single: int, many: int) -> Orders:
     _come_and_go(server, names[: many // 10])
     before = resident_bytes(server.pid)
     added = _come_and_go(server, names)
-    return Orders(seconds, before, added, resident_bytes(server.pid), many)
+    return Additions(seconds, before, added, resident_bytes(server.pid), many)
 
 
 def _come_and_go(server: Running, names: Sequence[str]) -> int:
     """Add many domains and remove them; return the resident octets between."""
-    # Orders of several clients are carried out together, which makes this quicker.
+    # Requests of several clients are carried out together, which makes this quicker.
     clients = [connected(server.directory / "rrdns.sock") for _ in range(_AT_ONCE)]
     for start in range(0, len(names), _AT_ONCE):
         send(clients[0], "PUT", _DOMAINS, {"names": names[start : start + _AT_ONCE]})
@@ -85,11 +85,11 @@ def _come_and_go(server: Running, names: Sequence[str]) -> int:
     return added
 
 
-def lines_of(orders: Orders) -> list[str]:
+def lines_of(added: Additions) -> list[str]:
     """Return lines of a Markdown table of two columns."""
     return [
-        f"| from the order for one more domain to its answer, ms (median of {len(orders.seconds)}) "
-        f"| {median(orders.seconds) * 1e3:.1f} |",
-        f"| octets of each of {orders.count:,} more domains | {orders.octets:,.0f} |",
-        f"| memory after their removal by that before them | {orders.kept:.3f} |",
+        f"| one more domain, from its request to its answer, ms (median of {len(added.seconds)}) "
+        f"| {median(added.seconds) * 1e3:.1f} |",
+        f"| octets of each of {added.count:,} more domains | {added.octets:,.0f} |",
+        f"| memory after their removal by that before them | {added.kept:.3f} |",
     ]
