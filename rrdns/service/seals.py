@@ -33,7 +33,7 @@ _log = logging.getLogger("rrdns")
 
 # Signing takes at most this share of a core, in pieces of this many domains. A process of its own
 # signs them; the start of one costs as much as the signatures of half a piece.
-_SHARE = 0.47
+_SHARE = 0.44
 _PIECE = 1024
 # New seals are published when there is one for this many old ones: each time copies many.
 _GROWTH = 8
