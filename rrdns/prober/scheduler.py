@@ -200,12 +200,12 @@ class Scheduler:
         settings = watched.target.settings
         pace = next_interval_seconds(watched.state, settings)
         at = run.started + pace
-        if run.key in self._hurried:
-            # The other server probed at the same moment: now they go apart again, but for the
-            # checks that confirm a failure.
+        is_confirming = watched.state.failures and watched.state.verdict is not Verdict.DOWN
+        if run.key in self._hurried and not is_confirming:
+            # The other servers probed at the same moments. In step, all of them would see the next
+            # death no sooner than one.
             self._hurried.discard(run.key)
-            if not watched.state.failures:
-                at -= pace * self._random.random()
+            at -= pace * self._random.random()
         if at > now:
             earliest = max(now, at - pace * _JITTER)
             at = self._pacer.agenda.place(earliest, at, self._random.random())

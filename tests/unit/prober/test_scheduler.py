@@ -89,6 +89,25 @@ async def test_failures_are_confirmed_at_the_servers_own_pace() -> None:
         assert stage.scheduler.healths()[target().key] is Health.UP
 
 
+@pytest.mark.parametrize("failing_seconds", [0.2, 1.0])
+async def test_servers_that_confirmed_together_go_apart_again(failing_seconds: float) -> None:
+    waits = []
+    for _ in range(40):
+        async with Stage() as stage:
+            await asyncio.sleep(5)
+            stage.peers.modes[ADDRESS] = "refused"
+            before = len(stage.peers.starts)
+            stage.scheduler.hurry(target().key)
+            await asyncio.sleep(failing_seconds)
+            stage.peers.modes[ADDRESS] = "ok"
+            await asyncio.sleep(5)
+            confirming, following, *_ = gaps(stage)[before:]
+            assert confirming >= 0.449
+            waits.append(following)
+    # In step, three servers would see the next death no sooner than one.
+    assert min(waits) < 1.5 < max(waits) <= 3.001
+
+
 async def test_a_slow_probe_never_overlaps() -> None:
     async with Stage(target(settings=replace(SETTINGS, connect_timeout_seconds=7))) as stage:
         stage.peers.modes[ADDRESS] = "silent"
