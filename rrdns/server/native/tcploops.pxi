@@ -75,11 +75,15 @@ cdef class TcpLoops(NativeExecutor):
         """Serve the next few connections that are ready; False: the loop has come to its end."""
         cdef int found = epoll_wait(self._epoll, worker.events, EVENTS, IDLE_MILLISECONDS), index
         cdef connection_t *connection
+        cdef bint is_busy = found == EVENTS
         cdef bint is_over = __atomic_load_n(&self._stopping, __ATOMIC_SEQ_CST)
         pthread_mutex_lock(&self._lock)
         adopt_offered(self.state)
         count(&self._progress, 1)
         pthread_mutex_unlock(&self._lock)
+        for index in range(found):
+            # All greedy clients are one event.
+            is_busy |= worker.events[index].data.ptr == <void *> &self._crowd
         for index in range(found):
             connection = <connection_t *> worker.events[index].data.ptr
             if connection == NULL:
@@ -88,7 +92,7 @@ cdef class TcpLoops(NativeExecutor):
             if connection == &self._crowd:
                 self._serve_greedy(worker)
             elif connection.is_listener:
-                self._accept(connection, worker, found == EVENTS)
+                self._accept(connection, worker, is_busy)
             else:
                 self._serve(connection, worker)
         return not is_over
