@@ -89,8 +89,8 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
             found = gone.get(name, others)
             if found is not None:
                 step_over(now, found)
-    if added and gone:
-        gone = {name: last for name, last in gone.items() if not _is_answered(config, name)}
+    if gone and (back := gone.keys() & added):
+        gone = {name: last for name, last in gone.items() if name not in back}
     return Membership(
         tuple(added), tuple(went), lasts, profiles, _bounded({**gone, **went}) if went else gone
     )

@@ -152,6 +152,14 @@ def served_at(*, config: Config = CONFIG, **serials: int) -> Snapshot:
     return make_snapshot(replace(config, profiles=profiles, domains=domains), {})
 
 
+def test_one_more_domain_costs_nothing_for_those_that_are_gone() -> None:
+    new, lost = from_text("new.test"), from_text("lost.test")
+    config = with_domains("customer.test, sub.example.com, new.test", "wild.test")
+    gone = {lost: 3}
+    assert membership(SERVED, config, gone).gone is gone
+    assert membership(SERVED, config, {new: 2, lost: 3}).gone == {lost: 3}
+
+
 def test_a_domain_never_goes_back_to_an_older_serial() -> None:
     served = served_at(default=5, wild=9).profiles
     found = overtaken(served, {"default": 9}, 1000)
