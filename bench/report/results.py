@@ -79,7 +79,8 @@ def markdown(report: Report, *, charted: bool) -> list[str]:
         f"- {report.date}; rrdns at {report.revision or 'an unknown commit'};"
         f" {others or 'no others'}",
         f"- {report.machine}; load average {report.load_average:.1f} at the start",
-        f"- medians of {options.rounds} paired rounds of {options.seconds:g} s",
+        f"- medians of {options.rounds} paired rounds of {options.seconds:g} s; latency and TCP"
+        " with a connection for each query have more",
     ]
     if report.left_out:
         lines.append(f"- not installed, so left out: {', '.join(report.left_out)}")

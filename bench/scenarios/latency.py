@@ -17,7 +17,8 @@ from bench.servers.nsd import NSD
 from bench.servers.rrdns import variant
 
 _HIGHEST_ROUNDS = 3
-_ROUNDS = 5  # at most: each has two loads
+# One pause of the machine decides a round's 99th percentile, so it takes more of them than usual.
+_MORE_ROUNDS = 3
 _SUBJECT = "rrdns"
 
 
@@ -38,7 +39,7 @@ def at_half_of_the_maximum(options: Options) -> list[Section]:
         rounds: dict[str, dict[str, list[Answered]]] = {
             kind: {one.name: [] for one in up} for kind in kinds
         }
-        for one in in_turn(up, min(options.rounds, _ROUNDS)):
+        for one in in_turn(up, options.rounds * options.size(_MORE_ROUNDS, 1)):
             for kind, rates in kinds.items():
                 stream = Stream(options.seconds, options.clients, rate=rates[one.name])
                 drive = partial(client.drive, stream, options.client, messages)

@@ -1,6 +1,7 @@
 """CPU per query over TCP: with pipelining, and with a connection for each query."""
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 
 from bench.loads import pipelining
@@ -15,6 +16,8 @@ from bench.servers.rrdns import NATIVE, PYTHON
 CONNECTIONS = 4
 DEPTHS = (100, 10)
 _AT_ONCE = 10  # connections with a query each
+# There the best servers are a few percent apart, and single rounds ten times as far.
+_MORE_ROUNDS, _SHORTER = 9, 3
 
 
 def pipelined(options: Options) -> list[Section]:
@@ -26,9 +29,11 @@ def pipelined(options: Options) -> list[Section]:
             title = f"TCP, {CONNECTIONS} connections, {depth} under way on each, written together"
             load = partial(pipelining.drive, queries, CONNECTIONS, depth, options.seconds)
             loads[f"tcp{depth}"] = (title, load)
-        load = partial(pipelining.drive, queries, 1, _AT_ONCE, options.seconds, anew=True)
-        loads["tcpanew"] = (f"TCP, a connection for each query, {_AT_ONCE} at a time", load)
-        return _sections(options, loads)
+        seconds = options.seconds / options.size(_SHORTER, 1)
+        load = partial(pipelining.drive, queries, 1, _AT_ONCE, seconds, anew=True)
+        anew = {"tcpanew": (f"TCP, a connection for each query, {_AT_ONCE} at a time", load)}
+        often = replace(options, rounds=options.rounds * options.size(_MORE_ROUNDS, 1))
+        return [*_sections(options, loads), *_sections(often, anew)]
 
 
 def single_writes(options: Options) -> list[Section]:
