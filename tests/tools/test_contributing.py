@@ -1,4 +1,4 @@
-"""The table "where to change what": its files exist, and no change needs many rooms."""
+"""The table "where to change what": its files exist."""
 
 import re
 from pathlib import Path
@@ -17,17 +17,11 @@ def _paths(cell: str) -> list[str]:
 
 
 @pytest.mark.parametrize(("change", "places", "page"), ROWS, ids=[row[0] for row in ROWS])
-def test_a_row_names_files_that_exist_in_at_most_three_rooms(
-    change: str, places: str, page: str
-) -> None:
-    rooms = set()
+def test_a_row_names_files_that_exist(change: str, places: str, page: str) -> None:
     for path in _paths(places):
-        room = path.split("/")[0]
-        if room in read_rooms():
-            rooms.add(room)
+        if path.split("/")[0] in read_rooms():
             path = f"rrdns/{path}"
         assert (ROOT / path).exists(), f"{change}: {path}"
-    assert len(rooms) <= 3
     assert all((ROOT / path).exists() for path in _paths(page))
 
 

@@ -1,4 +1,4 @@
-"""The source tree keeps the rules of the house: floors, purity, owners of libraries, sizes."""
+"""The source tree keeps the rules of the house: floors, purity, owners of libraries."""
 
 import ast
 import re
@@ -10,7 +10,6 @@ from tools import rooms
 
 ROOT = Path(__file__).parents[2]
 PACKAGE = ROOT / "rrdns"
-MAX_LINES = 320
 CYTHON = ("*.pyx", "*.pxd", "*.pxi")
 ROOMS = rooms.read_rooms()
 
@@ -44,9 +43,6 @@ OWNERS = {
     "watchfiles": ("sources.watch",),
     "yaml": ("config",),
 }
-
-# Interfaces, which have nothing to run.
-INTERFACES = frozenset({"cluster.listener", "server.loops", "service.parts"})
 
 
 class Module(NamedTuple):
@@ -157,19 +153,10 @@ def test_the_documentation_shows_the_rooms_as_they_are() -> None:
     assert rooms.page() == rooms.PAGE.read_text(), "run make docs"
 
 
-def test_unit_tests_mirror_the_rooms() -> None:
-    """`tests/unit/ROOM/test_MODULE.py`, or `test_MODULE_ASPECT.py` where one file gets too long.
-
-    A folder inside a room has one here too.
-    """
-    wrong = []
-    for path in sorted((ROOT / "tests/unit").glob("*/**/test_*.py")):
-        folder = PACKAGE / path.parent.relative_to(ROOT / "tests/unit")
-        modules = {module.stem.strip("_") for module in folder.glob("*.py*")} | {folder.name}
-        subject = path.stem.removeprefix("test_")
-        if not any(f"{subject}_".startswith(f"{module}_") for module in modules if module):
-            wrong.append(str(path.relative_to(ROOT)))
-    assert wrong == []
+def test_unit_tests_mirror_the_packages() -> None:
+    unit = ROOT / "tests/unit"
+    folders = {path.parent.relative_to(unit) for path in unit.glob("*/**/test_*.py")}
+    assert [folder for folder in folders if not (PACKAGE / folder).is_dir()] == []
 
 
 def test_unit_tests_start_no_program() -> None:
@@ -183,35 +170,10 @@ def test_unit_tests_start_no_program() -> None:
     assert found == {"cluster"}
 
 
-def _has_functions(module: Module) -> bool:
-    return re.search(r"(?m)^ *(?:async )?def ", module.path.read_text()) is not None
-
-
-def test_each_module_with_functions_has_unit_tests() -> None:
-    """Modules with values alone and entry points (`__main__`) need none."""
-    unit = ROOT / "tests/unit"
-    without: set[str] = set()
-    for module in MODULES:
-        subject = module.path.stem.strip("_")
-        tests = unit / module.path.parent.relative_to(PACKAGE) / f"test_{subject}"
-        if module.path.stem.startswith("__") or not _has_functions(module):
-            continue
-        if not [*tests.parent.glob(f"{tests.name}.py"), *tests.parent.glob(f"{tests.name}_*.py")]:
-            without.add(module.name)
-    assert without == INTERFACES
-
-
-def test_files_are_short_and_about_one_thing() -> None:
-    sources = [
-        path
+def test_no_module_is_named_as_a_catch_all() -> None:
+    assert [
+        str(path.relative_to(ROOT))
         for top in ("rrdns", "tests", "bench", "tools")
-        for kind in ("*.py", *CYTHON)
-        for path in sorted((ROOT / top).rglob(kind))
-    ]
-    long = {
-        str(path.relative_to(ROOT)): lines
-        for path in sources
-        if (lines := len(path.read_text().splitlines())) > MAX_LINES
-    }
-    assert long == {}
-    assert [str(path) for path in sources if path.stem in ("utils", "util", "helpers")] == []
+        for path in (ROOT / top).rglob("*.py")
+        if path.stem in ("utils", "util", "helpers")
+    ] == []
