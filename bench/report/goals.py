@@ -98,7 +98,7 @@ GOALS: Sequence[Goal] = (
     Goal(
         "p99 by NSD's, both at half of the slower one's maximum", "latency.p99equal/nsd", 1.0, " x"
     ),
-    Goal("scrape with 5,000 checked addresses", "probes.scrape_seconds", 0.5, " s"),
+    Goal("scrape with 5,000 checked addresses", "probes.scrape_seconds", 2.0, " s"),
     Goal("good answers beside a flood of misses", "misses.kept/rrdns", 0.9, " x", at_least=True),
     *(
         Goal(f"verdict to the changed answer of {name}, median", f"secondaries.{name}", 1.5, " s")

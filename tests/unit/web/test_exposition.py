@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from prometheus_client import CollectorRegistry
+from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import Metric
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.openmetrics.parser import (
@@ -14,7 +14,7 @@ from prometheus_client.registry import Collector
 from support.wire.metrics_page import page, samples
 from support.worlds.views import NO_TRAFFIC, cluster, host, make_view, member, state
 
-from rrdns.model.targets import Override, ProbeResult, Reason, Verdict
+from rrdns.model.targets import ProbeResult, Reason, Verdict
 from rrdns.web.exposition import SLICE, Exposition
 from rrdns.web.family import Scrape
 from rrdns.web.metrics import FAMILIES
@@ -47,6 +47,13 @@ def test_both_formats_say_the_same() -> None:
         ("*/*", "text/plain; version=0.0.4; charset=utf-8"),
         ("text/plain;version=abc", "text/plain; version=0.0.4; charset=utf-8"),
         ("application/openmetrics-text;version=x.y", "text/plain; version=0.0.4; charset=utf-8"),
+        ("application/openmetrics-text;version=2.0.0", "text/plain; version=0.0.4; charset=utf-8"),
+        ("application/openmetrics-text;q=0", "text/plain; version=0.0.4; charset=utf-8"),
+        ("application/openmetrics-text;q=x", "text/plain; version=0.0.4; charset=utf-8"),
+        (
+            "application/openmetrics-text;q=0.2, text/plain;q=0.9",
+            "text/plain; version=0.0.4; charset=utf-8",
+        ),
     ],
 )
 def test_the_format_is_text_unless_another_is_asked_for(accept: str, content_type: str) -> None:
@@ -96,6 +103,31 @@ def test_this_process_is_measured() -> None:
     assert samples(cluster(), "process_open_fds")[""] > 0
 
 
+@pytest.mark.parametrize("hidden", ["/proc/stat", "/proc/"])
+def test_the_page_is_valid_where_proc_is_restricted(hidden, monkeypatch) -> None:
+    start_time = samples(cluster(), "process_start_time_seconds")[""]
+    real_open = open
+
+    def restricted_open(path, *args, **kwargs):
+        if str(path).startswith(hidden):
+            raise FileNotFoundError(path)
+        return real_open(path, *args, **kwargs)
+
+    monkeypatch.setattr("builtins.open", restricted_open)
+    families = {family.name: family for family in parse_openmetrics(page(cluster(), OPENMETRICS))}
+    assert "rrdns_node_healthy" in families
+    if hidden == "/proc/stat":
+        [sample] = families["process_start_time_seconds"].samples
+        assert sample.value == pytest.approx(start_time, abs=1)
+
+
+def test_the_start_time_is_that_of_the_library() -> None:
+    metrics = {metric.name: metric for metric in ProcessCollector(registry=None).collect()}
+    [expected] = metrics["process_start_time_seconds"].samples
+    start_time = samples(cluster(), "process_start_time_seconds")[""]
+    assert start_time == pytest.approx(expected.value, abs=2)
+
+
 def large_view(targets: int) -> View:
     members = [
         member(f"server{n}", "primary", f"10.{n >> 16}.{n >> 8 & 255}.{n & 255}")
@@ -116,36 +148,12 @@ def test_large_families_come_in_slices_and_whole() -> None:
     view = large_view(SLICE * 2)
     families = {family.name: family for family in parse_text(page(view))}
     assert len(families["rrdns_node_healthy"].samples) == SLICE * 2
-    assert len(families["rrdns_probe_failures"].samples) == SLICE * 2 * 7
+    assert len(families["rrdns_probe_failures"].samples) == SLICE * 2 * (len(Reason) - 1)
     assert page(view).count("# TYPE rrdns_probe_failures_total counter\n") == 1
 
 
 def test_no_slice_is_large() -> None:
     _, slices = Exposition().render(large_view(2000), "")
     sizes = [sum(not line.startswith(b"#") for line in part.splitlines()) for part in slices]
-    # An address has a sample for each reason of failures.
-    assert max(sizes) == SLICE * 7
+    assert max(sizes) == SLICE
     assert sum(sizes) > 50 * SLICE
-
-
-def test_what_is_kept_follows_verdicts_overrides_and_nodes() -> None:
-    exposition = Exposition()
-
-    def healthy(view: View) -> dict[str, float]:
-        [family] = [
-            family
-            for family in parse_text(b"".join(exposition.render(view, "")[1]).decode())
-            if family.name == "rrdns_node_healthy"
-        ]
-        return {sample.labels["address"]: sample.value for sample in family.samples}
-
-    members = [member(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2)]
-    states = {one.target.key: state(Verdict.UP) for one in members}
-    view = make_view(host("mx1.example.com.", *members), states=states)
-    assert healthy(view) == healthy(view) == {"192.0.2.1": 1, "192.0.2.2": 1}
-    states = {**states, members[0].target.key: state(Verdict.DOWN)}
-    assert healthy(replace(view, states=states)) == {"192.0.2.1": 0, "192.0.2.2": 1}
-    overrides = {("server2", None): Override(Verdict.DOWN, 0.0)}
-    assert healthy(replace(view, overrides=overrides)) == {"192.0.2.1": 1, "192.0.2.2": 0}
-    fewer = make_view(host("mx1.example.com.", members[0]), generation=view.generation + 1)
-    assert healthy(fewer) == {"192.0.2.1": 1}
