@@ -19,6 +19,7 @@ from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.sources import SourceState
+from rrdns.model.state_files import StateFileProblem
 from rrdns.model.targets import Family, Health, Override, Quorum, Reason, Target, TargetKey, Verdict
 from rrdns.model.traffic import TrafficCounts
 from rrdns.model.transfers import SecondaryState
@@ -220,6 +221,7 @@ class View:
     told: Told | None = None
     others: tuple[OtherServer, ...] = ()
     digest: Callable[[], str] = str
+    state_files: tuple[StateFileProblem, ...] = ()
 
     @property
     def healthy(self) -> bool:

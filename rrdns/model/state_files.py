@@ -1,0 +1,16 @@
+"""Problems with the files of the state directory, as the status and the metrics report them."""
+
+from typing import Literal, NamedTuple
+
+
+class StateFileProblem(NamedTuple):
+    """A problem with one file; `file` is relative to the state directory if it is in there.
+
+    `unreadable`: the file cannot be read or parsed, and stays in place. `set_aside`: a damaged file
+    was renamed, and rrdns rebuilds its content. `unwritable`: the last write failed. `message`
+    gives the cause and the remedy.
+    """
+
+    file: str
+    problem: Literal["unreadable", "set_aside", "unwritable"]
+    message: str
