@@ -1,6 +1,7 @@
-"""What a check with TLS knows of the hosts that answer with its address: names and TLSA records.
+"""Gives each `starttls` target the names and TLSA records of the hosts that return its address.
 
-TLS asks for the name of the first of them.
+The first of these hosts names the main connection of a health check. With `verify`, the check also
+covers all others, including hosts that return the address through `fallback`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -16,19 +17,19 @@ def name_targets(
     nodes: Sequence[Node], zones: Mapping[Name, Zone]
 ) -> tuple[tuple[Node, ...], dict[Name, Zone]]:
     """Return the nodes and zones, with names and records in each target of the check starttls."""
-    named: dict[Target, Target] = {}
-    for zone in zones.values():
-        for host in zone.contents.hosts.values():
-            server_name = to_text(host.name).removesuffix(".")
-            for member in host.members:
-                settings = member.target.settings
-                if settings.check is not Check.STARTTLS:
-                    continue
-                target = named.get(member.target) or replace(member.target, server_name=server_name)
-                if host.tlsa and settings.dane is not Dane.OFF:
-                    records = TlsaRecords(server_name, host.tlsa)
-                    target = replace(target, tlsa=(*target.tlsa, records))
-                named[member.target] = target
+    hosts = {host.name: host for zone in zones.values() for host in zone.contents.hosts.values()}
+    users: dict[Target, dict[str, tuple[bytes, ...]]] = {}
+    for host in hosts.values():
+        for member in host.members:
+            if member.target.settings.check is Check.STARTTLS:
+                users.setdefault(member.target, {})[_text(host.name)] = host.tlsa
+    for host in hosts.values():
+        if host.fallback in hosts:
+            for target in (member.target for member in hosts[host.fallback].members):
+                # A fallback is used only in the address families that the host has itself.
+                if target in users and host.considered(target.family):
+                    users[target].setdefault(_text(host.name), ())
+    named = {target: _named_target(target, names) for target, names in users.items()}
     if not named:
         return tuple(nodes), dict(zones)
     return (
@@ -37,6 +38,21 @@ def name_targets(
             apex: replace(zone, contents=_named_contents(zone.contents, named))
             for apex, zone in zones.items()
         },
+    )
+
+
+def _text(name: Name) -> str:
+    return to_text(name).removesuffix(".")
+
+
+def _named_target(target: Target, tlsa_by_host: Mapping[str, tuple[bytes, ...]]) -> Target:
+    first, *others = tlsa_by_host
+    tlsa = tuple(TlsaRecords(host, records) for host, records in tlsa_by_host.items() if records)
+    return replace(
+        target,
+        server_name=first,
+        other_names=tuple(others) if target.settings.verify else (),
+        tlsa=() if target.settings.dane is Dane.OFF else tlsa,
     )
 
 

@@ -1,25 +1,43 @@
-"""A probe that also compares certificates with TLSA records, as senders do (RFC 7672).
+"""A health check of every host name of an address: `verify` (RFC 8461) and TLSA (RFC 7672).
 
-A node may show another certificate for each name. So there is one connection for each host that has
-records, one after the other.
+A node may choose its certificate by SNI. So each name gets its own connection, as it does from a
+sender. The connections run one after the other, because nodes limit those of one client.
 """
 
 import asyncio
+import math
+import random
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
+from rrdns.health.state import lapse_seconds
 from rrdns.model.targets import Dane, ProbeResult, Reason, Target, TlsaRecords
 from rrdns.prober.probe import TranscriptLine, probe
 
-# For all further connections together. A verdict holds for three intervals longer than the first
-# one may take, and the next probe starts after one of them.
+# The time for all further connections together, on top of the time that the first one took.
 _SPARE_INTERVALS: Final = 2
+# Limits the load on a node with many names. Each check then verifies a random sample of them.
+MAX_OTHER_NAMES: Final = 8
 
 
-def _tell_nobody(_: ProbeResult) -> None:
+class _Connection(NamedTuple):
+    """The result of the connection for one host name, and the peer's certificates in DER."""
+
+    result: ProbeResult
+    chain: list[bytes]
+
+    @property
+    def is_valid(self) -> bool | None:
+        """Whether the certificate is valid for the name; None if something else failed."""
+        if self.result.ok:
+            return True
+        return False if (self.result.reason, self.result.phase) == (Reason.TLS, "tls") else None
+
+
+def _ignore(_: ProbeResult) -> None:
     return
 
 
@@ -27,70 +45,127 @@ async def probe_hosts(
     target: Target,
     *,
     helo: str | None,
-    on_verdict: Callable[[ProbeResult], None] = _tell_nobody,
+    on_verdict: Callable[[ProbeResult], None] = _ignore,
     transcript: list[TranscriptLine] | None = None,
 ) -> ProbeResult:
-    """Probe `target` once, and compare its certificates with the TLSA records that it has.
+    """Probe `target` once, and check its certificates for each host name and its TLSA records.
 
-    The result and the arguments are those of `probe`; a target without records is probed by it and
-    nothing else. With `dane: require`, certificates that fit no record of some host are a failure.
-    A name for which the peer shows no certificate in time is left out of `ProbeResult.tlsa`.
+    The result and the arguments are those of `probe`. A certificate that fails `verify` or
+    `dane: require` for some hosts gives a result that `is_unfit`. If `verify` passes for no name,
+    the result is a plain failure. A name that gets no answer in time is left out of
+    `ProbeResult.tlsa`, and is None in `ProbeResult.verified`.
     """
-    if not target.tlsa:
+    name = target.server_name
+    if name is None or not (target.tlsa or target.settings.verify):
         return await probe(target, helo=helo, on_verdict=on_verdict, transcript=transcript)
+    chain: list[bytes] = []
 
-    def tell_failure(result: ProbeResult) -> None:
-        # A success is certain only after the comparison.
-        if not result.ok:
+    def is_final(result: ProbeResult) -> bool:
+        # Another name may have a valid certificate where the first one has none.
+        is_valid = _Connection(result, chain).is_valid
+        return is_valid is None or not (is_valid or target.other_names)
+
+    def report_if_final(result: ProbeResult) -> None:
+        if is_final(result):
             on_verdict(result)
 
-    chain: list[bytes] = []
     result = await probe(
-        target, helo=helo, on_verdict=tell_failure, transcript=transcript, certificates=chain
+        target, helo=helo, on_verdict=report_if_final, transcript=transcript, certificates=chain
     )
-    if not result.ok:
+    if is_final(result):
         return result
-    shown = {target.server_name: chain}
+    connections = {name: _Connection(result, chain)}
     with suppress(TimeoutError):
-        async with asyncio.timeout(_SPARE_INTERVALS * target.settings.interval_seconds):
-            for host, _ in target.tlsa:
-                if host not in shown:
-                    shown[host] = await _ask(target, host, helo)
-    result = _compared(target, result, shown)
+        async with asyncio.timeout(_spare_seconds(target, result)):
+            for host in _further_names(target):
+                connections[host] = await _connect(target, host, helo)
+    if any(each.is_valid for each in connections.values()):
+        result = _compare_tlsa(target, _verify_names(target, connections), connections)
     if transcript is not None:
+        remarks = [_name_text(host, connections.get(host)) for host in target.other_names]
+        remarks += map(_tlsa_text, result.tlsa)
         seconds = transcript[-1].seconds
-        transcript += [TranscriptLine(seconds, "*", _words(each)) for each in result.tlsa]
+        transcript += [TranscriptLine(seconds, "*", remark) for remark in remarks]
     on_verdict(result)
     return result
 
 
-async def _ask(target: Target, host: str, helo: str | None) -> list[bytes]:
-    """Return the certificates that the peer shows for a host's name; none if it shows none."""
-    settings = replace(target.settings, verify=False)
+def _spare_seconds(target: Target, first: ProbeResult) -> float:
+    """Return the time for further connections: enough for a slow node, but no verdict lapses."""
+    interval_seconds = target.settings.interval_seconds
+    spent_seconds = sum(first.seconds.values())
+    return min(
+        _SPARE_INTERVALS * interval_seconds + spent_seconds,
+        lapse_seconds(target.settings) - interval_seconds - spent_seconds,
+    )
+
+
+def _further_names(target: Target) -> list[str]:
+    with_tlsa = [host for host, _ in target.tlsa if host != target.server_name]
+    others = [host for host in target.other_names if host not in with_tlsa]
+    # In a fixed order, the last names of a slow node would never get their turn.
+    return with_tlsa + random.sample(others, min(len(others), MAX_OTHER_NAMES))
+
+
+async def _connect(target: Target, host: str, helo: str | None) -> _Connection:
     chain: list[bytes] = []
-    await probe(replace(target, settings=settings, server_name=host), helo=helo, certificates=chain)
-    return chain
+    result = await probe(replace(target, server_name=host), helo=helo, certificates=chain)
+    return _Connection(result, chain)
 
 
-def _compared(
-    target: Target, result: ProbeResult, shown: Mapping[str | None, Sequence[bytes]]
+def _verify_names(target: Target, connections: Mapping[str, _Connection]) -> ProbeResult:
+    """Return one result for all connections, of which at least one has passed."""
+    passed = [each.result for each in connections.values() if each.is_valid]
+    if not target.settings.verify:
+        return passed[0]
+    validity: dict[str, bool | None] = dict.fromkeys(target.other_names)
+    validity |= {host: each.is_valid for host, each in connections.items()}
+    # The expiry alert must see the certificate that expires first.
+    session = min(
+        (each.tls for each in passed if each.tls is not None),
+        key=lambda each: each.earliest_expiry or math.inf,
+        default=None,
+    )
+    result = replace(passed[0], tls=session, verified=tuple(sorted(validity.items())))
+    invalid = [host for host, is_valid in result.verified if is_valid is False]
+    if not invalid:
+        return result
+    return _failed(result, _name_text(invalid[0], connections[invalid[0]]))
+
+
+def _compare_tlsa(
+    target: Target, result: ProbeResult, connections: Mapping[str, _Connection]
 ) -> ProbeResult:
-    # Imported by those who need it, as TLS itself is: the first probe has loaded what it needs.
+    if not target.tlsa:
+        return result
+    # Imported late, as TLS itself is: the first probe has loaded the libraries.
     from rrdns.smtp.dane import fitting
 
-    found = tuple(
-        TlsaRecords(host, fitting(records, shown[host], host, time.time()))
+    matches = tuple(
+        TlsaRecords(host, fitting(records, connections[host].chain, host, time.time()))
         for host, records in target.tlsa
-        if shown.get(host)
+        if host in connections and connections[host].chain
     )
-    result = replace(result, tlsa=found)
-    wrong = next((each for each in found if not each.records), None)
-    if wrong is None or target.settings.dane is not Dane.REQUIRE:
+    result = replace(result, tlsa=matches)
+    mismatch = next((each for each in matches if not each.records), None)
+    if mismatch is None or target.settings.dane is not Dane.REQUIRE:
         return result
-    return replace(result, reason=Reason.TLS, phase="tls", code=None, text=_words(wrong))
+    return _failed(result, _tlsa_text(mismatch))
 
 
-def _words(found: TlsaRecords) -> str:
-    if found.records:
-        return f"the certificate fits the TLSA records of {found.host}"
-    return f"the certificate fits no TLSA record of {found.host}"
+def _failed(result: ProbeResult, text: str) -> ProbeResult:
+    return replace(result, reason=Reason.TLS, phase="tls", code=None, text=text)
+
+
+def _name_text(host: str, connection: _Connection | None) -> str:
+    if connection is None or connection.is_valid is None:
+        return f"the certificate for {host} was not verified in this check"
+    if connection.is_valid:
+        return f"the certificate is valid for {host}"
+    return f"the certificate is not valid for {host}: {connection.result.text}"
+
+
+def _tlsa_text(matches: TlsaRecords) -> str:
+    if matches.records:
+        return f"the certificate fits the TLSA records of {matches.host}"
+    return f"the certificate fits no TLSA record of {matches.host}"

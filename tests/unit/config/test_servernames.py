@@ -39,3 +39,26 @@ def test_nothing_is_copied_without_tls() -> None:
     nodes, zones = name_targets([node], {APEX: zone})
     assert nodes[0] is node
     assert zones[APEX] is zone
+
+
+def test_verify_covers_all_hosts_also_through_a_fallback() -> None:
+    target = Target("192.0.2.1", replace(TLS, verify=True))
+
+    def own(name, address, fallback=None):
+        plain = replace(host(f"{name}.example.com.", address), fallback=fallback)
+        if address != target.address:
+            return plain
+        return replace(plain, members=(replace(plain.members[0], target=target),))
+
+    mx2 = from_text("mx2.example.com.")
+    hosts = {
+        "mx1": own("mx1", "192.0.2.9", mx2),
+        "mx2": own("mx2", target.address),
+        "mx3": own("mx3", target.address, mx2),
+        "six": own("six", "2001:db8::1", mx2),
+    }
+    zone = Zone(APEX, contents("", "example.com.", hosts))
+    [node], _ = name_targets([Node("one", {"primary": (target,)})], {APEX: zone})
+    [named] = node.roles["primary"]
+    assert named.server_name == "mx2.example.com"
+    assert named.other_names == ("mx3.example.com", "mx1.example.com")
