@@ -33,7 +33,7 @@ _INTERVALS_BEFORE_LAPSE = 3
 
 @dataclass(frozen=True, slots=True)
 class Fit:
-    """How a target's certificates fit the TLSA records of one host, in results in a row.
+    """How a target's certificates fit one host (name, TLSA records), in results in a row.
 
     `is_out`: the target has left the answers of this host.
     """
@@ -50,8 +50,8 @@ class TargetState:
     `since` is when the verdict last changed; `successes` and `failures` count results in a row (one
     of them is 0); `last` and `last_at` are the latest result and its time, local trouble included;
     `renewed_at` is the time of the latest result that counted, None before one and after a lapse.
-    `added_by_reload` holds until the first verdict. `fits` is by host, where a match with its TLSA
-    records is required.
+    `added_by_reload` holds until the first verdict. `fits` is by host, where `verify` or
+    `dane: require` applies.
     """
 
     verdict: Verdict
@@ -89,7 +89,7 @@ def step(
     down, and `fall` failures in a row take any target down. Trouble of this machine (the reason
     `local`) becomes the last result and changes nothing else.
 
-    A certificate that does not fit the TLSA records of a host counts for that host alone: after
+    A certificate that is not valid for a host counts for that host alone: after
     `fall` of them in a row the target leaves its answers, after `rise` matches it is back.
     """
     if result.reason is Reason.LOCAL:
@@ -110,12 +110,18 @@ def step(
 def _fits(
     before: Mapping[str, Fit], result: ProbeResult, settings: ProbeSettings
 ) -> Mapping[str, Fit]:
-    if settings.dane is not Dane.REQUIRE:
-        return {}
-    found = dict(before)
-    for host, records in result.tlsa:
+    validity = dict(result.verified)
+    if settings.dane is Dane.REQUIRE:
+        # A result lists all hosts only with `verify`. Hosts that it omits keep their state.
+        validity = validity or dict.fromkeys(before)
+        for host, records in result.tlsa:
+            validity[host] = bool(records) and validity.get(host) is not False
+    found = {}
+    for host, is_valid in validity.items():
         fit = before.get(host, Fit())
-        if records:
+        if is_valid is None:
+            found[host] = fit
+        elif is_valid:
             matches = fit.matches + 1
             found[host] = Fit(matches, 0, fit.is_out and matches < settings.rise)
         else:

@@ -111,6 +111,7 @@ class Target:
     dot: the probe sends it as SNI and verifies certificates against it. None if there is none.
     `check_address` is where the probes go instead of `address`, such as behind a NAT. `tlsa` has
     the records of the hosts that answer with the address, where the probe is to compare them.
+    `other_names` are the further host names that `verify` covers, each with its own connection.
     """
 
     address: str
@@ -118,6 +119,7 @@ class Target:
     server_name: str | None = None
     check_address: str | None = None
     tlsa: tuple[TlsaRecords, ...] = ()
+    other_names: tuple[str, ...] = ()
 
     def __hash__(self) -> int:
         # The settings have many fields, and hardly differ.
@@ -179,7 +181,8 @@ class ProbeResult:
 
     `code` and `text` are the code and the first line of the last reply, or `text` is the error of
     TLS; None if there was neither. `tls` is set if the peer showed certificates. `tlsa` has each
-    host whose TLSA records were compared, with those that the peer's certificates fit.
+    host whose TLSA records were compared, with those that the peer's certificates fit. `verified`
+    has each host name that `verify` covers, and whether its certificate is valid (None: no answer).
     """
 
     reason: Reason
@@ -189,6 +192,7 @@ class ProbeResult:
     seconds: Mapping[str, float] = field(default_factory=dict)
     tls: TlsSession | None = None
     tlsa: tuple[TlsaRecords, ...] = ()
+    verified: tuple[tuple[str, bool | None], ...] = ()
 
     @property
     def ok(self) -> bool:
@@ -197,8 +201,8 @@ class ProbeResult:
 
     @property
     def is_unfit(self) -> bool:
-        """Whether the target failed only because a certificate fits no TLSA record of some host."""
-        return self.reason is Reason.TLS and bool(self.tlsa)
+        """Whether the target failed only because a certificate is not valid for some host."""
+        return self.reason is Reason.TLS and bool(self.tlsa or self.verified)
 
 
 class Verdict(StrEnum):
@@ -214,7 +218,7 @@ class Health(StrEnum):
 
     PENDING is a target that a reload added and that has no verdict yet: it stays out while its
     host has a healthy address in its family. UNKNOWN counts as healthy. UNFIT is for one host
-    alone: the target's certificate fits none of its TLSA records.
+    alone: the target's certificate is not valid for its name, or fits none of its TLSA records.
     """
 
     UP = "up"

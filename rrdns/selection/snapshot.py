@@ -38,7 +38,7 @@ def make_snapshot(
     hosts with the policy random. `previous` is a snapshot with the same seed: its answers are
     reused for hosts that did not change, nor their targets and fallbacks. `index` is that of the
     configuration, if the caller has it already. `unfit` has the hosts whose answers a target has
-    left, because its certificate fits none of their TLSA records.
+    left, because its certificate is not valid for them.
     """
     index = index_of(config) if index is None else index
     before = _answers({} if previous is None else previous.answers)
@@ -50,7 +50,7 @@ def make_snapshot(
     found: dict[HostKey, HostAnswer] = {}
     for host in hosts:
         fallback = None if host.fallback is None else index.hosts_by_name[host.fallback]
-        known = _healths_for(host, healths, unfit)
+        known = _healths_for(host, fallback, healths, unfit)
         for family, selection in select(host, known, overrides, fallback).items():
             key = host.name, family.rrtype
             old = before.get(key)
@@ -92,17 +92,21 @@ def _answers(found: Mapping[HostKey, HostAnswer]) -> OrderedShards[HostKey, Host
 
 
 def _healths_for(
-    host: Host, healths: Mapping[TargetKey, Health], unfit: Unfit
+    host: Host, fallback: Host | None, healths: Mapping[TargetKey, Health], unfit: Unfit
 ) -> Mapping[TargetKey, Health]:
     """Return the states of the targets as one host sees them."""
-    if not unfit or not host.tlsa:
+    if not unfit:
         return healths
     name = to_text(host.name).removesuffix(".")
     own = {
         member.target.key: Health.UNFIT
-        for member in host.members
+        for member in (*host.members, *(fallback.members if fallback else ()))
         if name in unfit.get(member.target.key, ())
-        and member.target.settings.dane is Dane.REQUIRE
+        # A reload that drops the requirement takes effect before the next probe.
+        and (
+            (settings := member.target.settings).verify
+            or (host.tlsa and settings.dane is Dane.REQUIRE)
+        )
         and healths.get(member.target.key) is not Health.DOWN
     }
     return {**healths, **own} if own else healths

@@ -86,6 +86,8 @@ def _target(found: dict[str, Any]) -> Target:
     )
     names = ("address", "server_name", "check_address")
     plain = {name: found[name] for name in names}
+    # A running server of an earlier release does not send this key.
+    plain["other_names"] = tuple(found.get("other_names", ()))
     return Target(settings=_settings(found["settings"]), tlsa=tuple(tlsa), **plain)
 
 
