@@ -8,6 +8,7 @@ from pathlib import Path
 from rrdns.audit.lists import read_domains
 from rrdns.model.mtasts import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
+from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
 from rrdns.process.aside import aside
 from rrdns.web.replies import Reply, text_reply
@@ -39,7 +40,8 @@ class _Policies:
         if domain == name or not config.mta_sts:
             return None
         if (profile := config.profile_of(domain)) is not None:
-            return config.mta_sts.get(profile.name)
+            policy = config.mta_sts.get(profile.name)
+            return policy if policy is not None and _names_an_mx(policy, config, domain) else None
         if config.audit.domains_file is None:
             return None
         if self._reading is None or self._reading.done():
@@ -60,14 +62,25 @@ class _Policies:
                 self._stamp = stamp
 
 
+def _names_an_mx(policy: MtaSts, config: Config, domain: Name) -> bool:
+    """Return whether the policy allows an MX host that is returned for a filtered domain."""
+    zone = config.zones.get(domain)
+    if zone is None:
+        return True
+    mx = zone.contents.rrsets.get(b"", {}).get(MX)
+    return mx is not None and any(rdata[2:].lower() in policy.exchanges for rdata in mx.rdatas)
+
+
 def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
     """Add the policy, by the name that the client asks for, and the answer whether there is one."""
     policies = _Policies(config)
 
     async def policy(request: Request) -> Reply:
-        found = await policies.find(request.headers.get("host", "").partition(":")[0])
+        host = request.headers.get("host", "").partition(":")[0]
+        found = await policies.find(host)
         if found is None:
-            return text_reply("there is no policy for this name\n", status=404)
+            # The name shows whether a reverse proxy has replaced the Host header.
+            return text_reply(f"there is no policy for the name {host!a}\n", status=404)
         return text_reply(found.policy)
 
     async def ask(request: Request) -> Reply:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import Final, TypeAlias
 
+from rrdns.model import mtasts
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Prefix, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, SOA
@@ -14,6 +15,8 @@ MX_BELOW: Final = "mx-below"
 NAMESERVERS: Final = "nameservers"
 RECORDS: Final = "records"
 PARTS: Final = (MX_OF_APEX, MX_BELOW, NAMESERVERS, RECORDS)
+# Raise it when the rules of this module change, so that cached zones are made anew.
+REVISION: Final = 2
 
 Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 
@@ -36,8 +39,8 @@ def overlaid(source: Sets, soa: Soa | None, profile: Contents, parts: Collection
 
     `source` has no SOA records. A zone without a SOA or without NS at its apex gets the profile's.
     """
+    source, covered = _without_own_policy(source, profile, parts)
     sets = {owner: dict(types) for owner, types in source.items()}
-    covered: dict[tuple[Prefix, int], RRset] = {}
     left_out = []
     for owner, rrset in over(source, profile, parts):
         if _has_no_place(source, owner, rrset.rrtype):
@@ -63,6 +66,7 @@ def remaining(source: Sets, profile: Contents, parts: Collection[str]) -> Conten
     These are the profile's records, at the places that they had in `source`. It is empty if the
     zone was never there.
     """
+    source, _ = _without_own_policy(source, profile, parts)
     sets: dict[Prefix, dict[int, RRset]] = {}
     for owner, rrset in over(source, profile, parts):
         is_own = rrset.rrtype == NS and not owner and NAMESERVERS not in parts
@@ -82,10 +86,43 @@ def over(source: Sets, profile: Contents, parts: Collection[str]) -> Iterator[tu
     if MX in apex and MX_BELOW in parts:
         yield from ((owner, apex[MX]) for owner in sorted(source) if owner and MX in source[owner])
     if RECORDS in parts:
+        # Senders deliver only to the MX hosts that an MTA-STS policy names (RFC 8461, section 5).
+        withheld = mtasts.OWNERS if has_policy(profile) and MX_OF_APEX not in parts else ()
         for owner, types in profile.rrsets.items():
+            if owner in withheld:
+                continue
             for rrtype, rrset in types.items():
                 if owner or rrtype not in (MX, NS):
                     yield owner, rrset
+
+
+def has_policy(profile: Contents) -> bool:
+    """Return whether a profile has MTA-STS records, from `mta_sts` or from its `records`."""
+    return all(owner in profile.rrsets for owner in mtasts.OWNERS)
+
+
+def _without_own_policy(
+    source: Sets, profile: Contents, parts: Collection[str]
+) -> tuple[Sets, dict[tuple[Prefix, int], RRset]]:
+    """Return `source` without the records that obstruct the profile's MTA-STS, and those records.
+
+    The id and the policy host must be replaced together: senders keep a cached policy, with the old
+    MX hosts, while the id stays the same (RFC 8461, section 3.1).
+    """
+    if not (has_policy(profile) and MX_OF_APEX in parts and RECORDS in parts):
+        return source, {}
+    removed = {
+        (owner, rrtype): rrset
+        for owner in mtasts.OWNERS
+        for rrtype, rrset in source.get(owner, {}).items()
+        if rrtype not in profile.rrsets[owner]
+    }
+    if not removed or DNAME in source.get(b"", {}):
+        return source, {}
+    rest = {owner: dict(types) for owner, types in source.items()}
+    for owner, rrtype in removed:
+        del rest[owner][rrtype]
+    return rest, removed
 
 
 def _has_no_place(source: Sets, owner: Prefix, rrtype: int) -> bool:

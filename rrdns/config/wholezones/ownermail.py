@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
+from rrdns.model.mtasts import ANNOUNCEMENT
 from rrdns.model.names import Name, is_below, prefix_to_text, to_text
-from rrdns.model.rrtypes import AAAA, MX, TXT, A
+from rrdns.model.rrtypes import AAAA, CNAME, MX, NS, TXT, A
 from rrdns.model.zones import Zone
 
 
@@ -24,6 +25,11 @@ def remarks(zone: Zone) -> Iterator[str]:
                     f"{to_text(host)} still has an address: let that server take mail from the"
                     " filter only, or senders pass the filter by"
                 )
+    if (b"", MX) in zone.whole.replaced and _has_own_policy(zone):
+        yield (
+            "the owner's MTA-STS policy is still announced: it must name the filter's hosts and get"
+            " a new id, or senders that enforce it deliver nothing"
+        )
     texts = zone.contents.rrsets.get(b"", {}).get(TXT)
     for rdata in () if texts is None else texts.rdatas:
         if _allows_mx(rdata):
@@ -31,6 +37,15 @@ def remarks(zone: Zone) -> Iterator[str]:
                 "the SPF record allows mx, which are the filter's hosts now: name the server that"
                 " sends the domain's mail with ip4: or a:"
             )
+
+
+def _has_own_policy(zone: Zone) -> bool:
+    types = zone.contents.rrsets.get(ANNOUNCEMENT, {})
+    if CNAME not in types:
+        return TXT in types or NS in types
+    # The CNAME of `mta_sts` leads to PROFILE._mta-sts.ZONE.
+    profile = "" if zone.whole is None else zone.whole.profile.lower()
+    return not to_text(types[CNAME].rdatas[0].lower()).startswith(f"{profile}._mta-sts.")
 
 
 def _has_address(zone: Zone, host: Name) -> bool:

@@ -11,11 +11,12 @@ from contextlib import suppress
 from typing import TypeAlias
 
 from rrdns.config.wholezones.filenames import plainly_named_after
-from rrdns.config.wholezones.overlay import MX_BELOW, NAMESERVERS, over
+from rrdns.config.wholezones.overlay import MX_BELOW, NAMESERVERS, has_policy, over
+from rrdns.model import mtasts
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix
 from rrdns.model.packedzones import packed_origin, packed_set
-from rrdns.model.rrtypes import DNAME, MX, NS
+from rrdns.model.rrtypes import CNAME, DNAME, MX, NS
 from rrdns.model.zones import Profile, RRset
 
 # Owner, type and octets of each set; without an owner, it comes over all of them below the apex.
@@ -85,6 +86,11 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
     found = list(over({b"": {NS: own}}, profile.contents, parts))
     places = [(owner, rrset.rrtype) for owner, rrset in found]
     if any(rrtype == DNAME or (owner and rrtype == NS) for owner, rrtype in places):
+        return None
+    if has_policy(profile.contents) and any(
+        owner in mtasts.OWNERS and rrtype != CNAME for owner, rrtype in places
+    ):
+        # The compiled reader notices an owner's records of other types only beside a CNAME.
         return None
     sets: list[tuple[Prefix | None, int, bytes]]
     sets = [(owner, rrset.rrtype, packed_set(rrset)) for owner, rrset in found]

@@ -9,9 +9,10 @@ from typing import TypeAlias
 
 from rrdns.config.wholezones.plainzones import Cover
 from rrdns.model.dataclasses import dataclass
+from rrdns.model.mtasts import ANNOUNCEMENT
 from rrdns.model.names import Name
 from rrdns.model.packedserials import say_the_same, serial_of
-from rrdns.model.packedzones import origin_of, packed_origin, with_serial
+from rrdns.model.packedzones import HEAD, origin_of, packed_origin, with_serial
 from rrdns.model.serials import is_newer
 from rrdns.model.zonemap import Packed
 
@@ -93,15 +94,31 @@ with suppress(ImportError):
     recovered, renewed = _plainzones.recovered, _plainzones.renewed
 
 
+def _covers_own_policy(data: bytes) -> bool:
+    """Return whether a packed zone may have replaced records at `_mta-sts` or `mta-sts`."""
+    return data.find(b"mta-sts", HEAD.unpack_from(data)[3]) >= 0
+
+
 def under_changes(
     zones: Packed, changes: Changes, told: Collection[Name]
 ) -> tuple[Packed, Collection[Name]]:
     """Do what `recovered_by_python` says for any number of zones."""
     left: set[Name] = set()
+    with_policy = {
+        profile
+        for profile, change in changes.items()
+        if any(owner == ANNOUNCEMENT for owner, _, _ in change.old.sets)
+    }
 
     def recover(part: dict[Name, bytes]) -> dict[Name, bytes]:
         made, others = recovered(part, changes, told)
         left.update(others)
+        for apex, data in part.items() if with_policy else ():
+            # `recovered` restores only sets of the profile's types, so it would lose the TXT and
+            # address records of an owner's MTA-STS policy.
+            if _covers_own_policy(data) and packed_origin(origin_of(data)[0]) in with_policy:
+                made[apex] = data
+                left.add(apex)
         return made
 
     return zones.each(recover), left

@@ -16,7 +16,7 @@ from rrdns.config.report import Place, Report
 from rrdns.config.schema import RootModel
 from rrdns.config.wholezones.apexes import comes_before, why_not
 from rrdns.config.wholezones.filenames import is_copy, is_of_server, is_part
-from rrdns.config.wholezones.overlay import overlaid
+from rrdns.config.wholezones.overlay import REVISION, overlaid
 from rrdns.config.wholezones.owners import read_records
 from rrdns.config.wholezones.plainzones import Cover, cover_of
 from rrdns.config.wholezones.readings import Earlier, FindFiles, WholeFile
@@ -127,7 +127,7 @@ def read_whole_zones(
         overlay, contents = root.profiles[profile.name].overlay, profile.contents
         # The profile's serial decides nothing. Signed zones are no octets.
         terms = replace(contents.soa, serial=0), contents.rrsets, overlay, profile.name in signed
-        digest = found.terms[profile.name] = blake2b(repr(terms).encode()).hexdigest()
+        digest = found.terms[profile.name] = blake2b(repr((REVISION, terms)).encode()).hexdigest()
         count, broken = 0, len(found.broken)
         cover = None if profile.name in signed else cover_of(profile, overlay)
         found.covers[profile.name] = cover

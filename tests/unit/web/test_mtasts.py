@@ -27,6 +27,11 @@ profiles:
     nameservers: [ns1.example.com, ns2.example.com]
     mx: [10 mx2.example.com, 20 mx1.example.com]
     mta_sts: {mode: enforce}
+  own-mx:
+    nameservers: [ns1.example.com, ns2.example.com]
+    mx: [10 mx1.example.com, 20 mx2.example.com]
+    overlay: [records]
+    mta_sts: {mode: enforce}
   plain:
     nameservers: [ns1.example.com, ns2.example.com]
     mx: [10 mx1.example.com, 20 mx2.example.com]
@@ -34,6 +39,7 @@ domains:
   - {names: [shop.test]}
   - {profile: plain, names: [plain.test]}
   - {zone_files: "*.zone"}
+  - {profile: own-mx, zone_files: "*.db"}
 """
 ZONE = """$ORIGIN whole.test.
 @ 60 SOA ns1.example.com. h.whole.test. 1 2 3 4 5
@@ -45,7 +51,13 @@ ZONE = """$ORIGIN whole.test.
 def backend(tmp_path):
     customers = tmp_path / "customers.txt"
     customers.write_text("elsewhere.test\nanother.test second\n")
-    config = configure(CONFIGURATION, {"whole.test.zone": ZONE})
+    files = {
+        "whole.test.zone": ZONE,
+        "no-mx.test.db": ZONE.replace("whole", "no-mx"),
+        "other-mx.test.db": ZONE.replace("whole", "other-mx") + "@ 60 MX 1 mail.provider.test.\n",
+        "our-mx.test.db": ZONE.replace("whole", "our-mx") + "@ 60 MX 1 MX1.example.com.\n",
+    }
+    config = configure(CONFIGURATION, files)
     config = replace(config, audit=AuditSettings(domains_file=str(customers)))
     return FakeBackend(replace(cluster(), config=config))
 
@@ -58,6 +70,9 @@ def backend(tmp_path):
         ("mta-sts.whole.test", "testing"),
         ("mta-sts.elsewhere.test", "testing"),
         ("mta-sts.another.test", "enforce"),
+        ("mta-sts.our-mx.test", "enforce"),
+        ("mta-sts.other-mx.test", None),
+        ("mta-sts.no-mx.test", None),
         ("mta-sts.plain.test", None),
         ("mta-sts.foreign.test", None),
         ("shop.test", None),
