@@ -1,16 +1,19 @@
 """`mta_sts` of a profile: the policy of its domains, and the records that lead to it."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
 from rrdns.config.report import Report
 from rrdns.config.schema import ProfileModel
+from rrdns.config.wholezones.overlay import MX_OF_APEX, RECORDS
 from rrdns.config.zones import Made
-from rrdns.model.mtasts import ANNOUNCEMENT, HOST, MtaSts
-from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, to_text
+from rrdns.model.mtasts import ANNOUNCEMENT, HOST, OWNERS, MtaSts
+from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_offsets, to_text
 from rrdns.model.rrtypes import CNAME, MX, NS, TXT
+from rrdns.model.settings import Config
 from rrdns.model.targets import Check
+from rrdns.model.zonemap import own_zones
 from rrdns.model.zones import RRset
 
 TTL_SECONDS: Final = 300
@@ -24,8 +27,9 @@ def announce(
 ) -> dict[str, MtaSts]:
     """Return the policy of each profile that has one, and add the records that lead to it.
 
-    The zone of the profile's first MX host gets a TXT record that tells of the policy, and a name
-    for the web server. The profile's domains point to both.
+    The zone of each MX host gets a TXT record with the policy's id, and a name for the web server.
+    The profile's domains point to those in the first host's zone. The others keep the CNAME records
+    of customers valid when the order of the MX hosts changes.
     """
     found = {}
     deepest_first = sorted(zones, key=len, reverse=True)
@@ -36,8 +40,9 @@ def announce(
             continue
         place = report.at("profiles", name, "mta_sts")
         exchanges = tuple(rdata[2:].lower() for rdata in sorted(types[MX].rdatas))
-        above = [apex for host in exchanges for apex in deepest_first if is_below(host, apex)]
-        if not above:
+        closest = (next((z for z in deepest_first if is_below(mx, z)), None) for mx in exchanges)
+        apexes = [apex for apex in dict.fromkeys(closest) if apex is not None]
+        if not apexes:
             report.error(
                 place, "mx names no host in a zone of this server, which tells of a policy"
             )
@@ -47,8 +52,9 @@ def announce(
         except ValueError as error:
             report.error(place, f"its records have the name of the profile, but {error}")
             continue
-        leads = {owner: label + owner + above[0] for owner in (ANNOUNCEMENT, HOST)}
-        found[name] = policy = MtaSts(model.mode, model.max_age, exchanges, leads)
+        leads = {owner: label + owner + apexes[0] for owner in OWNERS}
+        published = tuple(label + owner + apex for apex in apexes for owner in OWNERS)
+        found[name] = policy = MtaSts(model.mode, model.max_age, exchanges, leads, published)
         ttl_seconds, text = types[MX].ttl_seconds, policy.record.encode()
         cnames = {owner: RRset(CNAME, ttl_seconds, (leads[owner],)) for owner in leads}
         profiles[index] = _beside(profile, cnames)
@@ -58,7 +64,20 @@ def announce(
             label + ANNOUNCEMENT: RRset(TXT, TTL_SECONDS, (bytes([len(text)]) + text,)),
             label + HOST: RRset(CNAME, TTL_SECONDS, (web_server,)),
         }
-        zones[above[0]] = _beside(zones[above[0]], ours)
+        shadowed = ["_mta-sts in the profile"] if ANNOUNCEMENT in profile.contents.rrsets else []
+        for apex in apexes:
+            if label + ANNOUNCEMENT in zones[apex].contents.rrsets:
+                shadowed.append(to_text(label + ANNOUNCEMENT + apex))
+            zones[apex] = _beside(zones[apex], ours)
+        for where in shadowed:
+            message = (
+                f"another record at {where} replaces the id of this policy, so senders do not"
+                " notice when the policy changes: remove that record"
+            )
+            report.warning(place, message)
+        if missing := [part for part in (MX_OF_APEX, RECORDS) if part not in models[name].overlay]:
+            message = f"whole zones get no MTA-STS records: overlay lacks {' and '.join(missing)}"
+            report.info(place, message)
         if model.mode == "enforce" and (unchecked := set(exchanges) - _checked(zones)):
             message = (
                 f"nobody checks the certificates of {', '.join(map(to_text, sorted(unchecked)))},"
@@ -77,11 +96,43 @@ def _beside(made: Made, more: Mapping[Prefix, RRset]) -> Made:
 
 
 def _checked(zones: Mapping[Name, Made]) -> set[Name]:
-    """Return the hosts whose certificates are verified on all nodes."""
-    hosts = (host for made in zones.values() for host in made.contents.hosts.values())
-    settings = ((host.name, [each.target.settings for each in host.members]) for host in hosts)
-    return {
-        name
-        for name, of_all in settings
-        if all(s.check is Check.STARTTLS and s.verify for s in of_all)
-    }
+    """Return the hosts whose certificates are verified on all nodes, those of a fallback too."""
+    hosts = {host.name: host for made in zones.values() for host in made.contents.hosts.values()}
+    checked = set()
+    for name, host in hosts.items():
+        stand_ins = hosts[host.fallback].members if host.fallback in hosts else ()
+        members = *host.members, *(one for one in stand_ins if host.considered(one.target.family))
+        settings = (member.target.settings for member in members)
+        if all(each.check is Check.STARTTLS and each.verify for each in settings):
+            checked.add(name)
+    return checked
+
+
+def lost_names(old: Config, new: Config) -> Iterator[str]:
+    """Yield a warning for each policy of `old` that has CNAME targets which `new` lacks."""
+    for profile, policy in old.mta_sts.items():
+        lost = [to_text(name) for name in policy.published if not _has_records(new, name)]
+        # A policy is withdrawn by way of the mode none (RFC 8461, section 8.3).
+        if not lost or policy.mode == "none":
+            continue
+        successor = new.mta_sts.get(profile)
+        remedy = (
+            "restore them, as CNAME records to the new names if the profile was renamed. To end"
+            " MTA-STS, set mode: none and wait for max_age first"
+            if successor is None
+            else "keep them as CNAME records to "
+            + " and ".join(map(to_text, successor.leads.values()))
+        )
+        yield (
+            f"profiles.{profile}.mta_sts: warning: {', '.join(lost)} no longer exist. Customers"
+            " whose MTA-STS records point there get no policy updates, and senders enforce the"
+            f" cached policy for up to {policy.max_age_seconds} seconds: {remedy}"
+        )
+
+
+def _has_records(config: Config, name: Name) -> bool:
+    zones = own_zones(config.zones)
+    for offset in suffix_offsets(name):
+        if (zone := zones.get(name[offset:])) is not None:
+            return name[:offset] in zone.contents.rrsets
+    return False

@@ -10,6 +10,8 @@ from rrdns.model.names import Name, Prefix, to_text
 PATH: Final = "/.well-known/mta-sts.txt"
 ANNOUNCEMENT: Final[Prefix] = b"\x08_mta-sts"
 HOST: Final[Prefix] = b"\x07mta-sts"
+# The names below a domain at which senders look for its policy.
+OWNERS: Final = (ANNOUNCEMENT, HOST)
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,12 +20,14 @@ class MtaSts:
 
     `leads` are the CNAME records that each domain publishes for good: from `ANNOUNCEMENT` to our
     name with the TXT record that tells of the policy, from `HOST` to that of the web server.
+    `published` has all our names that a domain may point to, in the zones of all MX hosts.
     """
 
     mode: str
     max_age_seconds: int
     exchanges: tuple[Name, ...]
     leads: Mapping[Prefix, Name]
+    published: tuple[Name, ...] = ()
 
     @property
     def policy(self) -> str:

@@ -11,6 +11,7 @@ from functools import partial
 
 from rrdns.config.changes import changes
 from rrdns.config.lists.shrinking import Counts
+from rrdns.config.mtasts import lost_names
 from rrdns.config.wholezones.replacing import with_last_good, with_packed
 from rrdns.dnssec.changes import has_lost_its_key, key_changes
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
@@ -132,6 +133,9 @@ class Reloads(Part):
             errors = _errors(loaded)
             self.state = _taken_over(errors, time.time(), self.state.last_success_at)
             lines = await self._tell_changes(before, answered)
+            lost = list(lost_names(before, self._publisher.config))
+            for line in lost:
+                _log.warning("event=config_problem %s", line)
             return Reloaded(
                 errors,
                 lines,
@@ -140,7 +144,8 @@ class Reloads(Part):
                     str(problem)
                     for problem in (*loaded.problems, *loaded.advice)
                     if problem.severity is Severity.WARNING
-                ],
+                ]
+                + lost,
             )
 
     def _recall(self, accept: Container[str]) -> Recall:

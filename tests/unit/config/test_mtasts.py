@@ -3,6 +3,7 @@
 import pytest
 from support.worlds.tables import configure
 
+from rrdns.config.mtasts import lost_names
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, TXT
@@ -85,3 +86,92 @@ def test_nothing_more_is_said_where_the_mx_cannot_be_read(tmp_path):
     with pytest.raises(ConfigError) as caught:
         load(path)
     assert [each.message for each in caught.value.problems if "mta_sts" in each.message] == []
+
+
+def messages(tmp_path, text):
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(text)
+    return "\n".join(each.message for each in load(path).problems)
+
+
+def test_a_record_that_hides_the_id_is_warned_of(tmp_path):
+    own = "{type: TXT, value: v=STSv1; id=1}"
+    assert "replaces the id" not in messages(tmp_path, made())
+    in_profile = made(records=f"{{_mta-sts: {own}}}")
+    assert "at _mta-sts in the profile replaces the id" in messages(tmp_path, in_profile)
+    in_zone = made().replace("    hosts:", f"    records: {{default._mta-sts: {own}}}\n    hosts:")
+    assert "at default._mta-sts.example.com. replaces the id" in messages(tmp_path, in_zone)
+
+
+def test_an_overlay_that_withholds_the_records_is_mentioned(tmp_path):
+    text = made().replace("    mta_sts:", "    overlay: [records]\n    mta_sts:")
+    assert "whole zones get no MTA-STS records: overlay lacks mx" in messages(tmp_path, text)
+
+
+def test_the_nodes_of_a_fallback_need_checked_certificates_too(tmp_path):
+    spare = "spare: {addresses: [192.0.2.99], health: {verify: false}}"
+    text = made("{check: starttls, verify: true}").replace(
+        "mx2: {role: primary}", f"mx2: {{role: primary, fallback: spare}}, {spare}"
+    )
+    assert "the certificates of mx2.example.com., and" in messages(tmp_path, text)
+
+
+DELEGATED = """
+nodes: {server1: {primary: 192.0.2.11}}
+zones:
+  mx1.example.com:
+    nameservers: {ns1.example.com: [], ns2.example.com: []}
+    hosts: {"": {role: primary}}
+  mx2.example.com:
+    nameservers: {ns1.example.com: [], ns2.example.com: []}
+    hosts: {"": {role: primary}}
+profiles:
+  default:
+    nameservers: [ns1.example.com, ns2.example.com]
+    mx: [10 mx1.example.com, 20 mx2.example.com]
+    mta_sts: {mode: enforce}
+"""
+
+
+def warnings(old, new):
+    return list(lost_names(configure(old), configure(new)))
+
+
+def test_the_names_survive_another_mx_order_and_get_the_new_id():
+    swapped = DELEGATED.replace("10 mx1", "30 mx1")
+    assert warnings(DELEGATED, swapped) == []
+    config = configure(swapped)
+    record = config.mta_sts["default"].record
+    assert record != configure(DELEGATED).mta_sts["default"].record
+    for zone in config.zones.values():
+        [text] = zone.contents.rrsets[b"\x07default\x08_mta-sts"][TXT].rdatas
+        assert text[1:].decode() == record
+
+
+def test_a_retired_host_is_warned_of():
+    retired = DELEGATED.replace("10 mx1.example.com, ", "")
+    [warning] = warnings(DELEGATED, retired)
+    assert "default._mta-sts.mx1.example.com., default.mta-sts.mx1.example.com. no" in warning
+    assert "CNAME records to default._mta-sts.mx2.example.com. and" in warning
+    assert warnings(DELEGATED, retired.replace("  mx1.example.com:", "  mx3.example.com:")) == [
+        warning
+    ]
+
+
+def test_a_renamed_profile_is_warned_of_unless_the_old_names_are_kept():
+    renamed = made().replace("Default", "gold")
+    [warning] = warnings(made(), renamed)
+    assert "warning: default._mta-sts.example.com., default.mta-sts.example.com. no" in warning
+    aliases = "".join(
+        f"      default.{owner}: {{type: CNAME, value: gold.{owner}.example.com}}\n"
+        for owner in ("_mta-sts", "mta-sts")
+    )
+    assert (
+        warnings(made(), renamed.replace("    hosts:", f"    records:\n{aliases}    hosts:")) == []
+    )
+
+
+def test_a_policy_ends_quietly_only_after_the_mode_none():
+    without = DELEGATED.replace("    mta_sts: {mode: enforce}\n", "")
+    assert len(warnings(DELEGATED, without)) == 1
+    assert warnings(DELEGATED.replace("enforce", "none"), without) == []
