@@ -49,6 +49,7 @@ def headline(document: Document, now: float) -> Headline:
     concerns += filters.seen_elsewhere(document)
     concerns += _hosts_in_trouble(document["hosts"])
     concerns += _signed_zones(document)
+    concerns += _state_files(document)
     count = f"all {len(known)} filters" if len(known) > 1 else "the only filter"
     if document["hosts"] and all(host.get("withheld") for host in document["hosts"]):
         flow = "Mail does not flow: the names in the MX records are not answered"
@@ -102,6 +103,12 @@ def _of_server(document: Document) -> Iterator[str]:
     if not document.get("ready", True):
         yield "not ready yet: no query is answered"
     yield from document.get("troubles", ())
+
+
+def _state_files(document: Document) -> Iterator[Concern]:
+    for each in document.get("state_files", ()):
+        level = Level.CRITICAL if each["problem"] == "unreadable" else Level.WARNING
+        yield Concern(level, each["message"])
 
 
 def _signed_zones(document: Document) -> Iterator[Concern]:

@@ -15,6 +15,7 @@ from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Tol
 from rrdns.web.secondaries import FAMILIES as SECONDARIES
 from rrdns.web.signedzones import SIGNED_FAMILIES
 from rrdns.web.sourcemetrics import SOURCE_FAMILIES
+from rrdns.web.state_files import STATE_FILE_FAMILIES
 from rrdns.web.tlsa import TLSA_FAMILIES
 from rrdns.web.view import Use, selections
 
@@ -221,6 +222,7 @@ FAMILIES: tuple[Family, ...] = (
     *cluster.FAMILIES,
     *audit.FAMILIES,
     *SOURCE_FAMILIES,
+    *STATE_FILE_FAMILIES,
     *SIGNED_FAMILIES,
     *TLSA_FAMILIES,
 )  # fmt: skip

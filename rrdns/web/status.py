@@ -49,6 +49,7 @@ def summary(view: View) -> dict[str, Any]:
     }
     if published := list(tlsa.published(view)):
         found["tlsa"] = published
+    found["state_files"] = [each._asdict() for each in view.state_files]
     if view.told is not None:
         found["alerts"] = _told(view.told)
     if view.sources:
