@@ -53,8 +53,10 @@ def look(
 ) -> Change:
     """Return what a look changes: `found` has the conditions that hold now, with their values.
 
-    Those in `unsure` may hold: they do not end, and one that is not told yet goes on to age if it
-    is found again soon. `after_seconds` is for how long a condition has to hold.
+    `after_seconds` is how long a condition has to hold. A pending alert keeps its age over a gap
+    shorter than that (and than CALM_SECONDS), so short outages in quick succession add up.
+    Alerts in `unsure` may still hold: they do not end, and a pending one keeps its age for
+    CALM_SECONDS.
     `passed_seconds` is the time since the last look.
     """
     alerts: dict[Key, Alert] = {}
@@ -71,7 +73,7 @@ def look(
         away = old.away_seconds + passed_seconds
         if old.told is not None:
             alerts[key] = replace(old, away_seconds=old.away_seconds if key in unsure else away)
-        elif key in unsure and away < CALM_SECONDS:
+        elif away < CALM_SECONDS and (key in unsure or away < after_seconds(key)):
             alerts[key] = replace(old, away_seconds=away)
     waiting = {
         key: after_seconds(key) - each.held_seconds

@@ -1,4 +1,4 @@
-"""The ways on which a message about alerts leaves: mail, a program, a page."""
+"""The hooks that deliver a notification: mail, a command, a webhook."""
 
 import asyncio
 import json
@@ -12,7 +12,7 @@ from asyncio.subprocess import DEVNULL, PIPE
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from rrdns.model.alerts import AlertSettings
 from rrdns.prober.hostname import full_host_name
@@ -21,7 +21,14 @@ from rrdns.process.authorities import unread_authorities
 from rrdns.process.programs import how_ended, why_not_started
 from rrdns.web.alerts import chat, mail, one_line
 
+if TYPE_CHECKING:
+    from smtplib import SMTP
+
 Document = Mapping[str, Any]
+SmtpReply = tuple[int, bytes]
+
+# The key of a waiting mail that names the recipients who do not have it yet.
+PENDING_RECIPIENTS = "pendingRecipients"
 
 _SECONDS = 30.0
 _SMTP = ("localhost", 25)
@@ -32,18 +39,38 @@ _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
 # Where a service's PATH does not lead.
 _PLACES = "/usr/sbin:/usr/lib:/usr/local/sbin"
+_PRIVILEGED_HELPERS = ("postdrop", "nullmailer-queue")
+# HTTP statuses that ask for patience, and those that a corrected token or address cures.
+_TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
+_MISCONFIGURED = frozenset({401, 403, 404, 405, 407, 410})
 
 
 class HookError(Exception):
-    """A message did not leave; the text says why."""
+    """A notification was not delivered. It is retried, and later ones are tried meanwhile."""
+
+
+class UnavailableError(HookError):
+    """The receiver takes nothing at present, so there is no point in trying later notifications."""
+
+
+class RefusedError(HookError):
+    """The receiver has refused this notification's content for good."""
 
 
 class PartlyError(HookError):
-    """Some have the message, so it is not sent again; the text says who was refused."""
+    """Only some recipients have the mail; it is retried for those in `deferred`."""
+
+    def __init__(self, text: str, deferred: Sequence[str] = ()) -> None:
+        super().__init__(text)
+        self.deferred = list(deferred)
 
 
-class _NoServerError(HookError):
-    """Nobody takes mail at port 25."""
+class _NoServerError(UnavailableError):
+    """Nothing listens on port 25."""
+
+
+class _ExitError(HookError):
+    """A program ended with a status other than 0."""
 
 
 class Hook(Protocol):
@@ -91,71 +118,137 @@ class Mail:
     async def send(self, message: Document) -> None:
         """Hand a mail over."""
         program = shutil.which("sendmail", path=f"{os.environ.get('PATH', os.defpath)}:{_PLACES}")
-        nobody = ""
+        pending = message.get(PENDING_RECIPIENTS, ())
+        # A reload may have replaced the pending recipients.
+        recipients = [each for each in self._recipients if each in pending] or self._recipients
+        smtp_error = ""
         if program is None or (_gains_privileges(program) and not _may_gain_privileges()):
             try:
-                await aside(_hand_over, message, self._recipients)
+                await aside(_send_by_smtp, message, recipients)
                 return
             except _NoServerError as error:
                 # Some programs work all the same, such as msmtp.
                 if program is None:
                     raise
-                nobody = f"{error}; "
+                smtp_error = f"{error}; "
         try:
-            await _run([program, "-i", *self._recipients], _mail(message, self._recipients))
+            await _send_by_sendmail(program, message, recipients)
+        except PartlyError:
+            raise
         except HookError as error:
-            raise HookError(f"{nobody}{error}") from None
+            raise HookError(f"{smtp_error}{error}") from None
+
+
+async def _send_by_sendmail(program: str, message: Document, recipients: Sequence[str]) -> None:
+    """Run sendmail; if that fails, once for each recipient, as one may spoil it for all."""
+    try:
+        await _run([program, "-i", *recipients], _mail(message, recipients))
+        return
+    except _ExitError:
+        if len(recipients) == 1:
+            raise
+    errors: dict[str, HookError] = {}
+    for recipient in recipients:
+        try:
+            await _run([program, "-i", recipient], _mail(message, [recipient]))
+        except HookError as error:
+            errors[recipient] = error
+    if len(errors) == len(recipients):
+        raise errors[recipients[0]]
+    if errors:
+        text = "; ".join(f"{recipient}: {error}" for recipient, error in errors.items())
+        raise PartlyError(f"only some recipients were taken: {text}", list(errors))
 
 
 def _mail(message: Document, recipients: Sequence[str], sender: str | None = None) -> bytes:
-    """Return a mail; the program sendmail knows the sender better."""
+    """Return a mail; without `sender`, sendmail adds the headers From and Message-ID."""
     from email.message import EmailMessage
     from email.policy import SMTP
-    from email.utils import formatdate
+    from email.utils import formatdate, make_msgid
 
     subject, text = mail(message)
-    made = EmailMessage(SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=0))
+    # An ASCII subject stays in one line, for mail filters; encoded words must be short (RFC 2047).
+    width = 900 if subject.isascii() else 76
+    email = EmailMessage(
+        SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=width)
+    )
     if sender is not None:
-        made["From"] = f"rrdns <{sender}>"
-    made["To"] = ", ".join(recipients)
-    made["Subject"] = subject
-    made["Date"] = formatdate()
-    # Nobody's absence is to answer this (RFC 3834).
-    made["Auto-Submitted"] = "auto-generated"
-    made.set_content(text, cte="7bit" if text.isascii() else "8bit")
-    return bytes(made)
+        email["From"] = f"rrdns <{sender}>"
+        email["Message-ID"] = make_msgid(domain=sender.partition("@")[2])
+    email["To"] = ", ".join(recipients)
+    email["Subject"] = subject
+    email["Date"] = formatdate()
+    # Suppresses out-of-office replies (RFC 3834).
+    email["Auto-Submitted"] = "auto-generated"
+    email.set_content(text, cte="7bit" if text.isascii() else "8bit")
+    return bytes(email)
 
 
-def _hand_over(message: Document, recipients: Sequence[str]) -> None:
-    """Hand a mail over by SMTP, because a program that needs privileges gets none."""
-    from smtplib import SMTP, SMTPException, SMTPRecipientsRefused, SMTPResponseException
+def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
+    """Submit a mail on port 25, for when sendmail is missing or cannot gain its privileges."""
+    from smtplib import SMTP, SMTPDataError, SMTPException, SMTPResponseException
 
-    # Some servers refuse a sender without a domain.
-    sender = f"rrdns@{full_host_name() or socket.gethostname()}"
-    octets = _mail(message, recipients, sender)
     try:
         server = SMTP(*_SMTP, socket.gethostname(), _SMTP_SECONDS)
         try:
-            refused = server.sendmail(sender, recipients, octets)
+            refused = _transaction(server, message, recipients)
         finally:
-            # Whatever it says now, it has the mail or has refused it.
+            # The result of the transaction stands, whatever happens now.
             with suppress(SMTPException, OSError):
                 server.quit()
-    except SMTPRecipientsRefused as error:
-        raise HookError(f"{_NOT_TAKEN}: {_refusals(error.recipients)}") from None
+            server.close()
     except SMTPResponseException as error:
-        raise HookError(f"{_NOT_TAKEN}: {_reply(error.smtp_code, error.smtp_error)}") from None
+        text = f"{_NOT_TAKEN}: {_reply(error.smtp_code, error.smtp_error)}"
+        if not isinstance(error, SMTPDataError):
+            raise UnavailableError(text) from None
+        raise (RefusedError if error.smtp_code >= 500 else HookError)(text) from None
     except SMTPException as error:
         raise HookError(f"{_NOT_TAKEN}: {error}") from None
     except OSError as error:
-        why = f"no mail server answers at port 25 of this machine: {error.strerror or error}"
-        kind = _NoServerError if isinstance(error, ConnectionRefusedError) else HookError
-        raise kind(why) from None
+        text = f"no mail server answers at port 25 of this machine: {error.strerror or error}"
+        kind = _NoServerError if isinstance(error, ConnectionRefusedError) else UnavailableError
+        raise kind(text) from None
+    if len(refused) == len(recipients):
+        raise HookError(f"{_NOT_TAKEN}: {_refusals(refused)}")
     if refused:
-        raise PartlyError(f"only some recipients were taken: {_refusals(refused)}")
+        deferred = [recipient for recipient, (code, _) in refused.items() if code < 500]
+        raise PartlyError(f"only some recipients were taken: {_refusals(refused)}", deferred)
 
 
-def _refusals(recipients: Mapping[str, tuple[int, bytes]]) -> str:
+def _transaction(
+    server: "SMTP", message: Document, recipients: Sequence[str]
+) -> dict[str, SmtpReply]:
+    """Send a mail to the recipients that the server accepts; return its replies to the others."""
+    from smtplib import SMTPDataError, SMTPSenderRefused
+
+    host_name = full_host_name() or socket.gethostname()
+    sender = f"rrdns@{host_name}"
+    server.ehlo_or_helo_if_needed()
+    code, text = server.mail(sender, ["BODY=8BITMIME"] if server.has_extn("8bitmime") else [])
+    if code >= 300:
+        raise SMTPSenderRefused(code, text, sender)
+    accepted: list[str] = []
+    refused: dict[str, SmtpReply] = {}
+    for recipient in recipients:
+        # SMTP has no bare user names (RFC 5321, 4.1.2). Exim and Postfix deliver "localhost"
+        # locally by default; the host name is for servers that demand a fully qualified domain.
+        address = recipient if "@" in recipient else f"{recipient}@localhost"
+        reply = server.rcpt(address)
+        if reply[0] >= 500 and "@" not in recipient:
+            address = f"{recipient}@{host_name}"
+            reply = server.rcpt(address)
+        if reply[0] < 300:
+            accepted.append(address)
+        else:
+            refused[recipient] = reply
+    if accepted:
+        code, text = server.data(_mail(message, accepted, sender))
+        if code >= 300:
+            raise SMTPDataError(code, text)
+    return refused
+
+
+def _refusals(recipients: Mapping[str, SmtpReply]) -> str:
     """Return the replies to recipients, those with the same reply together."""
     named: dict[str, list[str]] = {}
     for recipient, reply in recipients.items():
@@ -176,9 +269,9 @@ def _may_gain_privileges() -> bool:
 
 
 def _gains_privileges(program: str) -> bool:
-    """Return whether sendmail is more than its caller, or starts what is: Postfix's postdrop."""
-    found = Path(program).resolve()
-    for each in (found, found.with_name("postdrop")):
+    """Return whether sendmail or a helper that it starts is setuid or setgid."""
+    path = Path(program).resolve()
+    for each in (path, *map(path.with_name, _PRIVILEGED_HELPERS)):
         with suppress(OSError):
             if each.stat().st_mode & (stat.S_ISUID | stat.S_ISGID):
                 return True
@@ -218,17 +311,27 @@ class Page:
                     raise HookError(f"{why}: write the address that it leads to")
                 if not response.ok:
                     said = _said(await response.content.read(_KEPT_OCTETS))
-                    raise HookError(f"it answered {response.status} {response.reason}{said}")
+                    text = f"it answered {response.status} {response.reason}{said}"
+                    raise _error_of_status(response.status)(text)
         except FetchError as error:
             raise HookError(str(error)) from None
         except TimeoutError:
             raise HookError(f"no answer within {_SECONDS:g} s") from None
         except aiohttp.ClientSSLError as error:
-            raise HookError(f"TLS failed: {about_tls(error)}") from None
+            raise UnavailableError(f"TLS failed: {about_tls(error)}") from None
         except aiohttp.ServerDisconnectedError:
             raise HookError("it closed the connection without an answer") from None
+        except aiohttp.ClientConnectorError as error:
+            raise UnavailableError(f"cannot be reached: {reason_of(error)}") from None
         except (aiohttp.ClientError, OSError) as error:
+            # Some servers reset the connection when one request is too large.
             raise HookError(f"cannot be reached: {reason_of(error)}") from None
+
+
+def _error_of_status(status: int) -> type[HookError]:
+    if status in _TRY_LATER:
+        return UnavailableError
+    return HookError if status >= 500 or status in _MISCONFIGURED else RefusedError
 
 
 def _said(page: bytes) -> str:
@@ -292,4 +395,4 @@ async def _run(words: Sequence[str], given: bytes) -> None:
             await program.ended.wait()
         transport.close()
     if code := transport.get_returncode():
-        raise HookError(f"{words[0]} {how_ended(code)}{program.said}")
+        raise _ExitError(f"{words[0]} {how_ended(code)}{program.said}")

@@ -1,14 +1,13 @@
-"""Tells somebody of alerts, as `alerts` in the configuration says (docs/alerts.md).
+"""Sends notifications about alerts, as `alerts` in the configuration says (docs/alerts.md).
 
-Without that key nothing of it runs. Each hook has a line of its own: one that hangs or fails delays
-no other, and is tried again.
+Without that key nothing here runs. Each hook has its own queue, so one that hangs or fails delays
+no other.
 """
 
 import asyncio
 import contextlib
 import logging
 import time
-from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from itertools import groupby
@@ -22,95 +21,20 @@ from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.store.alerts import AlertFile, KeptAlerts
 from rrdns.store.saver import Saver
-from rrdns.web.view import HookState, Told, View
+from rrdns.web.view import Told, View
 
 if TYPE_CHECKING:
-    from rrdns.service.alerthooks import Hook
+    from rrdns.service.alert_queue import AlertQueue
     from rrdns.web.alerts import Conditions
 
 _log = logging.getLogger("rrdns.alerts")
 
 LOOK_SECONDS = 5.0
-# The pauses before a message is tried again: each is twice the last one.
-FIRST_PAUSE_SECONDS = 10.0
-_LONGEST_PAUSE_SECONDS = 900.0
-# A hook that takes nothing loses the oldest messages.
-_MOST_WAITING = 100
 _LAST_SECONDS = 1.0
 # A server that returns to its cluster knows after this time what the others told.
 _RETURN_SECONDS = 20.0
 
 Message = dict[str, Any]
-
-
-class Line:
-    """The messages that wait for one hook.
-
-    `trouble` is why the first one does not leave, `idle` is set while none is on its way.
-    """
-
-    def __init__(self, name: str, hook: "Hook", waiting: Iterable[Message]) -> None:
-        self.name = name
-        self.waiting = deque(waiting, _MOST_WAITING)
-        self.trouble: str | None = None
-        self.trouble_since = 0.0
-        self._hook = hook
-        self._more = asyncio.Event()
-        self.idle = asyncio.Event()
-        self.idle.set()
-
-    def add(self, message: Message) -> None:
-        """Have a message sent after those that wait."""
-        self.waiting.append(message)
-        self._more.set()
-
-    async def keep_sending(self, on_sent: Callable[[], None]) -> None:
-        """Send what waits, one after the other, until cancelled."""
-        pause = FIRST_PAUSE_SECONDS
-        while True:
-            if not self.waiting:
-                self._more.clear()
-                await self._more.wait()
-            message = self.waiting[0]
-            self.idle.clear()
-            is_sent = await self._send(message)
-            self.idle.set()
-            if is_sent:
-                pause = FIRST_PAUSE_SECONDS
-                if self.waiting and self.waiting[0] is message:
-                    self.waiting.popleft()
-                on_sent()
-            else:
-                await asyncio.sleep(pause)
-                pause = min(2 * pause, _LONGEST_PAUSE_SECONDS)
-
-    async def try_once(self, message: Message) -> str | None:
-        """Send a message; return why that failed, None if it did not."""
-        return (await self._try(message))[1]
-
-    async def _try(self, message: Message) -> tuple[bool, str | None]:
-        """Send a message; return whether it left, and what was wrong."""
-        from rrdns.service.alerthooks import HookError, PartlyError
-
-        try:
-            await self._hook.send(message)
-        except HookError as error:
-            return isinstance(error, PartlyError), str(error)
-        except Exception as error:
-            _log.exception("event=alert_failed hook=%s: please report it", self.name)
-            return False, f"a fault of rrdns: {type(error).__name__}"
-        _log.info("event=alert_told hook=%s status=%s", self.name, message["status"])
-        return True, None
-
-    async def _send(self, message: Message) -> bool:
-        has_left, trouble = await self._try(message)
-        if trouble is not None and self.trouble is None:
-            self.trouble_since = time.time()
-        if trouble is not None and trouble != self.trouble:
-            then = "" if has_left else "it is tried again: "
-            _log.error("event=alert_not_told hook=%s: %s%s", self.name, then, trouble)
-        self.trouble = trouble
-        return has_left
 
 
 class Alerts(Part):
@@ -134,7 +58,7 @@ class Alerts(Part):
         self._file: AlertFile | None = None
         self._settings = AlertSettings()
         self._alerts: Mapping[Key, Alert] = {}
-        self._lines: dict[str, Line] = {}
+        self._queues: dict[str, AlertQueue] = {}
         self._tasks: list[asyncio.Task[None]] = []
         self._saver: Saver[KeptAlerts] | None = None
         self._returned_at = 0.0
@@ -157,33 +81,34 @@ class Alerts(Part):
             task.cancel()
         self._tasks = []
         if config.alerts == AlertSettings():
-            self._alerts, self._lines = {}, {}
+            self._alerts, self._queues = {}, {}
             return
         # Those who are told of nothing need not load it.
+        from rrdns.service.alert_queue import AlertQueue
         from rrdns.service.alerthooks import hooks
         from rrdns.web.alerts import Conditions
 
         kept = self._kept()
-        if not self._lines and self._file is not None:
+        if not self._queues and self._file is not None:
             kept = self._file.load()
             self._note_change()
         self._alerts = kept.alerts
-        self._lines = {
-            name: Line(name, hook, kept.waiting.get(name, ()))
+        self._queues = {
+            name: AlertQueue(name, hook, kept.waiting.get(name, ()))
             for name, hook in hooks(config.alerts)
         }
         self._tasks = [
             asyncio.create_task(self._keep_looking(Conditions()), name="alerts"),
             *(
-                asyncio.create_task(line.keep_sending(self._note_change), name=f"alerts-{name}")
-                for name, line in self._lines.items()
+                asyncio.create_task(queue.keep_sending(self._note_change), name=f"alerts-{name}")
+                for name, queue in self._queues.items()
             ),
         ]
 
     async def _stop(self) -> None:
         """Keep what was told; a message that is on its way gets a moment."""
         if self._tasks:
-            sending = [line.idle.wait() for line in self._lines.values()]
+            sending = [queue.idle.wait() for queue in self._queues.values()]
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_LAST_SECONDS):
                     await asyncio.gather(*sending)
@@ -194,14 +119,11 @@ class Alerts(Part):
     @property
     def told(self) -> Told | None:
         """What the pages show; None where nobody is to be told."""
-        if not self._lines:
+        if not self._queues:
             return None
         return Told(
             tuple(each for each in self._alerts.values() if each.told is not None),
-            tuple(
-                HookState(name, len(line.waiting), line.trouble, line.trouble_since)
-                for name, line in self._lines.items()
-            ),
+            tuple(queue.state for queue in self._queues.values()),
         )
 
     async def test(self) -> dict[str, str | None]:
@@ -209,17 +131,20 @@ class Alerts(Part):
         settings = self._publisher.config.alerts
         if settings == AlertSettings():
             return {}
+        from rrdns.service.alert_queue import AlertQueue
         from rrdns.service.alerthooks import hooks
         from rrdns.web.alertrules import TEST
         from rrdns.web.alerts import Conditions
 
-        # A server that is starting has no lines yet.
-        lines = self._lines or {name: Line(name, hook, ()) for name, hook in hooks(settings)}
+        # A server that is starting has no queues yet.
+        queues = self._queues or {
+            name: AlertQueue(name, hook, ()) for name, hook in hooks(settings)
+        }
         view = self._view()
         nothing = Alert(("RrdnsTest", frozenset({("instance", view.name)})), 1.0, view.unix_now)
-        message = Conditions((TEST,)).message(view, [nothing], f"{view.unix_now:.3f}", over=False)
-        results = await asyncio.gather(*(line.try_once(message) for line in lines.values()))
-        return dict(zip(lines, results, strict=True))
+        message = Conditions((TEST,)).message(view, [nothing], f"{view.unix_now:.3f}")
+        results = await asyncio.gather(*(queue.test(message) for queue in queues.values()))
+        return dict(zip(queues, results, strict=True))
 
     # --- looking ------------------------------------------------------------------------------
 
@@ -256,8 +181,8 @@ class Alerts(Part):
         if view.cluster is not None:
             self._tell_others(told_here(change.alerts, conditions.is_shared))
         for message in messages:
-            for line in self._lines.values():
-                line.add(message)
+            for queue in self._queues.values():
+                queue.add(message)
         saved = None if self._saver is None else self._saver.saved
         if messages or is_worth_keeping(self._alerts, {} if saved is None else saved.alerts):
             self._note_change()
@@ -270,7 +195,7 @@ class Alerts(Part):
             self._saver.note_change()
 
     def _kept(self) -> KeptAlerts:
-        waiting = {name: list(line.waiting) for name, line in self._lines.items()}
+        waiting = {name: queue.waiting for name, queue in self._queues.items()}
         return KeptAlerts(self._alerts, waiting)
 
 
@@ -300,14 +225,16 @@ def _judge(
     messages = []
     group = f"{view.unix_now:.3f}"
     if begun := ours(change.begun):
-        messages.append(conditions.message(view, begun, group, over=False))
+        messages.append(conditions.message(view, begun, group))
     # What another server should have told has no message here.
     told = {
         each.key: replace(each, told=group if sharing.is_ours(each.key) else "")
         for each in change.begun
     }
     for group, alerts in groupby(sorted(ours(change.ended), key=_group), key=_group):
-        messages.append(conditions.message(view, list(alerts), group, over=True))
+        # Receivers close an incident when its group is resolved, so the rest of it goes along.
+        firing = ours(each for each in change.alerts.values() if each.told == group)
+        messages.append(conditions.message(view, firing, group, resolved=list(alerts)))
     return change._replace(alerts={**change.alerts, **told}), messages
 
 

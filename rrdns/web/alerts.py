@@ -39,7 +39,12 @@ _MOST_ALERTS: Final = 100
 _MOST_PARAGRAPHS: Final = 10
 _WIDTH: Final = 76
 _SUBJECT_CHARACTERS: Final = 200
-_DISCORD_CHARACTERS: Final = 2000
+_ANNOTATION_CHARACTERS: Final = 600
+# A line of a mail has at most 998 bytes (RFC 5322, 2.1.1), and a character up to four.
+_LINE_CHARACTERS: Final = 200
+# Below the limits of Discord (2,000) and of the other chat services (4,000 or more).
+_DISCORD_CHARACTERS: Final = 1900
+_CHAT_CHARACTERS: Final = 3900
 # @channel and the like, but no address of mail.
 _CALL: Final = re.compile(r"(?<!\w)@")
 
@@ -130,26 +135,38 @@ class Conditions:
 
     # --- the message --------------------------------------------------------------------------
 
-    def message(self, view: View, alerts: Sequence[Alert], group: str, *, over: bool) -> Document:
-        """Return the document about alerts that began together, or of which all are over."""
-        found = status(view)
-        flow, reasons = headline(found, view.unix_now).flow, Reasons(found, over=over)
-        alerts = sorted(alerts, key=self._urgency)
-        told = [
-            self._entry(each, reasons, flow, view.unix_now, over=over)
-            for each in alerts[:_MOST_ALERTS]
-        ]
+    def message(
+        self, view: View, firing: Sequence[Alert], group: str, resolved: Sequence[Alert] = ()
+    ) -> Document:
+        """Return the notification about a group of alerts that began together.
+
+        As in Alertmanager, the group is firing while any of its alerts is. Alerts that have just
+        been `resolved` are the news and come first.
+        """
+        document = status(view)
+        flow = headline(document, view.unix_now).flow
+        entries: list[Document] = []
+        for alerts, over in ((resolved, True), (firing, False)):
+            reasons = Reasons(document, over=over)
+            # Even in a truncated notification, a firing group shows a firing alert.
+            room = _MOST_ALERTS - len(entries) - (over and bool(firing))
+            entries += [
+                self._entry(each, reasons, flow, view.unix_now, over=over)
+                for each in sorted(alerts, key=self._urgency)[:room]
+            ]
+        labels = _common([each["labels"] for each in entries])
         return {
             "version": "4",
             "groupKey": f'{{}}:{{instance="{view.name}", told="{group}"}}',
-            "truncatedAlerts": len(alerts) - len(told),
-            "status": "resolved" if over else "firing",
+            "truncatedAlerts": len(firing) + len(resolved) - len(entries),
+            "status": "firing" if firing else "resolved",
             "receiver": _JOB,
-            "groupLabels": {},
-            "commonLabels": _common([each["labels"] for each in told]),
-            "commonAnnotations": _common([each["annotations"] for each in told]),
+            # Receivers make the title of an incident from these.
+            "groupLabels": {key: labels[key] for key in ("alertname", "instance") if key in labels},
+            "commonLabels": labels,
+            "commonAnnotations": _common([each["annotations"] for each in entries]),
             "externalURL": "",
-            "alerts": told,
+            "alerts": entries,
         }
 
     def _urgency(self, alert: Alert) -> tuple[bool, str, list[tuple[str, str]]]:
@@ -175,12 +192,27 @@ class Conditions:
         return {
             "status": "resolved" if over else "firing",
             "labels": shown,
-            "annotations": {**annotations, "mail": flow},
+            "annotations": {
+                key: _cut(text, _ANNOTATION_CHARACTERS)
+                for key, text in {**annotations, "mail": flow}.items()
+            },
             "startsAt": _stamp(alert.began),
             "endsAt": _stamp(now - alert.away_seconds) if over else _NO_END,
             "generatorURL": "",
             "fingerprint": sha256(repr(sorted(shown.items())).encode()).hexdigest()[:16],
         }
+
+
+def shortened(message: Mapping[str, Any]) -> Document:
+    """Return a notification with the first half of its alerts; the rest count as truncated."""
+    alerts = message["alerts"]
+    kept = alerts[: len(alerts) // 2]
+    truncated = message["truncatedAlerts"] + len(alerts) - len(kept)
+    return {**message, "alerts": kept, "truncatedAlerts": truncated}
+
+
+def _cut(text: str, limit: int) -> str:
+    return text if len(text) <= limit else text[: limit - 3] + "..."
 
 
 def _common(each: Sequence[Mapping[str, str]]) -> dict[str, str]:
@@ -196,25 +228,41 @@ def _stamp(at: float) -> str:
 
 
 def mail(message: Mapping[str, Any]) -> tuple[str, str]:
-    """Return a message's subject, in one line, and its text."""
-    alerts, over = message["alerts"], message["status"] == "resolved"
-    count = len(alerts) + message["truncatedAlerts"]
+    """Return a notification's subject, in one line, and its text, in lines that fit a mail."""
+    alerts = message["alerts"]
     first, flow = alerts[0], alerts[0]["annotations"]["mail"]
+    over = _is_over(first)
+    # After a partial recovery the subject counts the resolved alerts only.
+    news = [each for each in alerts if _is_over(each) == over]
+    count = len(news) + (message["truncatedAlerts"] if len(news) == len(alerts) else 0)
+    is_partial = over and message["status"] == "firing"
     instance = first["labels"].get("instance", "rrdns")
-    summary = first["annotations"]["summary"] + (f", and {count - 1} more" if count > 1 else "")
+    summary = first["annotations"]["summary"]
+    if count > 1 and not (is_partial and len(news) == len(alerts)):
+        summary += f", and {count - 1} more"
     # A telephone shows the first words.
     words = [f"over: {summary}" if over else summary, flow]
     subject = ". ".join(words if over or flow.startswith("Mail flows") else reversed(words))
-    lines = [f"{flow}.", ""]
-    for advice, alike in groupby(alerts[:_MOST_PARAGRAPHS], _advice):
+    lines = [one_line(f"{flow}."), ""]
+    shown = alerts[:_MOST_PARAGRAPHS]
+    for advice, alike in groupby(shown, _advice):
         for each in alike:
-            lines += [*_paragraph(each, over=over), ""]
-        if not over:
-            lines[-1:] = [*advice, ""]
-    if count > _MOST_PARAGRAPHS:
-        lines += [f"And {count - _MOST_PARAGRAPHS} more.", ""]
-    lines += [f"More: rrdns status on {instance}"]
-    return one_line(f"{instance}: {subject}")[:_SUBJECT_CHARACTERS], "\n".join(lines) + "\n"
+            heading = "Over: " if _is_over(each) else "Not over: " if is_partial else ""
+            lines += [*_paragraph(each, heading), ""]
+        lines[-1:] = [*advice, ""]
+    if omitted := len(alerts) + message["truncatedAlerts"] - len(shown):
+        lines += [f"And {omitted} more{', not all of them over' if is_partial else ''}.", ""]
+    lines += [one_line(f"More: rrdns status on {instance}")]
+    text = "".join(
+        textwrap.fill(line, _LINE_CHARACTERS, subsequent_indent="    ", break_on_hyphens=False)
+        + "\n"
+        for line in lines
+    )
+    return one_line(f"{instance}: {subject}")[:_SUBJECT_CHARACTERS], text
+
+
+def _is_over(alert: Document) -> bool:
+    return bool(alert["status"] == "resolved")
 
 
 def chat(message: Mapping[str, Any]) -> dict[str, str]:
@@ -226,12 +274,12 @@ def chat(message: Mapping[str, Any]) -> dict[str, str]:
     # What a filter or a customer says may not call people, nor be a link of Slack.
     plain = _CALL.sub("@\u200b", f"{subject}\n\n{text}")
     escaped = plain.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-    return {"text": escaped, "content": plain[:_DISCORD_CHARACTERS]}
+    return {"text": _cut(escaped, _CHAT_CHARACTERS), "content": _cut(plain, _DISCORD_CHARACTERS)}
 
 
-def _paragraph(alert: Document, *, over: bool) -> Iterable[str]:
-    notes = alert["annotations"]
-    yield one_line(("Over: " if over else "") + notes["summary"])
+def _paragraph(alert: Document, heading: str) -> Iterable[str]:
+    notes, over = alert["annotations"], _is_over(alert)
+    yield one_line(heading + notes["summary"])
     began, ended = (
         alert[key].replace("T", " ").replace("Z", " UTC") for key in ("startsAt", "endsAt")
     )
@@ -242,6 +290,8 @@ def _paragraph(alert: Document, *, over: bool) -> Iterable[str]:
 
 def _advice(alert: Document) -> list[str]:
     """Return what to do, which alerts of one kind may have in common."""
+    if _is_over(alert):
+        return []
     notes = alert["annotations"]
     text = one_line(notes.get("description", ""))
     lines = textwrap.wrap(text, _WIDTH, initial_indent="  ", subsequent_indent="  ")

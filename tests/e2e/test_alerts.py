@@ -192,7 +192,7 @@ async def test_a_message_is_like_one_of_alertmanagers(tmp_path: Path) -> None:
     view = replace(cluster(), name="ns1")
     found = conditions.ask(view, []).values
     key = next(key for key in found if key[0] == "RrdnsNodeDown")
-    ours = conditions.message(view, [Alert(key, 0.0, time.time())], "1", over=False)
+    ours = conditions.message(view, [Alert(key, 0.0, time.time())], "1")
     came: asyncio.Queue[Any] = asyncio.Queue()
 
     async def take(request: web.Request) -> web.Response:
@@ -207,7 +207,7 @@ async def test_a_message_is_like_one_of_alertmanagers(tmp_path: Path) -> None:
     port = free_port()
     hook = f"{{url: 'http://127.0.0.1:{runner.addresses[0][1]}/'}}"
     (tmp_path / "alertmanager.yml").write_text(
-        "route: {receiver: rrdns, group_wait: 0s}\n"
+        "route: {receiver: rrdns, group_wait: 0s, group_by: [alertname, instance]}\n"
         f"receivers: [{{name: rrdns, webhook_configs: [{hook}]}}]\n"
     )
     command = [

@@ -55,7 +55,16 @@ def test_a_moment_of_trouble_is_not_told() -> None:
     looks = Looks()
     for _ in range(20):
         assert looks.after(25, NODE) == []
-        assert looks.after(5) == []
+        assert looks.after(30) == []
+
+
+def test_short_outages_in_quick_succession_add_up() -> None:
+    looks = Looks()
+    for _ in range(2):
+        assert looks.after(15, NODE) == []
+        assert looks.after(10) == []
+    assert looks.after(15, NODE) == [(1055.0, "begun", {NODE})]
+    assert looks.alerts[NODE].began == 1005.0
 
 
 def test_it_goes_on_to_age_once_it_can_be_seen_again() -> None:
@@ -129,7 +138,7 @@ def test_a_kill_costs_little_of_what_was_not_told_yet() -> None:
         assert not age or kept[SLOW].held_seconds >= 0.8 * age
     assert writes < 30
     # One that is over must not be there after a restart.
-    looks.after(5)
+    looks.after(CALM_SECONDS)
     assert is_worth_keeping(looks.alerts, kept)
     assert not is_worth_keeping(looks.alerts, {})
     # The same for the end of one that was told.

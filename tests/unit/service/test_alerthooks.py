@@ -12,7 +12,17 @@ from support.machines.ports import free_port
 
 from rrdns.model.alerts import AlertSettings
 from rrdns.service import alerthooks
-from rrdns.service.alerthooks import Command, HookError, Mail, Page, PartlyError, hooks
+from rrdns.service.alerthooks import (
+    PENDING_RECIPIENTS,
+    Command,
+    HookError,
+    Mail,
+    Page,
+    PartlyError,
+    RefusedError,
+    UnavailableError,
+    hooks,
+)
 from rrdns.web.alerts import chat
 
 MESSAGE = {
@@ -20,6 +30,7 @@ MESSAGE = {
     "truncatedAlerts": 0,
     "alerts": [
         {
+            "status": "firing",
             "labels": {"instance": "ns1"},
             "annotations": {"summary": "filter2 täkes no mail", "mail": "Mail flows"},
             "startsAt": "2026-12-24T03:12:04Z",
@@ -129,6 +140,32 @@ async def test_a_page_gets_the_message_with_our_headers(tmp_path: Path) -> None:
         await Page(url, None).send(MESSAGE)
 
 
+@pytest.mark.parametrize(
+    ("status", "kind"),
+    [
+        (400, RefusedError),
+        (413, RefusedError),
+        (422, RefusedError),
+        (401, HookError),
+        (404, HookError),
+        (500, HookError),
+        (429, UnavailableError),
+        (503, UnavailableError),
+    ],
+)
+async def test_the_status_decides_about_a_retry(status, kind) -> None:
+    async def reply(_):
+        return web.Response(status=status)
+
+    runner, url = await _page(reply)
+    try:
+        with pytest.raises(HookError) as error:
+            await Page(url, None).send(MESSAGE)
+    finally:
+        await runner.cleanup()
+    assert error.type is kind
+
+
 async def test_a_page_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alerthooks, "_SECONDS", 0.2)
     ended = asyncio.Event()
@@ -193,8 +230,8 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
     async with server:
         if takes:
             await Mail(["root"]).send(MESSAGE)
-            assert b"rcpt TO:<root>\r\n" in taken
-            assert any(b"\r\nTo: root\r\n" in each for each in taken)
+            assert b"rcpt to:<root@localhost>\r\n" in map(bytes.lower, taken)
+            assert any(b"\r\nTo: root@localhost\r\n" in each for each in taken)
             with pytest.raises(
                 PartlyError, match=r"were taken: typo1, typo2: 550 5.1.1 unknown user$"
             ):
@@ -205,6 +242,61 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
             with pytest.raises(HookError, match=r"took it at port 25 of this machine: 554 full$"):
                 await Mail(["root"]).send(MESSAGE)
     assert not (sendmail.parent / "mail").exists()
+
+
+async def test_a_recipient_that_sendmail_refuses_does_not_stop_the_others(sendmail: Path) -> None:
+    sendmail.write_text('#!/bin/sh\ncase "$*" in *typo*) exit 67;; esac\necho "$*" >> "$0.log"\n')
+    with pytest.raises(PartlyError, match=r"typo: .* ended with 67") as error:
+        await Mail(["root", "typo", "ops"]).send(MESSAGE)
+    assert error.value.deferred == ["typo"]
+    assert sendmail.with_suffix(".log").read_text() == "-i root\n-i ops\n"
+
+
+@pytest.mark.parametrize("character", ["x", "\U0001f525"])
+def test_no_line_of_a_mail_is_too_long(character) -> None:
+    annotations = dict.fromkeys(("summary", "reason", "description", "mail"), character * 3000)
+    message = {**MESSAGE, "alerts": [{**MESSAGE["alerts"][0], "annotations": annotations}]}
+    recipients = [f"operator{n}@example.com" for n in range(100)]
+    lines = alerthooks._mail(message, recipients, "rrdns@ns1.example.com").split(b"\r\n")
+    assert max(map(len, lines)) <= 998
+
+
+async def test_smtp_replies_decide_about_a_retry(monkeypatch) -> None:
+    replies, commands = {}, []
+
+    async def serve(reader, writer):
+        writer.write(b"220 here\r\n")
+        while line := (await reader.readline()).strip().lower().decode():
+            if line == "data":
+                writer.write(b"354 go on\r\n")
+                await reader.readuntil(b"\r\n.\r\n")
+            commands.append(line)
+            writer.write(f"{replies.get(line, 250)} text\r\n".encode())
+        writer.close()
+
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    monkeypatch.setattr(alerthooks, "_SMTP", server.sockets[0].getsockname())
+    monkeypatch.setattr(alerthooks, "full_host_name", lambda: "ns1.example.com")
+    monkeypatch.setattr(alerthooks.shutil, "which", lambda *_, **__: None)
+    hook = Mail(["root", "later@example.com", "typo@example.com"])
+    async with server:
+        for code, kind in ((550, RefusedError), (451, HookError)):
+            replies = {"data": code}
+            with pytest.raises(HookError) as error:
+                await hook.send(MESSAGE)
+            assert error.type is kind
+        replies = {
+            "rcpt to:<root@localhost>": 504,
+            "rcpt to:<later@example.com>": 450,
+            "rcpt to:<typo@example.com>": 550,
+        }
+        with pytest.raises(PartlyError) as error:
+            await hook.send(MESSAGE)
+        assert error.value.deferred == ["later@example.com"]
+        assert "rcpt to:<root@ns1.example.com>" in commands
+        replies, commands = {}, []
+        await hook.send({**MESSAGE, PENDING_RECIPIENTS: error.value.deferred})
+        assert [each for each in commands if "rcpt" in each] == ["rcpt to:<later@example.com>"]
 
 
 async def test_without_a_mail_server_the_program_is_tried(

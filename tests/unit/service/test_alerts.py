@@ -11,21 +11,23 @@ from typing import Any
 
 import pytest
 from support.waiting import until
-from support.worlds.views import cluster, make_view
+from support.worlds.views import cluster, host, make_view, state
+from support.worlds.views import member as member_of
 
 from rrdns.health import alerts as standing
 from rrdns.model.alerts import AlertSettings
 from rrdns.model.settings import Config
-from rrdns.model.targets import Check, Health, TargetKey
-from rrdns.service import alerthooks, alertsharing
+from rrdns.model.targets import Check, Health, TargetKey, Verdict
+from rrdns.service import alert_queue, alerthooks, alertsharing
 from rrdns.service import alerts as service
 from rrdns.service.alerthooks import HookError, PartlyError
 from rrdns.service.alerts import Alerts
 from rrdns.store.alerts import AlertFile
 from rrdns.web import alerts as web
 from rrdns.web.alerts import Conditions
-from rrdns.web.view import Cluster
+from rrdns.web.view import Cluster, View
 
+UP, DOWN = Verdict.UP, Verdict.DOWN
 COMMAND = AlertSettings(command=("tell",))
 
 
@@ -64,7 +66,7 @@ class Publisher:
 def told(monkeypatch: pytest.MonkeyPatch) -> Told:
     found = Told()
     monkeypatch.setattr(service, "LOOK_SECONDS", 0.01)
-    monkeypatch.setattr(service, "FIRST_PAUSE_SECONDS", 0.01)
+    monkeypatch.setattr(alert_queue, "FIRST_PAUSE_SECONDS", 0.01)
     monkeypatch.setattr(service, "_LAST_SECONDS", 0.05)
     monkeypatch.setattr(standing, "CALM_SECONDS", 0.05)
     monkeypatch.setattr(web, "_FIRST_SECONDS", 0.0)
@@ -109,6 +111,28 @@ async def test_an_alert_is_told_when_it_begins_and_when_it_ends(told: Told) -> N
         assert {each.key[0] for each in stage.part.told.alerts} == set(NODE)
         stage.view = make_view()
         await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
+
+
+async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
+    members = [member_of(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2, 3)]
+
+    def view(*verdicts: Verdict) -> View:
+        states = {one.target.key: state(each) for one, each in zip(members, verdicts, strict=True)}
+        return make_view(host("mx1.example.com.", *members), states=states)
+
+    async with Stage(None) as stage:
+        for count, verdicts in enumerate([(DOWN, DOWN, UP), (UP, DOWN, UP), (UP, UP, UP)], 1):
+            stage.view = view(*verdicts)
+            await until(lambda count=count: len(told.messages) == count)
+    assert len({message["groupKey"] for message in told.messages}) == 1
+    assert [
+        (message["status"], {each["labels"]["node"]: each["status"] for each in message["alerts"]})
+        for message in told.messages
+    ] == [
+        ("firing", {"server1": "firing", "server2": "firing"}),
+        ("firing", {"server1": "resolved", "server2": "firing"}),
+        ("resolved", {"server2": "resolved"}),
+    ]
 
 
 async def test_without_anybody_to_tell_nothing_runs() -> None:

@@ -9,7 +9,7 @@ from rrdns.model.alerts import Key
 from rrdns.model.others import OtherServer, OtherState
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Verdict
-from rrdns.web.alerts import Conditions, chat, mail
+from rrdns.web.alerts import Conditions, chat, mail, shortened
 
 
 def down(conditions: Conditions) -> Alert:
@@ -22,7 +22,7 @@ def down(conditions: Conditions) -> Alert:
 def test_a_message_is_what_alertmanager_sends() -> None:
     conditions = Conditions()
     view = replace(cluster(), name="ns1")
-    message = conditions.message(view, [down(conditions)], "1", over=False)
+    message = conditions.message(view, [down(conditions)], "1")
     (alert,) = message.pop("alerts")
     labels = {
         "alertname": "RrdnsNodeDown", "severity": "ticket", "job": "rrdns", "instance": "ns1",
@@ -42,7 +42,7 @@ def test_a_message_is_what_alertmanager_sends() -> None:
         "truncatedAlerts": 0,
         "status": "firing",
         "receiver": "rrdns",
-        "groupLabels": {},
+        "groupLabels": {"alertname": "RrdnsNodeDown", "instance": "ns1"},
         "commonLabels": labels,
         "commonAnnotations": annotations,
         "externalURL": "",
@@ -62,12 +62,12 @@ def test_a_mail_says_when_which_why_and_whether_mail_flows() -> None:
     conditions = Conditions()
     view = replace(cluster(), name="ns1")
     one = down(conditions)
-    subject, text = mail(conditions.message(view, [one], "1", over=False))
+    subject, text = mail(conditions.message(view, [one], "1"))
     flow = "Mail flows, by 2 of 3 filters"
     assert subject == f"ns1: server2/primary (192.0.2.21) takes no mail. {flow}"
     assert text.startswith(f"{flow}.\n\nserver2/primary (192.0.2.21) takes no mail\n")
     assert "  since 2025-11-24 15:59:00 UTC\n  why: timeout in banner\n" in text
-    over = conditions.message(view, [replace(one, away_seconds=30), one], "1", over=True)
+    over = conditions.message(view, [], "1", [replace(one, away_seconds=30), one])
     subject, text = mail(over)
     assert subject.startswith("ns1: over: server2/primary (192.0.2.21) takes no mail, and 1 more.")
     assert "  since 2025-11-24 15:59:00 UTC, until 2025-11-24 15:59:30 UTC\n" in text
@@ -80,7 +80,7 @@ def test_what_is_urgent_comes_first_and_no_message_is_endless() -> None:
         for n in range(150)
     ]
     urgent = Alert(("RrdnsFailOpen", frozenset({("host", "mx1"), ("family", "ipv4")})), 1.0, 1.0)
-    message = conditions.message(make_view(), [*dead, urgent], "1", over=False)
+    message = conditions.message(make_view(), [*dead, urgent], "1")
     assert (len(message["alerts"]), message["truncatedAlerts"]) == (100, 51)
     subject, text = mail(message)
     assert "mx1 (ipv4) answers with addresses that fail, and 150 more" in subject
@@ -98,7 +98,7 @@ def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once()
     alerts = [Alert(key, 1.0, UNIX_NOW) for key in found[1] if key[0] == "RrdnsServersDiffer"]
     assert len(alerts) == 2
     assert len(found[1].keys() - found[0].keys()) == 1
-    _, text = mail(conditions.message(make_view(), alerts, "1", over=False))
+    _, text = mail(conditions.message(make_view(), alerts, "1"))
     assert [text.count(f": {each}\n") for each in about] == [1, 1]
     assert text.count("docs/other-servers.md") == 1
 
@@ -106,7 +106,7 @@ def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once()
 def test_text_of_others_stays_in_its_line() -> None:
     evil = "a\r\nBcc: all@example.com\x1b[2J"
     key: Key = ("RrdnsNodeDown", frozenset({("node", evil), ("role", evil), ("address", evil)}))
-    message = Conditions().message(make_view(), [Alert(key, 0.0, UNIX_NOW)], "1", over=False)
+    message = Conditions().message(make_view(), [Alert(key, 0.0, UNIX_NOW)], "1")
     subject, text = mail(message)
     assert subject.isprintable()
     assert not any(line.startswith("Bcc") for line in text.splitlines())
@@ -119,7 +119,7 @@ def test_a_rule_that_is_gone_can_still_end() -> None:
     assert conditions.after_seconds("RrdnsOld") == 0.0
     assert not conditions.is_shared("RrdnsOld")
     assert conditions.ask(make_view(), [gone.key]).unsure == set()
-    message = conditions.message(make_view(), [gone], "1", over=True)
+    message = conditions.message(make_view(), [], "1", [gone])
     assert message["alerts"][0]["annotations"]["summary"] == "RrdnsOld"
 
 
@@ -164,12 +164,39 @@ def test_the_end_of_what_was_seen_since_the_start_is_sure() -> None:
 
 def test_a_chat_gets_text_that_calls_nobody() -> None:
     conditions = Conditions()
-    message = conditions.message(cluster(), [down(conditions)], "1", over=False)
+    message = conditions.message(cluster(), [down(conditions)], "1")
     message["alerts"][0]["annotations"]["reason"] = (
-        "550 <!here> & @channel, a@b.example" + 2000 * "x"
+        "550 <!here> & @channel, a@b.example" + 9000 * "x"
     )
     told = chat(message)
     assert told["text"].startswith("ns1: server2/primary (192.0.2.21) takes no mail")
     assert "550 &lt;!here&gt; &amp; @\u200bchannel, a@b.example" in told["text"]
     assert "550 <!here> & @\u200bchannel, a@b.example" in told["content"]
-    assert len(told["content"]) == 2000
+    assert len(told["content"]) <= 2000
+    assert len(told["text"]) <= 4000
+
+
+def dead(*nodes):
+    return [Alert(("RrdnsNodeDown", frozenset({("node", node)})), 0.0, UNIX_NOW) for node in nodes]
+
+
+def test_a_partial_recovery_says_what_is_over_and_what_is_not() -> None:
+    message = Conditions().message(make_view(), dead("two", "three"), "1", dead("one"))
+    subject, text = mail(message)
+    assert subject.startswith("rrdns: over: one/ () takes no mail. ")
+    headings = [line.partition("/")[0] for line in text.splitlines() if "takes no mail" in line]
+    assert headings == ["Over: one", "Not over: three", "Not over: two"]
+    subject, text = mail(shortened(message))
+    assert "more" not in subject
+    assert "And 2 more, not all of them over." in text
+
+
+def test_a_truncated_firing_group_shows_a_firing_alert() -> None:
+    message = Conditions().message(make_view(), dead("a", "b"), "1", dead(*map(str, range(150))))
+    assert (message["status"], message["truncatedAlerts"]) == ("firing", 52)
+    assert message["alerts"][-1]["status"] == "firing"
+
+
+def test_annotations_are_bounded() -> None:
+    message = Conditions().message(make_view(), dead("x" * 5000), "1")
+    assert max(map(len, message["alerts"][0]["annotations"].values())) == 600

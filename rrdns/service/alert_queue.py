@@ -1,0 +1,179 @@
+"""The notifications that wait for one hook: retries, and what happens to those that are refused.
+
+Notifications leave in order, but one that fails never holds up the next, and none is dropped
+without an error in the log.
+"""
+
+import asyncio
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from rrdns.service.alerthooks import (
+    PENDING_RECIPIENTS,
+    Hook,
+    HookError,
+    PartlyError,
+    RefusedError,
+    UnavailableError,
+)
+from rrdns.web.alerts import mail, shortened
+from rrdns.web.view import HookState
+
+_log = logging.getLogger("rrdns.alerts")
+
+# The pause before a retry doubles each time.
+FIRST_PAUSE_SECONDS = 10.0
+_LONGEST_PAUSE_SECONDS = 900.0
+MAX_WAITING = 100
+# A notification that keeps failing although a later one was delivered is itself the cause.
+MAX_FAILURES_WHEN_OVERTAKEN = 10
+_SHOW_LOSS_SECONDS = 86_400.0
+
+Message = dict[str, Any]
+
+
+class _Entry:
+    """A waiting notification; `failures` counts since a later one overtook it."""
+
+    def __init__(self, message: Message) -> None:
+        self.message = message
+        self.is_overtaken = False
+        self.failures = 0
+        self.error: str | None = None
+
+
+class AlertQueue:
+    """Delivers notifications through one hook; `idle` is set while no attempt is under way."""
+
+    def __init__(self, name: str, hook: Hook, waiting: Iterable[Message]) -> None:
+        self._name = name
+        self._hook = hook
+        self._entries = [_Entry(message) for message in waiting]
+        self._error: str | None = None
+        self._error_since = 0.0
+        self._loss: str | None = None
+        self._loss_at = 0.0
+        self._added = asyncio.Event()
+        self.idle = asyncio.Event()
+        self.idle.set()
+
+    @property
+    def waiting(self) -> list[Message]:
+        """The undelivered notifications, oldest first."""
+        return [entry.message for entry in self._entries]
+
+    @property
+    def state(self) -> HookState:
+        """The state for the status; a dropped notification stays in it for a day."""
+        count = len(self._entries)
+        if self._error is None and time.time() - self._loss_at < _SHOW_LOSS_SECONDS:
+            return HookState(self._name, count, self._loss, self._loss_at)
+        return HookState(self._name, count, self._error, self._error_since)
+
+    def add(self, message: Message) -> None:
+        """Queue a notification, and end the pause between retries."""
+        if len(self._entries) >= MAX_WAITING:
+            self._drop(self._entries[0], f"more than {MAX_WAITING} were waiting")
+        self._entries.append(_Entry(message))
+        self._added.set()
+
+    async def test(self, message: Message) -> str | None:
+        """Send a notification past the queue; return the error, None on success."""
+        error = await self._attempt(message)
+        if error is not None:
+            return str(error)
+        # The operator has seen the hook work, which acknowledges earlier errors.
+        self._loss = None
+        if not self._entries:
+            self._error = None
+        self._added.set()
+        return None
+
+    async def keep_sending(self, on_change: Callable[[], None]) -> None:
+        """Deliver notifications until cancelled; call `on_change` when `waiting` has changed."""
+        pause = FIRST_PAUSE_SECONDS
+        while True:
+            self._added.clear()
+            for entry in list(self._entries):
+                if entry in self._entries:
+                    error = await self._deliver(entry)
+                    if entry not in self._entries or isinstance(error, PartlyError):
+                        on_change()
+                    if isinstance(error, UnavailableError):
+                        break
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(pause if self._entries else None):
+                    await self._added.wait()
+            doubled = min(2 * pause, _LONGEST_PAUSE_SECONDS)
+            pause = FIRST_PAUSE_SECONDS if self._added.is_set() else doubled
+
+    async def _deliver(self, entry: _Entry) -> HookError | None:
+        """Try a notification, and keep, remove or drop it according to the result."""
+        self.idle.clear()
+        message = entry.message
+        error = await self._attempt(message)
+        # Size is the usual cause of a refusal, and part of the news is better than none.
+        while isinstance(error, RefusedError) and len(message["alerts"]) > 1:
+            _log.warning("event=alert_not_told hook=%s: shortening it: %s", self._name, error)
+            message = shortened(message)
+            error = await self._attempt(message)
+        self.idle.set()
+        if entry not in self._entries:  # pushed out of a full queue meanwhile
+            return error
+        if error is None or (isinstance(error, PartlyError) and not error.deferred):
+            self._remove_delivered(entry)
+        elif isinstance(error, PartlyError):
+            entry.message = {**message, PENDING_RECIPIENTS: error.deferred}
+        elif entry.is_overtaken and not isinstance(error, UnavailableError):
+            entry.failures += 1
+        if isinstance(error, RefusedError) or entry.failures >= MAX_FAILURES_WHEN_OVERTAKEN:
+            self._drop(entry, str(error))
+            self._show_error(None)
+            return error
+        text = None if error is None else str(error)
+        if text is not None and text != entry.error:
+            retry = "will retry: " if entry in self._entries else ""
+            _log.error("event=alert_not_told hook=%s: %s%s", self._name, retry, text)
+        entry.error = text
+        self._show_error(text)
+        return error
+
+    async def _attempt(self, message: Message) -> HookError | None:
+        try:
+            await self._hook.send(message)
+        except HookError as error:
+            return error
+        except Exception as error:
+            _log.exception("event=alert_failed hook=%s: please report it", self._name)
+            return HookError(f"a fault of rrdns: {type(error).__name__}")
+        _log.info("event=alert_told hook=%s status=%s", self._name, message["status"])
+        return None
+
+    def _remove_delivered(self, delivered: _Entry) -> None:
+        for earlier in self._entries[: self._entries.index(delivered)]:
+            earlier.is_overtaken = True
+            # Sent late, it would reopen an incident that the later notification has closed.
+            if earlier.message["groupKey"] == delivered.message["groupKey"]:
+                self._entries.remove(earlier)
+                _log.error(
+                    "event=alert_not_told hook=%s: replaced by a later notification: %s",
+                    self._name,
+                    mail(earlier.message)[0],
+                )
+        self._entries.remove(delivered)
+
+    def _drop(self, entry: _Entry, reason: str) -> None:
+        self._entries.remove(entry)
+        subject, _ = mail(entry.message)
+        self._loss, self._loss_at = f'dropped the notification "{subject}": {reason}', time.time()
+        _log.error("event=alert_not_told hook=%s: %s", self._name, self._loss)
+
+    def _show_error(self, latest: str | None) -> None:
+        """Put the latest error into the status, or else that of a notification that still waits."""
+        error = latest or next((entry.error for entry in self._entries if entry.error), None)
+        if self._error is None:
+            self._error_since = time.time()
+        self._error = error

@@ -1,0 +1,140 @@
+"""A notification that fails holds up no other, and none is dropped in silence."""
+
+import asyncio
+
+import pytest
+from support.waiting import until
+
+from rrdns.service import alert_queue
+from rrdns.service.alert_queue import MAX_FAILURES_WHEN_OVERTAKEN, MAX_WAITING, AlertQueue
+from rrdns.service.alerthooks import (
+    PENDING_RECIPIENTS,
+    HookError,
+    PartlyError,
+    RefusedError,
+    UnavailableError,
+)
+
+
+def notification(summary, group=None, alerts=1):
+    alert = {
+        "status": "firing",
+        "labels": {"instance": "ns1"},
+        "annotations": {"summary": summary, "mail": "Mail flows"},
+        "startsAt": "2026-12-24T03:12:04Z",
+        "endsAt": "0001-01-01T00:00:00Z",
+    }
+    return {
+        "status": "firing",
+        "groupKey": group or summary,
+        "truncatedAlerts": 0,
+        "alerts": [alert] * alerts,
+    }
+
+
+class Receiver:
+    """A hook that raises the error that `errors` has for a summary."""
+
+    def __init__(self):
+        self.errors, self.attempts, self.delivered, self.last = {}, [], [], None
+        self.max_alerts = 100
+
+    async def send(self, message):
+        summary = message["alerts"][0]["annotations"]["summary"]
+        self.attempts.append(summary)
+        if len(message["alerts"]) > self.max_alerts:
+            raise RefusedError("413")
+        if summary in self.errors:
+            raise self.errors[summary]
+        self.delivered.append(summary)
+        self.last = message
+
+
+@pytest.fixture
+def receiver():
+    return Receiver()
+
+
+@pytest.fixture
+async def queue(receiver, monkeypatch):
+    monkeypatch.setattr(alert_queue, "FIRST_PAUSE_SECONDS", 0.001)
+    monkeypatch.setattr(alert_queue, "_LONGEST_PAUSE_SECONDS", 0.001)
+    queue = AlertQueue("url", receiver, ())
+    task = asyncio.create_task(queue.keep_sending(lambda: None))
+    yield queue
+    assert not task.done()
+    task.cancel()
+
+
+@pytest.mark.parametrize(
+    ("error", "attempts"),
+    [(RefusedError("no"), 1), (HookError("no"), 1 + MAX_FAILURES_WHEN_OVERTAKEN)],
+)
+async def test_a_bad_notification_is_dropped_and_reported(queue, receiver, caplog, error, attempts):
+    receiver.errors["bad"] = error
+    queue.add(notification("bad"))
+    queue.add(notification("good"))
+    await until(lambda: not queue.waiting)
+    assert receiver.attempts[:2] == ["bad", "good"]
+    assert (receiver.delivered, receiver.attempts.count("bad")) == (["good"], attempts)
+    report = 'dropped the notification "ns1: bad. Mail flows": no'
+    assert queue.state.trouble == report
+    assert f"event=alert_not_told hook=url: {report}" in caplog.text
+    assert await queue.test(notification("test")) is None
+    assert queue.state.trouble is None
+
+
+@pytest.mark.parametrize("error", [HookError("401"), UnavailableError("503")])
+async def test_nothing_is_dropped_while_the_hook_is_broken(queue, receiver, error):
+    receiver.errors = dict.fromkeys("ab", error)
+    queue.add(notification("a"))
+    queue.add(notification("b"))
+    await until(lambda: receiver.attempts.count("a") > 2 * MAX_FAILURES_WHEN_OVERTAKEN)
+    assert ("b" in receiver.attempts) == (type(error) is HookError)
+    assert (queue.state.waiting, queue.state.trouble) == (2, str(error))
+    receiver.errors = {}
+    await until(lambda: receiver.delivered == ["a", "b"])
+    assert queue.state.trouble is None
+
+
+async def test_a_new_notification_ends_the_pause(queue, receiver, monkeypatch):
+    monkeypatch.setattr(alert_queue, "FIRST_PAUSE_SECONDS", 3600)
+    receiver.errors["bad"] = HookError("no")
+    queue.add(notification("bad"))
+    await until(lambda: receiver.attempts)
+    queue.add(notification("good"))
+    await until(lambda: receiver.delivered == ["good"])
+    assert queue.state.trouble == "no"
+
+
+async def test_a_late_notification_does_not_reopen_its_group(queue, receiver, caplog):
+    receiver.errors["firing"] = HookError("no")
+    queue.add(notification("firing", "group"))
+    queue.add(notification("resolved", "group"))
+    await until(lambda: not queue.waiting)
+    assert receiver.attempts == ["firing", "resolved"]
+    assert "replaced by a later notification: ns1: firing" in caplog.text
+
+
+async def test_a_notification_that_is_too_large_is_shortened(queue, receiver):
+    receiver.max_alerts = 5
+    queue.add(notification("many", alerts=12))
+    await until(lambda: receiver.delivered)
+    assert (len(receiver.last["alerts"]), receiver.last["truncatedAlerts"]) == (3, 9)
+
+
+async def test_a_mail_is_retried_for_deferred_recipients_only(queue, receiver):
+    receiver.errors["mail"] = PartlyError("450", ["ops"])
+    queue.add(notification("mail"))
+    await until(lambda: receiver.attempts)
+    receiver.errors = {}
+    await until(lambda: receiver.delivered)
+    assert receiver.last[PENDING_RECIPIENTS] == ["ops"]
+
+
+def test_a_full_queue_reports_the_notification_that_it_drops(receiver, caplog):
+    queue = AlertQueue("url", receiver, ())
+    for number in range(MAX_WAITING + 1):
+        queue.add(notification(f"alert {number}"))
+    assert len(queue.waiting) == MAX_WAITING
+    assert 'dropped the notification "ns1: alert 0. Mail flows"' in caplog.text
