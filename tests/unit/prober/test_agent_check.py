@@ -1,0 +1,84 @@
+"""The client of HAProxy's agent-check protocol."""
+
+import asyncio
+import socket
+from contextlib import asynccontextmanager
+
+import pytest
+
+from rrdns.prober.agent_check import AgentReport, AgentState, ask_agent, parse_reply
+
+
+@pytest.mark.parametrize(
+    ("reply", "state", "reason"),
+    [
+        (b"up\n", "up", "up"),
+        (b"READY 50%\r\n", "up", "ready"),
+        (b"down\n", "down", "down"),
+        (b"fail#disk full\n", "down", "disk full"),
+        (b"75%,stopped\t# up again at #2\n", "down", "up again at #2"),
+        (b"drain # reboot\n", "drain", "reboot"),
+        (b"maint", "drain", "maint"),
+        (b"up drain\n", "drain", "drain"),
+        (b"down ready\n", "down", "down"),
+        (b"down maint\n", "drain", "maint"),
+        (b"down up\n", "up", "up"),
+        (b"0% maxconn:30\n", "unchanged", ""),
+        (b"downtime # down\n", "unchanged", "down"),
+        (b"\ndown\n", "unchanged", ""),
+        (b"down # \x1b[2J\xff\x00\n", "down", "?[2J\ufffd?"),
+        (b"down # " + b"x" * 999, "down", "x" * 197 + "..."),
+    ],
+)
+def test_reply_is_parsed(reply, state, reason):
+    report = parse_reply(reply)
+    assert (report.state, report.reason) == (state, reason)
+    assert report.line.isprintable()
+
+
+@asynccontextmanager
+async def agent(reply, *, closes=True, clients=None):
+    writers = []
+
+    async def serve(_reader, writer):
+        writers.append(writer)
+        if clients is not None:
+            clients.append(writer.get_extra_info("peername")[0])
+        writer.write(reply)
+        if closes:
+            writer.close()
+
+    async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
+        yield server.sockets[0].getsockname()[1]
+        for writer in writers:
+            writer.close()
+
+
+@pytest.mark.parametrize(("reply", "closes"), [(b"down # full\n", False), (b"down # full", True)])
+async def test_reply_ends_with_the_line_or_the_connection(reply, closes):
+    clients = []
+    async with agent(reply, closes=closes, clients=clients) as port:
+        report = await ask_agent("127.0.0.1", port, timeout_seconds=60, source_address="127.0.0.9")
+    assert report == AgentReport(AgentState.DOWN, "full", "down # full")
+    assert clients == ["127.0.0.9"]
+
+
+@pytest.mark.parametrize(
+    ("reply", "closes", "seconds", "reason"),
+    [
+        (b"", True, 60, "connection closed without a reply"),
+        (b"down", False, 0.1, "no complete reply within 0.1 s"),
+        (b"down " * 2000, False, 60, "reply is longer than 4096 bytes"),
+    ],
+)
+async def test_unusable_reply_says_nothing_about_the_node(reply, closes, seconds, reason):
+    async with agent(reply, closes=closes) as port:
+        report = await ask_agent("127.0.0.1", port, timeout_seconds=seconds)
+    assert report == AgentReport(AgentState.UNREACHABLE, reason)
+
+
+async def test_closed_port_is_unreachable():
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        report = await ask_agent(*reserved.getsockname())
+    assert report == AgentReport(AgentState.UNREACHABLE, "Connection refused")

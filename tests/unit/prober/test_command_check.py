@@ -1,0 +1,119 @@
+"""Monitoring plugins as checks."""
+
+import asyncio
+import os
+import signal
+import sys
+from pathlib import Path
+
+import pytest
+from support.waiting import until
+
+from rrdns.prober import command_check
+from rrdns.prober.command_check import CommandRunner, CommandState, expand_arguments
+from rrdns.prober.hiring import prepare_handshakes
+
+# Writes the ID of a background process into the file $0, and waits for it.
+HANGS = 'sleep 600 & echo $! >"$0.new"; mv "$0.new" "$0"; wait'
+
+
+async def run(script, *arguments, runner=None, seconds=60):
+    words = ["sh", "-c", script, *map(str, arguments)]
+    return await (runner or CommandRunner()).run(words, timeout_seconds=seconds)
+
+
+def has_ended(pid):
+    try:
+        return Path(f"/proc/{int(pid)}/stat").read_text().rpartition(") ")[2].startswith("Z")
+    except OSError:
+        return True
+
+
+@pytest.mark.parametrize(
+    ("script", "state", "reason", "exit_code"),
+    [
+        ("echo 'QUEUE OK | size=1'; echo more", "ok", "QUEUE OK", 0),
+        ("echo slow; exit 1", "warning", "slow", 1),
+        (r"echo noise >&2; printf 'full\033[2J'; exit 2", "critical", "full?[2J", 2),
+        ("echo broken >&2; exit 2", "critical", "broken", 2),
+        ("echo usage; exit 3", "unknown", "exit code 3: usage", 3),
+        ("exit 127", "unknown", "exit code 127", 127),
+        ("kill -KILL $$", "unknown", "killed by signal 9", None),
+    ],
+)
+async def test_exit_code_decides(script, state, reason, exit_code):
+    result = await run(script)
+    assert (result.state, result.reason, result.exit_code) == (state, reason, exit_code)
+
+
+async def test_missing_program_is_unknown_and_leaks_nothing(tmp_path):
+    runner, descriptors = CommandRunner(1), len(list(Path("/proc/self/fd").iterdir()))
+    result = await runner.run([f"{tmp_path}/x"])
+    assert result.state is CommandState.UNKNOWN
+    assert result.reason == f"cannot run {tmp_path}/x: No such file or directory"
+    assert (await runner.run(["echo", "\0"])).state is CommandState.UNKNOWN
+    assert (await runner.run(["true"])).state is CommandState.OK
+    assert len(list(Path("/proc/self/fd").iterdir())) == descriptors
+
+
+async def test_values_arrive_as_single_arguments():
+    values = {"node": "a b; $(false) {address}", "address": "::1"}
+    words = expand_arguments(["printf", r"%s\n", "{node}", "[{address}]", "{other} {}"], values)
+    result = await CommandRunner().run(words)
+    assert result.output == ("a b; $(false) {address}", "[::1]", "{other} {}")
+
+
+async def test_output_is_bounded():
+    result = await run("yes | head -c 300000; exit 2")
+    assert (result.state, result.output) == (CommandState.CRITICAL, ("y",) * 20)
+
+
+async def test_timeout_kills_the_process_group():
+    result = await run("sleep 600 & echo $!; wait", seconds=1)
+    assert (result.state, result.reason) == (CommandState.UNKNOWN, "timed out after 1 s")
+    await until(lambda: all(map(has_ended, result.output)))
+
+
+async def test_background_process_neither_delays_the_result_nor_survives():
+    result = await run("sleep 600 & echo $!; exit 2")
+    assert result.state is CommandState.CRITICAL
+    await until(lambda: has_ended(result.reason))
+
+
+async def test_number_is_bounded_and_cancelling_frees_the_slot(tmp_path, monkeypatch):
+    runner, pid_file = CommandRunner(1), tmp_path / "pid"
+    first = asyncio.create_task(run(HANGS, pid_file, runner=runner))
+    await until(pid_file.exists)
+    with monkeypatch.context() as patch:
+        patch.setattr(command_check, "_SLOT_TIMEOUT_SECONDS", 0.1)
+        assert (await run("true", runner=runner)).reason.startswith("not started")
+    first.cancel()
+    assert (await run("true", runner=runner)).state is CommandState.OK
+    await until(lambda: has_ended(pid_file.read_text()))
+
+
+async def test_plugin_ends_when_the_checker_is_killed(tmp_path):
+    program = (
+        "import asyncio, sys; from rrdns.prober.command_check import CommandRunner;"
+        "asyncio.run(CommandRunner().run(sys.argv[1:], timeout_seconds=600))"
+    )
+    pid_file = tmp_path / "pid"
+    # More output than a pipe holds: the plugin goes on only once the checker is reading.
+    words = ["sh", "-c", f"head -c 200000 /dev/zero; {HANGS}", pid_file]
+    checker = await asyncio.create_subprocess_exec(sys.executable, "-c", program, *words)
+    await until(pid_file.exists)
+    checker.kill()
+    await checker.wait()
+    await until(lambda: has_ended(pid_file.read_text()))
+
+
+async def test_plugin_inherits_neither_ignored_signals_nor_openssl_settings(monkeypatch):
+    environment = {"PATH": os.environ["PATH"]}
+    prepare_handshakes(environment)
+    monkeypatch.setattr(os, "environ", environment)
+    previous = signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    try:
+        result = await run('echo "<$OPENSSL_CONF>"; kill -TERM $$')
+    finally:
+        signal.signal(signal.SIGTERM, previous)
+    assert (result.exit_code, result.output) == (None, ("<>",))
