@@ -16,8 +16,6 @@ BUILT := --quiet --disable-pip-version-check --no-build-isolation --no-deps --no
 ARGS ?=
 # The number of tests that run at the same time: many wait for servers, and need no core.
 JOBS ?= $(shell expr 3 \* $$(nproc))
-# In this order, the longest files do not come last.
-SPREAD = --dist=loadfile --no-loadscope-reorder --durations=25
 BENCH_ARGS ?=
 # `make lock UPGRADE=1` raises all versions.
 UPGRADE ?=
@@ -69,17 +67,7 @@ run: $(RUNS) ## start the demo: DNS on 127.0.0.1:5300, HTTP on 127.0.0.1:9353
 	@$(BIN)/rrdns demo
 
 test: setup ## run all tests, and ask the pure rooms for complete coverage by branches
-ifneq ($(ARGS),)
-	$(BIN)/pytest $(ARGS)
-else
-	$(BIN)/coverage erase
-	@# Only the unit tests of pure rooms count lines: it takes two thirds of the speed.
-	pure="$$($(BIN)/python -m tools.rooms tests)"; \
-	$(BIN)/pytest $(SPREAD) --numprocesses=$$(nproc) \
-	  --cov=rrdns --cov-branch --cov-report= $$pure; failed=$$?; \
-	$(BIN)/pytest $(SPREAD) --numprocesses=$(JOBS) $$(printf -- '--ignore=%s ' $$pure) && exit $$failed
-	$(BIN)/coverage report --include="$$($(BIN)/python -m tools.rooms pure)" --show-missing --skip-covered --fail-under=100
-endif
+	@JOBS=$(JOBS) $(BIN)/python -m tools.run_tests $(ARGS)
 
 test-newest: setup ## run ARGS=tests/unit with the newest libraries that pyproject.toml allows
 	$(call test-with,newest,highest)
@@ -100,7 +88,7 @@ check: setup ## lint, formatting, types, the rules of the house
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/pytest --quiet tests/tools/test_structure.py
-	@if command -v shellcheck >/dev/null; then shellcheck .ci/run deploy/debian/[pt]*; fi
+	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs deploy/debian/[pt]*; fi
 
 bench: setup ## measure rrdns beside other servers: bench/results.md and a chart
 	$(BIN)/python -m bench $(BENCH_ARGS)

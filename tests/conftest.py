@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 from hypothesis import settings
+from support.machines import missing_programs
 from support.machines.ports import free_port
 from support.machines.programs import require_program
 from support.stages.executors import MAKERS, Maker
@@ -26,6 +27,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 # Each of the many servers that start here would compile all modules again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+
+# `require_program` looks there too, and some tests then start the program by its bare name.
+os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 
 # These files take longest, and nothing should wait for them at the end.
 LONGEST = (
@@ -50,6 +54,11 @@ LONGEST = (
     "test_signed_resolvers.py",
     "test_signed_internet.py",
 )
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Skip the tests whose programs are not installed."""
+    config.pluginmanager.register(missing_programs)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -82,7 +82,8 @@ def _run_printed(demo: Demo, node: str, order: str) -> None:
     (line,) = [line for line in demo.advice.splitlines() if line.strip().startswith(node)]
     found = re.search(rf"{order}: (kill -\S+ \d+)", line)
     assert found is not None
-    subprocess.run(found[1].split(), check=True, timeout=10)
+    # In a shell, as the user does: a minimal system has `kill` only as a builtin.
+    subprocess.run(["sh", "-c", found[1]], check=True, timeout=10)
 
 
 def test_its_configuration_is_sound_its_commands_work_and_nothing_of_it_stays(

@@ -63,6 +63,7 @@ class Namespace:
 
     def undrop(self, *addresses: str) -> None:
         """Let packets to these addresses through again; without any, all packets."""
+        require_program("nft")
         rules = _elements("delete", addresses) if addresses else "delete table inet silent\n"
         self.run("nft", "-f", "-", stdin=rules)
 

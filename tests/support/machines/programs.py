@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 from functools import cache
+from importlib.util import find_spec
 from pathlib import Path
 from typing import NoReturn
 
@@ -25,6 +26,7 @@ PACKAGES = {
     "gdnsd": "gdnsd",
     "ip": "iproute2",
     "kdig": "knot-dnsutils",
+    "kill": "procps",
     "knotd": "knot",
     "kresd": "knot-resolver",
     "ldns-verify-zone": "ldnsutils",
@@ -52,6 +54,7 @@ PACKAGES = {
     "promtool": "prometheus",
     "amtool": "prometheus-alertmanager",
     "rndc": "bind9-utils",
+    "rspamd": "rspamd",
     "setpriv": "util-linux",
     "setsid": "util-linux",
     "sqlite3": "sqlite3",
@@ -63,13 +66,32 @@ PACKAGES = {
 }
 
 
+def find_program(name: str) -> str | None:
+    """Return the path of a program, or None if it is not installed."""
+    # Debian keeps daemons in sbin, which is not on every user's path. The Caddy of
+    # tools/install_test_programs takes precedence over Debian's.
+    return shutil.which(name, path=f"/opt/caddy/bin:{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
+
+
 def require_program(name: str) -> str:
     """Return the path of a program, or end the test with how to install it."""
-    # Debian keeps daemons in sbin, which is not on every user's path.
-    path = shutil.which(name, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
-    if path is None:
-        missing(f"{name} is not installed here: apt-get install {PACKAGES.get(name, name)}")
-    return path
+    return find_program(name) or missing(not_installed(name))
+
+
+def not_installed(name: str) -> str:
+    """Return the reason for skipping a test that needs this program."""
+    return f"{name} is not installed here: apt-get install {PACKAGES.get(name, name)}"
+
+
+def require_extension(module: str) -> None:
+    """End the test if a compiled extension is not built."""
+    if find_spec(module) is None:
+        missing(f"{module} is not built: it needs gcc, libc6-dev and python3-dev")
+
+
+def is_ci() -> bool:
+    """Return whether all programs and privileges must be present."""
+    return os.environ.get("CI") == "true"
 
 
 def require_systemd_analyze() -> str:
@@ -88,9 +110,9 @@ def require_namespaces() -> None:
 
 def missing(reason: str) -> NoReturn:
     """Skip the test with a reason; under CI=true fail it, so that nothing goes unseen."""
-    if os.environ.get("CI") == "true":
+    if is_ci():
         pytest.fail(f"CI has all programs and privileges, but {reason}", pytrace=False)
-    pytest.skip(reason)
+    pytest.skip(reason, allow_module_level=True)
 
 
 @cache

@@ -186,7 +186,7 @@ class MySql(MariaDb):
 
     def _set_up(self) -> None:
         if not Path(self._PROGRAM).exists():
-            missing(f"there is no {self._PROGRAM}: .ci/run has the command that installs it")
+            missing(f"there is no {self._PROGRAM}: tools/install_test_programs installs it")
         data = f"--datadir={self.directory}/data"
         self.run_as_owner(self._PROGRAM, "--no-defaults", data, "--initialize-insecure")
         (self.directory / "init.sql").write_text(

@@ -14,14 +14,15 @@ def test_a_thread_gets_other_slices_and_keeps_its_priority() -> None:
     found: list[object] = []
 
     def run() -> None:
-        os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), 3)
+        # The lowest priority: an ordinary user cannot raise it if the tests run under nice.
+        os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), 19)
         found.append(be_prompt() and be_patient())
         found.append(os.getpriority(os.PRIO_PROCESS, threading.get_native_id()))
 
     thread = threading.Thread(target=run)
     thread.start()
     thread.join()
-    assert found == [os.uname().machine in ("x86_64", "aarch64"), 3]
+    assert found == [os.uname().machine in ("x86_64", "aarch64"), 19]
 
 
 def test_elsewhere_nothing_is_done(monkeypatch: pytest.MonkeyPatch) -> None:

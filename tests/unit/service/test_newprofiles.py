@@ -6,10 +6,14 @@ from random import Random
 from typing import Any
 
 import pytest
+from support.machines.programs import require_extension
 from support.stages.service import Stage
 from support.worlds.configurations import OF_FILES
 from support.zones.shapes import MAKERS
 
+from rrdns.config.wholezones import recover
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import MX
 from rrdns.model.zonemap import packed_zones
 from rrdns.service import reloads
 from rrdns.service.newprofiles import load_without_files
@@ -19,6 +23,7 @@ HEAD = "@ 60 SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ 60 NS
 
 
 def test_it_is_what_a_whole_reload_makes(tmp_path: Path) -> None:
+    require_extension("rrdns.config.wholezones._plainzones")
     path = tmp_path / "rrdns.yaml"
     path.write_text(OF_FILES)
     for name, more in (("own", "@ 60 MX 5 mail\n"), ("same", "@ 9 MX 20 mx1.example.com.\n")):
@@ -46,7 +51,7 @@ OTHERS = (
 
 
 def test_zones_of_all_makes_are_what_a_restart_makes(tmp_path: Path) -> None:
-    pytest.importorskip("rrdns.config.wholezones._plainzones")
+    require_extension("rrdns.config.wholezones._plainzones")
     for make, seed in product(MAKERS, range(2)):
         name = f"{make.replace('_', '-')}{seed}.test"
         (tmp_path / f"{name}.zone").write_text(MAKERS[make](name, Random(seed)))
@@ -69,6 +74,7 @@ def test_zones_of_all_makes_are_what_a_restart_makes(tmp_path: Path) -> None:
 async def test_answers_do_not_wait_for_the_files(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    require_extension("rrdns.config.wholezones._plainzones")
     (stage.path.parent / "shop.test.zone").write_text(HEAD)
     stage.write("127.0.4.1", check="none")
     stage.path.write_text(stage.path.read_text() + '  - {zone_files: "*.zone"}\n')
@@ -89,3 +95,18 @@ async def test_answers_do_not_wait_for_the_files(
         (then,) = seen
         assert dict(then) != dict(first)
         assert dict(then) == dict(packed_zones(service.publisher.config.zones))
+
+
+async def test_without_the_extension_the_full_reload_applies_the_new_records(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(recover, "recovered", recover.recovered_by_python)
+    monkeypatch.setattr(reloads, "MANY_FILES", 1)
+    (stage.path.parent / "shop.test.zone").write_text(HEAD)
+    stage.write("127.0.4.1", check="none")
+    stage.path.write_text(stage.path.read_text() + '  - {zone_files: "*.zone"}\n')
+    async with stage.running() as service:
+        stage.path.write_text(stage.path.read_text().replace("10 mx1", "11 mx1"))
+        assert not (await service.reload()).refused
+        zone = service.publisher.config.zones[from_text("shop.test")]
+    assert int.from_bytes(zone.contents.rrsets[b""][MX].rdatas[0][:2], "big") == 11

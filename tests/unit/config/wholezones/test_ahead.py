@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from support.machines.programs import require_extension
 from support.worlds.configurations import OF_FILES
 
 from rrdns.config.wholezones.ahead import with_known_zones
@@ -37,6 +38,8 @@ def _load(directory: Path, text: str) -> Loaded:
 
 
 def test_each_has_the_new_records_of_its_profile(before: Loaded, tmp_path: Path) -> None:
+    # Without the extension this shortcut changes no zone, and the full reload does.
+    require_extension("rrdns.config.wholezones._plainzones")
     new = _load(tmp_path / "empty", PROFILES.replace("mx: 10", "mx: 20"))
     found = with_known_zones(new.config, new.known.earlier, before.config, before.known.earlier)
     assert found is not None

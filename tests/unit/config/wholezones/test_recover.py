@@ -5,6 +5,7 @@ from dataclasses import replace
 from itertools import product
 
 import pytest
+from support.machines.programs import require_extension
 from support.worlds.snapshots import contents
 
 from rrdns.config.wholezones.plainzones import cover_of
@@ -89,7 +90,7 @@ def _changed(change: Change, before: bytes, is_told: bool = False) -> bytes | No
 
 
 def test_new_records_of_a_profile_take_the_place_of_its_old_ones() -> None:
-    pytest.importorskip("rrdns.config.wholezones._plainzones")
+    require_extension("rrdns.config.wholezones._plainzones")
     for version, old, new in product(ZONES, PROFILES, PROFILES):
         change = change_of(cover_of(*old), cover_of(*new))
         assert change is not None

@@ -1,0 +1,100 @@
+"""A pytest plugin: a test that fails because a program is not installed is skipped instead.
+
+`require_program` skips early and is the better way. This plugin covers the tests that lack such a
+call. Under CI=true it does nothing, so those tests fail there.
+
+A failure is attributed to a program that is not installed if
+- Python could not execute the program,
+- a shell or a wrapper such as `ip netns exec` reported that it could not, or
+- the test started a command line that names the program, and `PACKAGES` knows it as one. This
+  covers wrappers whose output the test discards.
+"""
+
+import os
+import re
+import sys
+import traceback
+from collections.abc import Iterator
+
+import pytest
+
+from support.machines.programs import PACKAGES, find_program, is_ci, not_installed
+
+# A bare name, or a path in a system directory: a missing file of the project is a real failure.
+_PROGRAM = r"((?:/(?:usr|bin|sbin|opt)/[\w.+/-]*)?[\w.+-]+)"
+_LAUNCH_ERRORS = [
+    re.compile(pattern)
+    for pattern in (
+        rf": {_PROGRAM}: (?:command )?not found",  # sh, bash
+        rf'exec of "{_PROGRAM}" failed: No such file',  # ip netns exec
+        rf"failed to execute {_PROGRAM}: No such file",  # nsenter, unshare, setpriv, prlimit
+        rf"(?:env:|failed to run command) \W{_PROGRAM}\W: No such file",  # env, timeout, stdbuf
+        rf"make(?:\[\d+\])?: {_PROGRAM}: No such file",
+    )
+]
+_command_lines: list[str] = []
+
+
+def pytest_configure() -> None:
+    """Record the command lines that tests start."""
+    if not is_ci():
+        sys.addaudithook(_record_command_line)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup() -> None:
+    """Forget the command lines of the previous test."""
+    _command_lines.clear()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Iterator[None]:
+    """Turn the failure of a test or of its fixtures into a skip if a program is missing."""
+    report = yield
+    if report.failed and call.excinfo is not None and not is_ci():
+        output = "\n".join(text for _, text in report.sections)
+        if program := _missing_program(call.excinfo.value, output):
+            # The outcome of the test has been reported before its teardown.
+            report.outcome = "passed" if call.when == "teardown" else "skipped"
+            place = (str(item.path), (item.location[1] or 0) + 1, not_installed(program))
+            report.longrepr = place if report.skipped else None
+    return report
+
+
+def _record_command_line(event: str, arguments: tuple) -> None:
+    if event == "subprocess.Popen":
+        _command_lines.append(" ".join(map(os.fsdecode, arguments[1])))
+
+
+def _missing_program(failure: BaseException, output: str) -> str | None:
+    # A fixture of a wider scope raises the same exception again for each of its tests.
+    if not hasattr(failure, "missing_program"):
+        absent = (name for name in _suspects(failure, output) if find_program(name) is None)
+        vars(failure)["missing_program"] = next(absent, None)
+    return failure.missing_program
+
+
+def _suspects(failure: BaseException, output: str) -> Iterator[str]:
+    for error in _with_causes(failure):
+        if _is_exec_failure(error) and re.fullmatch(_PROGRAM, str(error.filename)):
+            yield str(error.filename)
+        output += f"\n{error}\n{os.fsdecode(getattr(error, 'stderr', None) or '')}"
+    for pattern in _LAUNCH_ERRORS:
+        yield from pattern.findall(output)
+    for line in _command_lines:
+        yield from (word for word in re.split(r"[\s;|&()]+", line) if word in PACKAGES)
+
+
+def _with_causes(error: BaseException) -> Iterator[BaseException]:
+    yield error
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+    for cause in (*members, error.__context__):
+        if cause is not None:
+            yield from _with_causes(cause)
+
+
+def _is_exec_failure(error: BaseException) -> bool:
+    frames = traceback.extract_tb(error.__traceback__)
+    return isinstance(error, FileNotFoundError) and any(
+        frame.name == "_execute_child" for frame in frames
+    )

@@ -1,0 +1,129 @@
+"""A missing program can only cause a skip, however a test starts it. Under CI it is a failure."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+from support.machines.programs import require_program
+
+from tools import run_tests
+
+ROOT = Path(__file__).parents[2]
+# None of these tests declares its program.
+CARELESS_TESTS = """\
+import asyncio, subprocess, pytest
+from concurrent.futures import ThreadPoolExecutor
+from support.machines.programs import PACKAGES
+
+PACKAGES["absent-listed"] = "some-package"
+
+@pytest.fixture(scope="module")
+def shared():
+    subprocess.run("absent-listed 2>/dev/null", shell=True, check=True)
+
+@pytest.fixture
+def cleaned_up():
+    yield
+    subprocess.run(["absent"])
+
+def test_direct():
+    subprocess.run(["absent"])
+
+def test_absolute_path():
+    subprocess.run(["/usr/sbin/absent"])
+
+def test_shell():
+    assert subprocess.run("absent | cat", shell=True, stdout=subprocess.PIPE).stdout
+
+def test_wrapper():
+    subprocess.run(["env", "absent"], capture_output=True, check=True)
+
+def test_wrapper_without_output():
+    assert subprocess.run(["env", "absent-listed"], stderr=subprocess.DEVNULL).returncode == 0
+
+def test_thread():
+    with ThreadPoolExecutor() as pool:
+        pool.submit(subprocess.run, ["absent"]).result()
+
+async def test_task_group():
+    async with asyncio.TaskGroup() as group:
+        group.create_task(asyncio.create_subprocess_exec("absent"))
+
+def test_fixture(shared): ...
+
+def test_fixture_again(shared): ...
+
+def test_teardown(cleaned_up):
+    subprocess.run(["absent"])
+
+def test_real_failure_of_a_program():
+    subprocess.run(["false"], check=True)
+
+def test_real_failure_to_open_a_file():
+    open("absent")
+
+def test_real_failure_to_build_a_program(tmp_path):
+    subprocess.run([tmp_path / "absent"])
+
+def test_real_failure_that_names_an_installed_program():
+    raise AssertionError("sh: 1: env: not found")
+"""
+
+
+def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
+    """Run the careless tests with the project's conftest.py, and return their outcomes."""
+    (directory / "test_careless.py").write_text(CARELESS_TESTS)
+    command = [sys.executable, "-m", "pytest", "-p", "conftest", "-o", "anyio_mode=auto"]
+    environment = {**os.environ, "CI": ci, "PYTHONPATH": f"{ROOT}:{ROOT}/tests"}
+    subprocess.run([*command, "--junitxml=junit.xml"], cwd=directory, env=environment, check=False)
+    by_test: dict[str, set[str]] = {}
+    for case in ElementTree.parse(directory / "junit.xml").iter("testcase"):
+        by_test.setdefault(case.attrib["name"], set()).update(child.tag for child in case)
+    assert len(by_test) == CARELESS_TESTS.count("def test_")
+    return by_test
+
+
+def test_a_missing_program_skips_and_other_failures_stay(tmp_path: Path) -> None:
+    for name, outcome in outcomes(tmp_path, ci="").items():
+        assert outcome == {"failure" if "real_failure" in name else "skipped"}, name
+
+
+def test_a_missing_program_fails_under_ci(tmp_path: Path) -> None:
+    for name, outcome in outcomes(tmp_path, ci="true").items():
+        assert outcome in ({"failure"}, {"error"}, {"failure", "error"}), name
+
+
+@pytest.mark.parametrize(("body", "fails"), [("pass", False), ("assert False", True)])
+def test_make_test_ends_with_the_number_of_skips_and_the_install_command(
+    tmp_path: Path, body: str, fails: bool
+) -> None:
+    (tmp_path / "test_some.py").write_text(
+        "import pytest\n"
+        "@pytest.mark.parametrize('n', range(2))\n"
+        "def test_skipped(n): pytest.skip('no program')\n"
+        "def test_expected_failure(): pytest.xfail()\n"
+        f"def test_other(): {body}\n"
+    )
+    command = [require_program("make"), "--no-print-directory", "--old-file=setup", "test"]
+    command += [f"BIN={Path(sys.executable).parent}", f"ARGS={tmp_path}"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    last_line = done.stdout.splitlines()[-1]
+    assert last_line.startswith("2 tests were skipped")
+    assert last_line.endswith(" tools/install_test_programs")
+    assert bool(done.returncode) == fails
+
+
+def test_the_skips_of_all_runs_are_added_up(monkeypatch: pytest.MonkeyPatch) -> None:
+    results = iter([run_tests.Result(1, 3), run_tests.Result(0, 4)])
+    monkeypatch.setattr(run_tests, "run_pytest", lambda *_: next(results))
+    # `coverage erase` would delete the data of the run that this test is part of.
+    monkeypatch.setattr(run_tests, "_run_module", lambda *_: 0)
+    assert run_tests.run_all("2") == run_tests.Result(status=1, skipped=7)
+
+
+def test_ci_uses_the_same_install_command() -> None:
+    assert os.access(ROOT / run_tests.INSTALL_COMMAND, os.X_OK)
+    assert run_tests.INSTALL_COMMAND in (ROOT / ".ci/run").read_text().split()

@@ -1,0 +1,85 @@
+"""`make test`: runs pytest, checks the coverage of the pure packages, and counts skipped tests.
+
+Without arguments it runs all tests, JOBS at a time. Arguments are passed to one run of pytest.
+"""
+
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+from xml.etree import ElementTree
+
+INSTALL_COMMAND = "tools/install_test_programs"
+# In this order, the longest files do not come last.
+_PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=25")
+
+
+class Result(NamedTuple):
+    """The exit status of a run, and the number of tests that it skipped."""
+
+    status: int
+    skipped: int
+
+
+def run_pytest(*arguments: str) -> Result:
+    """Run pytest once."""
+    with tempfile.TemporaryDirectory() as directory:
+        report = Path(directory, "junit.xml")
+        status = _run_module("pytest", f"--junitxml={report}", *arguments)
+        if not report.exists():
+            return Result(status, 0)
+        skips = ElementTree.parse(report).iter("skipped")  # noqa: S314 - pytest just wrote it
+        return Result(status, sum(skip.get("type") != "pytest.xfail" for skip in skips))
+
+
+def run_all(jobs: str) -> Result:
+    """Run all tests, and require complete branch coverage of the pure packages."""
+    pure_tests = _rooms("tests").split()
+    _run_module("coverage", "erase")
+    # Only these tests measure coverage, which makes them three times as slow.
+    coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=")
+    cores = len(os.sched_getaffinity(0))
+    pure = run_pytest(*_PARALLEL, f"--numprocesses={cores}", *coverage, *pure_tests)
+    ignored = [f"--ignore={path}" for path in pure_tests]
+    others = run_pytest(*_PARALLEL, f"--numprocesses={jobs}", *ignored)
+    status = pure.status or others.status or _check_coverage(pure)
+    return Result(status, pure.skipped + others.skipped)
+
+
+def summary(skipped: int, *, is_root: bool) -> str:
+    """Return the last line of `make test`."""
+    count = "1 test was" if skipped == 1 else f"{skipped} tests were"
+    if not skipped:
+        return f"{count} skipped. {INSTALL_COMMAND} has nothing to add for these tests."
+    if is_root:
+        return f"{count} skipped. To install their programs: {INSTALL_COMMAND}"
+    return f"{count} skipped (some need root). To install their programs: sudo {INSTALL_COMMAND}"
+
+
+def _check_coverage(pure: Result) -> int:
+    # Skipped tests leave lines uncovered, such as those that call the compiled extensions.
+    is_required = not pure.skipped or os.environ.get("CI") == "true"
+    options = ("--show-missing", "--skip-covered", f"--fail-under={100 if is_required else 0}")
+    return _run_module("coverage", "report", f"--include={_rooms('pure').strip()}", *options)
+
+
+def _rooms(question: str) -> str:
+    return subprocess.check_output([sys.executable, "-m", "tools.rooms", question], text=True)
+
+
+def _run_module(*words: str) -> int:
+    return subprocess.call([sys.executable, "-m", *words])
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Run the tests, print the summary, and return the exit status."""
+    result = run_pytest(*arguments) if arguments else run_all(os.environ.get("JOBS", "auto"))
+    print(summary(result.skipped, is_root=os.geteuid() == 0))  # noqa: T201
+    return result.status
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
