@@ -4,6 +4,7 @@ import asyncio
 import gc
 import logging
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -43,10 +44,16 @@ def serve(path: str, strict: bool) -> None:
 
     # First of all, while there are no threads, and nothing that only the server needs.
     checker = fork_checker()
-    from rrdns.service.service import serve as run_server
+    try:
+        from rrdns.service.service import serve as run_server
 
-    # Keep no reference to the configuration here, so that a reload can free it.
-    asyncio.run(run_server(_load(path, strict=strict), hire=lambda: checker))
+        # Keep no reference to the configuration here, so that a reload can free it.
+        asyncio.run(run_server(_load(path, strict=strict), hire=lambda: checker))
+    finally:
+        # If the start failed, the checker must not outlive the server and write to its terminal.
+        # After a change to `server.user` the signal may be refused; the closed channel ends it.
+        with suppress(PermissionError):
+            checker.dismiss()
 
 
 def _load(path: str, *, strict: bool) -> "Loaded":

@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from rrdns.model.dataclasses import dataclass
+from rrdns.process.signals import SERVER_SIGNALS, blocking_signals
 
 _CHANNEL = 3
 _SETTINGS = "OPENSSL_CONF"
@@ -56,25 +57,26 @@ def fork_checker() -> Hired:
         return hire_checker()
     gc.freeze()
     ours, theirs = socket.socketpair()
-    if pid := os.fork():
-        theirs.close()
-        return Hired(pid, ours)
-    try:
-        ours.close()
-        channel = theirs.detach()
-        # Sockets that systemd passed to the server.
-        for file in Path("/proc/self/fd").iterdir():
-            if int(file.name) not in (0, 1, 2, channel):
-                with suppress(OSError):
-                    os.close(int(file.name))
-        gc.enable()
-        if _SETTINGS not in os.environ and not read_settings(os.fsencode(_OPENSSL), None, 0):
-            raise ChildProcessError(f"OpenSSL cannot read {_OPENSSL}")
-        run(channel)
-    except BaseException:
-        traceback.print_exc()
-    finally:
-        os._exit(0)
+    with blocking_signals():
+        if pid := os.fork():
+            theirs.close()
+            return Hired(pid, ours)
+        try:
+            ours.close()
+            channel = theirs.detach()
+            # Sockets that systemd passed to the server. A chroot may have no /proc.
+            for file in Path("/proc/self/fd").glob("*"):
+                if int(file.name) not in (0, 1, 2, channel):
+                    with suppress(OSError):
+                        os.close(int(file.name))
+            gc.enable()
+            if _SETTINGS not in os.environ and not read_settings(os.fsencode(_OPENSSL), None, 0):
+                raise ChildProcessError(f"OpenSSL cannot read {_OPENSSL}")
+            run(channel)
+        except BaseException:
+            traceback.print_exc()
+        finally:
+            os._exit(0)
 
 
 def hire_checker() -> Hired:
@@ -88,6 +90,7 @@ def hire_checker() -> Hired:
             [sys.executable, "-P", "-m", "rrdns.prober.checker", str(_CHANNEL)],
             environment,
             file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), _CHANNEL)],
-            setsigmask=[],
+            # Until the checker ignores them: Ctrl-C would interrupt its imports.
+            setsigmask=SERVER_SIGNALS,
         )
     return Hired(pid, ours)

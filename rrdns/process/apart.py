@@ -5,6 +5,7 @@ module with its arguments; these and the result are pickled.
 """
 
 import pickle
+import signal
 import subprocess
 import sys
 import threading
@@ -15,7 +16,7 @@ from subprocess import PIPE
 from typing import Any, ParamSpec, TypeVar
 
 from rrdns.process.promptness import be_idle
-from rrdns.process.signals import ignore_signals
+from rrdns.process.signals import blocking_signals, ignore_signals
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -40,7 +41,8 @@ class Apart:
         with self._working:
             if self._process is None:
                 command = [sys.executable, "-P", "-m", __name__]
-                self._process = subprocess.Popen(command, stdin=PIPE, stdout=PIPE)  # noqa: S603
+                with blocking_signals():
+                    self._process = subprocess.Popen(command, stdin=PIPE, stdout=PIPE)  # noqa: S603
             to, back = self._process.stdin, self._process.stdout
             assert to is not None  # noqa: S101 - pipes were asked for
             assert back is not None  # noqa: S101
@@ -73,6 +75,8 @@ def run() -> None:
     """Do what is asked for on standard input, until that ends."""
     # They are for the server, and we end with it.
     ignore_signals()
+    # If the server dies during a piece of work, exit without a traceback.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     be_idle()
     asked, back = sys.stdin.buffer, sys.stdout.buffer
     while asked.peek(1):  # type: ignore[union-attr]

@@ -12,13 +12,27 @@ from contextlib import contextmanager, suppress
 
 _READ_OCTETS = 64
 # What ends a server, or has it reload.
-_OURS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
+SERVER_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
 def ignore_signals() -> None:
     """Ignore the signals to end and to reload, which all processes of a service may get."""
-    for number in _OURS:
+    for number in SERVER_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, SERVER_SIGNALS)
+
+
+@contextmanager
+def blocking_signals() -> Iterator[None]:
+    """Block those signals in this thread while it starts a child process.
+
+    The child inherits the mask, so Ctrl-C cannot interrupt it before it calls `ignore_signals`.
+    """
+    previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, SERVER_SIGNALS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
 
 @contextmanager

@@ -1,0 +1,70 @@
+"""The server's child processes neither outlive a failed start nor print tracebacks of their own."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+# The checker gets no CPU time until the server has ended, as on a busy machine. It would fail then.
+SERVE_WITH_A_LATE_CHECKER = """\
+import os, rrdns.prober.checker
+from rrdns.__main__ import main
+
+def run(channel):
+    os.read(channel, 1)
+    raise ConnectionError("the server is gone")
+
+rrdns.prober.checker.run = run
+main()
+"""
+INTERRUPT_A_STARTING_CHECKER = """\
+import os, signal, sys
+from rrdns.prober import hiring
+
+os.register_at_fork(after_in_child=lambda: os.kill(os.getpid(), signal.SIGINT))
+checker = getattr(hiring, sys.argv[1])()
+os.kill(checker.pid, signal.SIGINT)
+assert checker.channel.recv(1), "the checker ended without a report"
+checker.dismiss()
+"""
+DIE_DURING_LONG_WORK = """\
+import os
+from rrdns.process.apart import Apart
+
+kill_and_wait = f'''
+import os, select
+server = os.pidfd_open({os.getpid()})
+os.kill({os.getpid()}, 9)
+select.select([server], [], [])
+'''
+Apart().call(exec, kill_and_wait)
+"""
+
+
+def run(script: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run a script, and read its output until its children have ended too."""
+    command = [sys.executable, "-c", script, *arguments]
+    return subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
+
+
+@pytest.mark.parametrize("text", [None, "nodes: ["], ids=["missing", "broken"])
+def test_a_failed_start_prints_only_its_own_message(tmp_path: Path, text: str | None) -> None:
+    path = tmp_path / "rrdns.yaml"
+    if text is not None:
+        path.write_text(text)
+    done = run(SERVE_WITH_A_LATE_CHECKER, "-c", str(path), "serve", "--strict")
+    assert done.returncode != 0
+    assert str(path) in done.stderr
+    assert "Traceback" not in done.stderr
+
+
+@pytest.mark.parametrize("start", ["fork_checker", "hire_checker"])
+def test_ctrl_c_does_not_interrupt_a_starting_checker(start: str) -> None:
+    done = run(INTERRUPT_A_STARTING_CHECKER, start)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_the_process_for_long_work_ends_quietly_if_the_server_dies() -> None:
+    done = run(DIE_DURING_LONG_WORK)
+    assert (done.returncode, done.stderr) == (-9, "")
