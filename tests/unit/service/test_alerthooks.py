@@ -308,6 +308,8 @@ async def test_without_a_mail_server_the_program_is_tried(
     await Mail(["root"]).send(MESSAGE)
     assert (sendmail.parent / "mail").exists()
     sendmail.write_text("#!/bin/sh\necho no rights >&2\nexit 1\n")
+    # A write by an ordinary user clears the setgid bit.
+    sendmail.chmod(0o2755)
     with pytest.raises(
         HookError, match=r"no mail server answers.*sendmail ended with 1: no rights"
     ):
