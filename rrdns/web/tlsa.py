@@ -1,4 +1,4 @@
-"""Metrics of TLSA records: which certificates fit them, and which records no node needs."""
+"""Metrics of certificates by host: which are invalid, and how they match the TLSA records."""
 
 from collections.abc import Iterator
 from enum import StrEnum
@@ -103,7 +103,18 @@ def _unused(scrape: Scrape) -> Rows:
             yield (to_text(host.name),), len(set(host.tlsa).difference(*seen))
 
 
+def _invalid(scrape: Scrape) -> Rows:
+    unfit = scrape.view.snapshot.unfit
+    for use in scrape.uses if unfit else ():
+        if use.target.settings.verify:
+            for host in sorted(unfit.get(use.target.key, ())):
+                yield (*use.labels, f"{host}."), 1
+
+
 TLSA_FAMILIES = (
+    Family("rrdns_certificate_invalid", "gauge",
+           "1 while an address is removed from a host because its certificate is invalid for it.",
+           (*TARGET, "host"), _invalid),
     Family("rrdns_tlsa_state", "gauge",
            "1 for how a node's certificate fits the TLSA records of a host.",
            (*TARGET, "host", "state"), _states),
