@@ -375,6 +375,18 @@ groups:
           description: "Its log names the file and says what to do."
           runbook: docs/dnssec.md#when-something-is-wrong
 
+      - alert: RrdnsCertificateInvalid
+        expr: rrdns_certificate_invalid == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The certificate of {{ $labels.node }} ({{ $labels.address }}) is not valid for {{
+            $labels.host }}
+          description: >-
+            rrdns removed the address from that host. `rrdns probe {{ $labels.node }}` shows why.
+          runbook: docs/mx-records.md#tls
+
       - alert: RrdnsTlsaMismatch
         expr: rrdns_tlsa_state{state="mismatch"} == 1
         for: 2m

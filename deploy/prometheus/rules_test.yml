@@ -502,6 +502,21 @@ tests:
               summary: "ns1:9353 cannot use a key of a signed zone"
               description: "Its log names the file and says what to do."
               runbook: docs/dnssec.md#when-something-is-wrong
+  - name: a certificate that lacks a host name
+    interval: 1m
+    input_series:
+      - series: rrdns_certificate_invalid{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", host="mx2.example.com."}
+        values: 1x20
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RrdnsCertificateInvalid, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsCertificateInvalid
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", host: mx2.example.com.}
+            exp_annotations:
+              summary: "The certificate of server1 (192.0.2.11) is not valid for mx2.example.com."
+              description: "rrdns removed the address from that host. `rrdns probe server1` shows why."
+              runbook: docs/mx-records.md#tls
   - name: certificates and TLSA records
     interval: 1m
     input_series:

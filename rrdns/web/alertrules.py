@@ -280,6 +280,13 @@ RULES: Final = (
         "dnssec.md#when-something-is-wrong",
     ),
     Rule(
+        "RrdnsCertificateInvalid", "ticket", "2m", "rrdns_certificate_invalid == 1",
+        "The certificate of {{ $labels.node }} ({{ $labels.address }}) is not valid for"
+        " {{ $labels.host }}",
+        "rrdns removed the address from that host. `rrdns probe {{ $labels.node }}` shows why.",
+        "mx-records.md#tls",
+    ),
+    Rule(
         "RrdnsTlsaMismatch", "page", "2m", 'rrdns_tlsa_state{state="mismatch"} == 1',
         "The certificate of {{ $labels.node }} ({{ $labels.address }}) fits no TLSA record of"
         " {{ $labels.host }}",

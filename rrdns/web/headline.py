@@ -48,6 +48,7 @@ def headline(document: Document, now: float) -> Headline:
     concerns += filters.forced(nodes)
     concerns += filters.seen_elsewhere(document)
     concerns += _hosts_in_trouble(document["hosts"])
+    concerns += _invalid_certificates(nodes)
     concerns += _signed_zones(document)
     concerns += _state_files(document)
     count = f"all {len(known)} filters" if len(known) > 1 else "the only filter"
@@ -109,6 +110,16 @@ def _state_files(document: Document) -> Iterator[Concern]:
     for each in document.get("state_files", ()):
         level = Level.CRITICAL if each["problem"] == "unreadable" else Level.WARNING
         yield Concern(level, each["message"])
+
+
+def _invalid_certificates(nodes: Sequence[Document]) -> Iterator[Concern]:
+    places = [
+        f"{entry['node']} {entry['address']} for {abridged(hosts, SHOWN)}"
+        for entry in nodes
+        if (hosts := entry.get("certificate_invalid_for")) and entry["state"] != "down"
+    ]
+    if places:
+        yield Concern(Level.WARNING, f"certificate not valid: {abridged(places, SHOWN)}")
 
 
 def _signed_zones(document: Document) -> Iterator[Concern]:

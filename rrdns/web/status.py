@@ -149,6 +149,7 @@ def node_entry(view: View, use: Use) -> dict[str, Any]:
         "override": None if found is None else override_entry(*found),
         "since": since if found is None else found[1].since,
         "last": _last(view, state) if state is not None else None,
+        "certificate_invalid_for": sorted(view.snapshot.unfit.get(use.target.key, ())),
         **together,
     }
 
