@@ -5,6 +5,7 @@ install` fetches it.
 """
 
 import email
+import json
 import os
 import re
 import shutil
@@ -13,7 +14,7 @@ import sysconfig
 import tarfile
 import zipfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from importlib.metadata import version
 from pathlib import Path
 from typing import NamedTuple
@@ -21,11 +22,14 @@ from typing import NamedTuple
 import pytest
 from support.machines.building import Installed, install, lending_pip, run, with_libraries
 from support.machines.debian import audit_at_start, has_audited, journal, newer, put
+from support.machines.netns import Namespace, namespace_of
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
 from support.machines.programs import missing, require_program
 from support.machines.systemd import systemd_machine
-from support.servers.serving import configuration, fetch
+from support.servers.serving import configuration, fetch, nodes_at, start_node
+from support.smtp.sink import RECIPIENT, mailbox
+from support.waiting import wait_until
 from support.wire.asking import Dig
 
 from rrdns import __version__
@@ -299,3 +303,91 @@ def test_the_debian_package_through_an_operators_year(package: Path, tmp_path: P
         machine.run("systemctl", "daemon-reload")
         machine.run("systemctl", "enable", "--now", "rrdns.socket", "rrdns.service")
         assert dig.addresses("mx1.example.com") == rest
+
+
+# The nodes of the configuration that the package installs.
+SHIPPED_NODES = {f"server{n}": [f"192.0.2.{n}1", f"192.0.2.{n}2"] for n in (1, 2, 3)}
+PROMETHEUS_CONFIG = f"""\
+global: {{scrape_interval: 2s, evaluation_interval: 2s}}
+rule_files: [{ROOT}/deploy/prometheus/rules.yml]
+scrape_configs:
+  - job_name: rrdns
+    static_configs: [{{targets: ["127.0.0.1:9353"]}}]
+"""
+
+
+@contextmanager
+def prometheus(network: Namespace, directory: Path) -> Iterator[None]:
+    """Run a Prometheus with the shipped rules that scrapes the default HTTP address."""
+    config = directory / "prometheus.yml"
+    config.write_text(PROMETHEUS_CONFIG)
+    options = (f"--config.file={config}", f"--storage.tsdb.path={directory}/data")
+    command = network.command(require_program("prometheus"), *options)
+    with background(command, directory / "prometheus.log") as server:
+        server.wait_for_output("Server is ready")
+        yield
+
+
+def promql(network: Namespace, query: str, label: str) -> set[str]:
+    """Return the values of one label in the result of a query."""
+    command = (require_program("promtool"), "query", "instant", "--format=json")
+    samples = json.loads(network.run(*command, "http://127.0.0.1:9090", query))
+    return {sample["metric"][label] for sample in samples}
+
+
+def test_the_debian_package_fails_over_and_alerts_in_its_sandbox(
+    package: Path, tmp_path: Path
+) -> None:
+    endpoints = {name: [f"{ip}:25" for ip in ips] for name, ips in SHIPPED_NODES.items()}
+    with ExitStack() as stack:
+        root = Path(os.environ.get(TRIED_ROOT, "/"))
+        machine = stack.enter_context(systemd_machine(tmp_path, root))
+        # Only rrdns runs under systemd. Its peers are programs of this machine in that network.
+        network = stack.enter_context(namespace_of(machine.init))
+        network.add_addresses([ip for ips in SHIPPED_NODES.values() for ip in ips])
+        nodes = stack.enter_context(nodes_at(endpoints, tmp_path, network.command()))
+        postfix = stack.enter_context(mailbox(network))
+        stack.enter_context(prometheus(network, tmp_path))
+        put(machine, package)
+        config = machine.path("/etc/rrdns/rrdns.yaml")
+        config.write_text(f"{config.read_text()}alerts: {{mail: [{RECIPIENT}]}}\n")
+        machine.run("systemctl", "enable", "--now", "rrdns.socket", "rrdns.service")
+        # Shown if the test fails.
+        stack.callback(lambda: print(machine.run("journalctl", "--unit=rrdns.service")))  # noqa: T201
+
+        pid = machine.run("systemctl", "show", "--property=MainPID", "--value", "rrdns").strip()
+        process_status = machine.run("cat", f"/proc/{pid}/status")
+        assert "Seccomp:\t2" in process_status
+        assert "Uid:\t0\t" not in process_status
+
+        dig = Dig("127.0.0.1", prefix=network.command())
+
+        def wait_for_answers(expected: set[str]) -> None:
+            wait_until(lambda: dig.addresses("mx1.example.com") == expected, 60, f"mx1 {expected}")
+            for transport in ("+notcp", "+tcp"):
+                assert set(dig("mx1.example.com", "A", transport).values) == expected
+
+        def wait_for_series(query: str, label: str, expected: set[str]) -> None:
+            wait_until(lambda: promql(network, query, label) == expected, 90, query)
+
+        wait_for_answers(ANSWERS)
+        wait_for_series("up == 1", "job", {"rrdns"})
+        for metric in ("cpu_seconds_total", "resident_memory_bytes", "start_time_seconds"):
+            wait_for_series(f"process_{metric} > 0", "job", {"rrdns"})
+
+        nodes["server2"].kill()
+        wait_for_answers(ANSWERS - {"192.0.2.21"})
+        firing = 'ALERTS{alertname="RrdnsNodeDown", alertstate="firing"}'
+        wait_for_series(firing, "address", set(SHIPPED_NODES["server2"]))
+        wait_until(
+            lambda: any("192.0.2.21" in mail.get_content() for mail in postfix.mails()),
+            90,
+            "an alert mail about the failed node",
+        )
+
+        nodes["server2"] = start_node(endpoints["server2"], tmp_path / "new.log", network.command())
+        wait_for_answers(ANSWERS)
+        wait_for_series(firing, "address", set())
+
+        assert machine.run("systemctl", "show", "--property=NRestarts", "rrdns") == "NRestarts=0\n"
+        assert "Traceback" not in machine.run("journalctl", "--unit=rrdns.service")

@@ -104,6 +104,17 @@ def resolv_conf(inside: Namespace, address: str = "127.0.0.1") -> Iterator[None]
 
 
 @contextmanager
+def namespace_of(pid: int) -> Iterator[Namespace]:
+    """Give the network namespace of a process a name, so that programs can be started in it."""
+    name = f"rrdns-{os.getpid()}-{next(_NUMBERS)}"
+    subprocess.run(["ip", "netns", "attach", name, str(pid)], check=True)
+    try:
+        yield Namespace(name)
+    finally:
+        subprocess.run(["ip", "netns", "del", name], check=True)
+
+
+@contextmanager
 def namespace(*addresses: str) -> Iterator[Namespace]:
     """Make a namespace with these addresses; the test is skipped where that is not allowed."""
     require_namespaces()
