@@ -19,8 +19,8 @@ groups:
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) takes no mail"
           description: >-
-            rrdns on {{ $labels.instance }} answers without {{ $labels.address }} while others are
-            up. `rrdns probe {{ $labels.node }}` shows what the node says.
+            The health check from {{ $labels.instance }} fails. The address is out of DNS unless its
+            host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.
           runbook: docs/operations.md#a-node-is-down
 
       - alert: RrdnsHostDegraded
@@ -30,8 +30,9 @@ groups:
         annotations:
           summary: "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own"
           description: >-
-            While it is so, honest senders go on to the next MX and look like those who skip the
-            primary on purpose: filters should not count that against them.
+            The host returns its fallback's addresses or fails open, which IPv4 does even while IPv6
+            is healthy. Legitimate senders move on to the next MX, so filters should not penalize
+            them for skipping the primary until this ends.
           runbook: docs/operations.md#all-nodes-are-down
 
       - alert: RrdnsFailOpen
@@ -41,9 +42,11 @@ groups:
         annotations:
           summary: "{{ $labels.host }} ({{ $labels.family }}) answers with addresses that fail"
           description: >-
-            Too few addresses are healthy, so that rrdns answers with all of them. Either the nodes
-            are down, or rrdns on {{ $labels.instance }} cannot reach them: `rrdns status` tells the
-            reason of each.
+            Too few addresses are healthy, so the host is failing open. While another host is
+            healthy it returns only a few addresses, so that senders move on to that MX. Drained
+            addresses are returned only if nothing else is left. IPv4 fails open even while IPv6 is
+            healthy. Either the nodes are down or {{ $labels.instance }} cannot reach them: `rrdns
+            status` shows the reason for each.
           runbook: docs/operations.md#all-nodes-are-down
 
       - alert: RrdnsBlind
@@ -204,6 +207,28 @@ groups:
             The files on the disk are broken, so the last accepted ones serve. Mend what `rrdns
             check-config` lists, then `rrdns reload`.
           runbook: docs/operations.md#a-reload-is-refused
+
+      - alert: RrdnsStateFileUnreadable
+        expr: rrdns_state_file_problem{problem="unreadable"} == 1
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the state file {{ $labels.file }}"
+          description: >-
+            The domains, overrides or keys in it may be missing from the answers. The file is not
+            overwritten: repair it, restore it or remove it. `rrdns status` shows the error.
+          runbook: docs/state.md#files-that-cannot-be-rebuilt
+
+      - alert: RrdnsStateFileProblem
+        expr: rrdns_state_file_problem{problem!="unreadable"} == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "State file {{ $labels.file }} on {{ $labels.instance }}: {{ $labels.problem }}"
+          description: >-
+            unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged
+            file was renamed, and its content is rebuilt. `rrdns status` gives the remedy.
+          runbook: docs/state.md
 
       - alert: RrdnsCertificateExpiring
         expr: >-

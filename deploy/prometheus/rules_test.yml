@@ -21,7 +21,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) takes no mail"
-              description: "rrdns on ns1:9353 answers without 192.0.2.11 while others are up. `rrdns probe server1` shows what the node says."
+              description: "The health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
               runbook: docs/operations.md#a-node-is-down
 
   - name: a host without healthy addresses
@@ -39,7 +39,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", host: mx1.example.com., family: ipv4}
             exp_annotations:
               summary: "mx1.example.com. (ipv4) has no healthy address of its own"
-              description: "While it is so, honest senders go on to the next MX and look like those who skip the primary on purpose: filters should not count that against them."
+              description: "The host returns its fallback's addresses or fails open, which IPv4 does even while IPv6 is healthy. Legitimate senders move on to the next MX, so filters should not penalize them for skipping the primary until this ends."
               runbook: docs/operations.md#all-nodes-are-down
       - {eval_time: 3m, alertname: RrdnsFailOpen, exp_alerts: []}
       - eval_time: 5m
@@ -48,7 +48,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", host: mx1.example.com., family: ipv4}
             exp_annotations:
               summary: "mx1.example.com. (ipv4) answers with addresses that fail"
-              description: "Too few addresses are healthy, so that rrdns answers with all of them. Either the nodes are down, or rrdns on ns1:9353 cannot reach them: `rrdns status` tells the reason of each."
+              description: "Too few addresses are healthy, so the host is failing open. While another host is healthy it returns only a few addresses, so that senders move on to that MX. Drained addresses are returned only if nothing else is left. IPv4 fails open even while IPv6 is healthy. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
               runbook: docs/operations.md#all-nodes-are-down
 
   - name: a server that cannot check
@@ -566,3 +566,30 @@ tests:
               summary: "The secondary 198.51.100.54:53 does not answer"
               description: "rrdns on ns1:9353 tells it of changes in vain: it is down, or a firewall between them holds back UDP."
               runbook: docs/secondaries.md#when-a-secondary-is-behind
+
+  - name: state files that cannot be read or written
+    interval: 1m
+    input_series:
+      - series: rrdns_state_file_problem{job="rrdns", instance="ns1:9353", file="overrides.json", problem="unreadable"}
+        values: _ 1x5
+      - series: rrdns_state_file_problem{job="rrdns", instance="ns1:9353", file="serials.json", problem="unwritable"}
+        values: _ 1x5
+    alert_rule_test:
+      - {eval_time: 0m, alertname: RrdnsStateFileUnreadable, exp_alerts: []}
+      - eval_time: 2m
+        alertname: RrdnsStateFileUnreadable
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", file: overrides.json, problem: unreadable}
+            exp_annotations:
+              summary: "ns1:9353 cannot read the state file overrides.json"
+              description: "The domains, overrides or keys in it may be missing from the answers. The file is not overwritten: repair it, restore it or remove it. `rrdns status` shows the error."
+              runbook: docs/state.md#files-that-cannot-be-rebuilt
+      - {eval_time: 1m, alertname: RrdnsStateFileProblem, exp_alerts: []}
+      - eval_time: 2m
+        alertname: RrdnsStateFileProblem
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", file: serials.json, problem: unwritable}
+            exp_annotations:
+              summary: "State file serials.json on ns1:9353: unwritable"
+              description: "unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged file was renamed, and its content is rebuilt. `rrdns status` gives the remedy."
+              runbook: docs/state.md

@@ -35,6 +35,9 @@ class Reasons:
             return str(self._status["config"]["last_error"] or "").partition("\n")[0]
         if name in _OF_CHECKS:
             return "; ".join(self._status["troubles"])
+        if "file" in labels:
+            files = self._status.get("state_files", ())
+            return "; ".join(one["message"] for one in files if one["file"] == labels["file"])
         if "server" in labels:
             others = self._status.get("other_servers", ())
             found = (one for one in others if one["address"] in labels["server"])

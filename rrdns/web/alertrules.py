@@ -40,23 +40,26 @@ RULES: Final = (
         "RrdnsNodeDown", "ticket", "20s",
         f"rrdns_node_healthy == 0 unless on ({_TARGET}) rrdns_node_override == 1",
         "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) takes no mail",
-        "rrdns on {{ $labels.instance }} answers without {{ $labels.address }} while others are up."
-        " `rrdns probe {{ $labels.node }}` shows what the node says.",
+        "The health check from {{ $labels.instance }} fails. The address is out of DNS unless its"
+        " host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
         "operations.md#a-node-is-down", unsure=_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsHostDegraded", "page", "20s", "rrdns_host_degraded == 1",
         "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own",
-        "While it is so, honest senders go on to the next MX and look like those who skip the"
-        " primary on purpose: filters should not count that against them.",
+        "The host returns its fallback's addresses or fails open, which IPv4 does even while IPv6"
+        " is healthy. Legitimate senders move on to the next MX, so filters should not penalize"
+        " them for skipping the primary until this ends.",
         "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsFailOpen", "page", "20s", "rrdns_host_failopen == 1",
         "{{ $labels.host }} ({{ $labels.family }}) answers with addresses that fail",
-        "Too few addresses are healthy, so that rrdns answers with all of them. Either the nodes"
-        " are down, or rrdns on {{ $labels.instance }} cannot reach them: `rrdns status` tells the"
-        " reason of each.",
+        "Too few addresses are healthy, so the host is failing open. While another host is healthy"
+        " it returns only a few addresses, so that senders move on to that MX. Drained addresses"
+        " are returned only if nothing else is left. IPv4 fails open even while IPv6 is healthy."
+        " Either the nodes are down or {{ $labels.instance }} cannot reach them: `rrdns status`"
+        " shows the reason for each.",
         "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
@@ -162,6 +165,22 @@ RULES: Final = (
         "The files on the disk are broken, so the last accepted ones serve. Mend what `rrdns"
         " check-config` lists, then `rrdns reload`.",
         "operations.md#a-reload-is-refused",
+    ),
+    Rule(
+        "RrdnsStateFileUnreadable", "page", "20s",
+        'rrdns_state_file_problem{problem="unreadable"} == 1',
+        "{{ $labels.instance }} cannot read the state file {{ $labels.file }}",
+        "The domains, overrides or keys in it may be missing from the answers. The file is not"
+        " overwritten: repair it, restore it or remove it. `rrdns status` shows the error.",
+        "state.md#files-that-cannot-be-rebuilt",
+    ),
+    Rule(
+        "RrdnsStateFileProblem", "ticket", "1m",
+        'rrdns_state_file_problem{problem!="unreadable"} == 1',
+        "State file {{ $labels.file }} on {{ $labels.instance }}: {{ $labels.problem }}",
+        "unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged"
+        " file was renamed, and its content is rebuilt. `rrdns status` gives the remedy.",
+        "state.md",
     ),
     Rule(
         "RrdnsCertificateExpiring", "ticket", "1h",

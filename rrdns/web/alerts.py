@@ -113,7 +113,8 @@ class Conditions:
             for name, condition in self._conditions.items()
             for labels, value in condition.at(moment).items()
         }
-        doubts = {name: condition.at(moment) for name, condition in self._unsure.items()}
+        active_rules = {name for name, _ in known} & self._unsure.keys()
+        doubts = {name: self._unsure[name].at(moment) for name in active_rules}
         self._seen = self._seen.intersection(known).union(found)
         return Found(
             found,

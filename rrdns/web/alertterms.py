@@ -250,7 +250,11 @@ def _joined(sign: str, on: tuple[str, ...] | None, left: Term, right: Term) -> T
         return labels if on is None else _only(labels, on)
 
     def join(moment: Moment) -> Value:
-        one, other = left(moment), right(moment)
+        one = left(moment)
+        if one == {} and sign != "or":
+            # The usual case, and the right side may have a series for each of many addresses.
+            return one
+        other = right(moment)
         if not isinstance(other, Mapping):
             if not isinstance(one, Mapping):
                 return _SUMS[sign](one, other)

@@ -15,6 +15,7 @@ STATUS: dict[str, Any] = {
         {"node": "b", "role": "primary", "address": "192.0.2.2", "last": None},
     ],
     "sources": [{"source": "panel", "held_back": None, "trouble": "no route"}],
+    "state_files": [{"file": "overrides.json", "problem": "unreadable", "message": "not JSON"}],
     "other_servers": [
         {
             "address": "203.0.113.53",
@@ -52,6 +53,7 @@ STATUS: dict[str, Any] = {
         ),
         ("RrdnsServersDiffer", {"server": "203.0.113.53:53", "about": "192.0.2.9"}, ""),
         ("RrdnsOtherServerSilent", {"server": "203.0.113.54:53"}, "no answer"),
+        ("RrdnsStateFileProblem", {"file": "overrides.json"}, "not JSON"),
         ("RrdnsAuditOld", {}, ""),
     ],
 )
