@@ -11,7 +11,7 @@ from support.machines.ports import free_port
 from support.servers.serving import fetch, serving
 from support.smtp.crowd import crowd
 from support.smtp.peers import GOOD, script, silent
-from support.smtp.tls import SOON, secured, trusted
+from support.smtp.tls import SOON, context, issued, secured, trusted
 from support.smtp.zoo import BYE, HELLO, MX
 from support.waiting import wait_until
 
@@ -19,7 +19,8 @@ from support.waiting import wait_until
 # and text. `gone` has no peer.
 NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]] = {
     "good": (script(*GOOD), "", ("ok", None, 250, "mx hello")),
-    "secure": (secured(), "check: starttls, verify: true", ("ok", None, 250, "inside")),
+    "secure": (secured(lambda: context(issued("*.example.com"))), "check: starttls, verify: true",
+               ("ok", None, 250, "inside")),
     "takes": (script(HELLO, MX, MX, b"251 ok\r\n", MX, BYE), "check: rcpt",
               ("ok", None, 251, "ok")),
     "greets": (script(HELLO, BYE), "check: banner", ("ok", None, 220, "mx")),
@@ -126,7 +127,7 @@ def test_reasons(tmp_path: Path) -> None:
     )
     assert expiry is not None
     assert float(expiry[1]) == SOON.timestamp()
-    assert 'names="mx1.example.com",node="secure"' in page
+    assert 'names="*.example.com",node="secure"' in page
     assert re.search(
         r'^rrdns_tlsa_state\{.*host="b-new.*state="mismatch"\} 1\.0$', page, re.MULTILINE
     )
