@@ -3,6 +3,7 @@
 import asyncio
 import ipaddress
 import sys
+from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 import click
@@ -10,22 +11,27 @@ import click
 from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
 from rrdns.cli.options import config_option
+from rrdns.health.transaction import judge_transaction
 from rrdns.model.errors import RrdnsError
-from rrdns.model.targets import Check, ProbeResult, Target
+from rrdns.model.targets import Check, CheckKind, Outcome, Reason, Sample, Target
+from rrdns.prober.command_check import CommandRunner
 from rrdns.prober.dane import probe_hosts
 from rrdns.prober.hostname import full_host_name
-from rrdns.prober.probe import TranscriptLine
+from rrdns.prober.slow_probes import Transcript, probe_agent, probe_command, probe_transaction
 from rrdns.sources.files import load
 from rrdns.web.targets import Checked, Subject, checked, read_document
 
 EXIT_FAILED = 1
 
+RefusedSamples = Mapping[str, Collection[Sample]]
+
 
 class Probed(NamedTuple):
-    """The result and the transcript of one probe."""
+    """The outcome and the transcript of one check."""
 
-    result: ProbeResult
-    transcript: list[TranscriptLine]
+    kind: CheckKind
+    outcome: Outcome
+    transcript: Transcript
 
 
 @click.command()
@@ -33,12 +39,13 @@ class Probed(NamedTuple):
 @config_option()
 @click.pass_obj
 def probe(path: str, node: str) -> None:
-    """Probe each address of NODE once, as the server does, and show what was said.
+    """Run all checks of each address of NODE once, and show each dialogue.
 
     NODE is a node of the configuration, or a host with addresses of its own. An ADDRESS that the
     configuration has is probed with its settings, any other one with the defaults of `health`.
     Lines are marked > for what rrdns says, < for what the other side says, * for remarks.
-    Exit 0: all are ok, 1: some are not.
+    An accepted sample fails only if the running server has seen the node refuse it before.
+    Exit 0: no check failed, 1: some did.
 
     \b
     Examples: rrdns probe server1
@@ -46,12 +53,14 @@ def probe(path: str, node: str) -> None:
     """
     subjects = _find(_checked(path), node)
     failed = False
-    for subject, probed in zip(subjects, asyncio.run(_probe_all(subjects)), strict=True):
-        if probed is None:
+    transactions = (subject.target.settings.transaction for subject in subjects)
+    refused = _refused_samples(path) if any(each and each.samples for each in transactions) else {}
+    for subject, checks in zip(subjects, asyncio.run(_probe_all(subjects, refused)), strict=True):
+        if not checks:
             click.echo(f"{subject}: not probed: its check is none")
-            continue
-        _show(subject, probed)
-        failed = failed or not probed.result.ok
+        for probed in checks:
+            _show(subject, probed)
+            failed = failed or _has_failed(probed)
     if failed:
         sys.exit(EXIT_FAILED)
 
@@ -92,23 +101,71 @@ def _find_node(config: Checked, name: str) -> list[Subject]:
     return found
 
 
-async def _probe_all(subjects: list[Subject]) -> list[Probed | None]:
-    helo = await asyncio.to_thread(full_host_name)
-    return await asyncio.gather(*(_probe_one(subject.target, helo) for subject in subjects))
+def _refused_samples(path: str) -> RefusedSamples:
+    """Return the samples that each address has ever refused, if a running server can say."""
+    try:
+        status = client.fetch(client.find_server(path, warn=False), "/api/v1/status")
+    except RrdnsError:
+        return {}
+    return {
+        node["address"]: [Sample(sample) for sample in node.get("refused_samples", ())]
+        for node in status["nodes"]
+    }
 
 
-async def _probe_one(target: Target, helo: str | None) -> Probed | None:
-    if target.settings.check is Check.NONE:
-        return None
-    transcript: list[TranscriptLine] = []
-    return Probed(await probe_hosts(target, helo=helo, transcript=transcript), transcript)
+async def _probe_all(subjects: list[Subject], refused: RefusedSamples) -> list[list[Probed]]:
+    helo, runner = await asyncio.to_thread(full_host_name), CommandRunner()
+    return await asyncio.gather(
+        *(
+            _probe_one(target, helo, runner, refused.get(target.address, ()))
+            for _, _, target in subjects
+        )
+    )
+
+
+async def _probe_one(
+    target: Target, helo: str | None, runner: CommandRunner, refused: Collection[Sample]
+) -> list[Probed]:
+    settings = target.settings
+    probed = []
+    if settings.check is not Check.NONE:
+        lines: Transcript = []
+        result = await probe_hosts(target, helo=helo, transcript=lines)
+        probed.append(Probed(CheckKind.FAST, Outcome(result), lines))
+    # As in the server, a node that fails the fast check gets no transaction.
+    if settings.transaction and all(each.outcome.result.ok for each in probed):
+        lines = []
+        result = await probe_transaction(target, settings.transaction, helo, lines)
+        outcome = judge_transaction(result, settings.transaction, settings.check, refused)
+        probed.append(Probed(CheckKind.TRANSACTION, outcome, lines))
+    if settings.agent:
+        lines = []
+        outcome = await probe_agent(target, settings.agent, lines)
+        probed.append(Probed(CheckKind.AGENT, outcome, lines))
+    if settings.command:
+        lines = []
+        outcome = await probe_command(target, settings.command, runner, lines)
+        probed.append(Probed(CheckKind.COMMAND, outcome, lines))
+    return probed
+
+
+def _has_failed(probed: Probed) -> bool:
+    result = probed.outcome.result
+    return not result.ok if probed.kind is CheckKind.FAST else result.reason.is_failure
 
 
 def _show(subject: Subject, probed: Probed) -> None:
-    result = probed.result
+    result, caution, caution_text = probed.outcome
     outcome = str(result.reason) + (f" in {result.phase}" if result.phase else "")
-    click.echo(f"{subject}: {outcome}")
+    if probed.kind is CheckKind.FAST:
+        click.echo(f"{subject}: {outcome}")
+    else:
+        click.echo(f"{subject.labelled(probed.kind)}: {outcome}")
     for line in probed.transcript:
         click.echo(f"  {line.seconds * 1000:8.1f} ms {line.direction} {line.text}")
     phases = (f"{phase} {seconds * 1000:.1f} ms" for phase, seconds in result.seconds.items())
     click.echo(f"  phases: {', '.join(phases) or 'none was reached'}")
+    if result.reason is Reason.UNFILTERED:
+        click.echo(f"  failed: {result.text}")
+    if caution is not None:
+        click.echo(f"  warning: {caution}: {caution_text}")

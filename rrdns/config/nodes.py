@@ -7,9 +7,20 @@ from typing import Any
 from rrdns.config.report import Place, Report
 from rrdns.config.scalars import is_word, shown
 from rrdns.config.schema import HealthModel, HostModel, NodeModel, ProbeModel
+from rrdns.config.slow_checks import TransactionModel, overridden
 from rrdns.model.hosts import Node
 from rrdns.model.names import is_mail_domain
-from rrdns.model.targets import Check, Dane, ProbeSettings, ProxyProtocol, Target, TargetKey
+from rrdns.model.targets import (
+    AgentSettings,
+    Check,
+    CommandSettings,
+    Dane,
+    ProbeSettings,
+    ProxyProtocol,
+    Target,
+    TargetKey,
+    TransactionSettings,
+)
 
 _SETTINGS = {
     key: f"{key}_seconds"
@@ -31,9 +42,29 @@ def probe_settings(base: ProbeSettings, model: ProbeModel | None) -> ProbeSettin
         values["proxy_protocol"] = ProxyProtocol(model.proxy_protocol)
     if "dane" in values:
         values["dane"] = Dane(model.dane)
+    transaction = base.transaction
+    if transaction is not None and transaction.is_implicit:
+        transaction = None
+        # A configuration that names a check has said how far to go.
+        if "check" in values:
+            values.setdefault("transaction", None)
+    if "transaction" in values:
+        values["transaction"] = overridden(transaction or TransactionSettings(), model.transaction)
+    if "agent" in values:
+        values["agent"] = overridden(base.agent or AgentSettings(), model.agent)
+    if "command" in values:
+        values["command"] = overridden(base.command or CommandSettings(), model.command)
     for family in model.source.model_fields_set:
         values[f"source_{family}"] = getattr(model.source, family)
     return replace(base, **values)
+
+
+def _for_node(settings: ProbeSettings, name: str) -> ProbeSettings:
+    """Return the settings with a node's name in the arguments of the command check."""
+    if settings.command is None:
+        return settings
+    arguments = tuple(each.replace("{node}", name) for each in settings.command.arguments)
+    return replace(settings, command=replace(settings.command, arguments=arguments))
 
 
 def _may_greet(helo: str) -> bool:
@@ -45,7 +76,7 @@ class Targets:
 
     def __init__(self, report: Report, health: HealthModel) -> None:
         self.report = report
-        self.base = ProbeSettings()
+        self.base = ProbeSettings(transaction=TransactionSettings(is_implicit=True))
         self.base = self._settings(("health",), health)
         self._first: dict[TargetKey, tuple[Target, Place]] = {}
 
@@ -64,7 +95,7 @@ class Targets:
             if not is_word(word):
                 message = f"{shown(word)} is no name: use letters, digits, '.', '_' and '-'"
                 self.report.error(place, message)
-        settings = self._settings(("nodes", name, "health"), model.health)
+        settings = _for_node(self._settings(("nodes", name, "health"), model.health), name)
         checked = self._check_addresses(("nodes", name, "health", "check_address"), model)
         roles = {
             role: self._targets(("nodes", name, role), addresses, settings, checked.get(role, ()))
@@ -92,7 +123,9 @@ class Targets:
 
     def own(self, path: tuple[str, ...], model: HostModel) -> tuple[Target, ...]:
         """Return the targets of a host with addresses of its own."""
-        settings = self._settings((*path, "health"), model.health)
+        zone, label = path[1], path[-1]
+        name = f"{label}.{zone}" if label not in ("", "@") else zone
+        settings = _for_node(self._settings((*path, "health"), model.health), name.rstrip("."))
         return self._targets((*path, "addresses"), model.addresses or [], settings)
 
     def _settings(self, path: tuple[str, ...], model: ProbeModel | None) -> ProbeSettings:
@@ -103,6 +136,8 @@ class Targets:
                 " digits and hyphens (RFC 5321, section 4.1.2)"
             )
             self.report.warning(self.report.at(*path, "helo"), message)
+        if model is not None and model.transaction and settings.transaction:
+            self._check_samples((*path, "transaction"), model.transaction, settings.transaction)
         if model is None or settings.check is not Check.RCPT or settings.recipient is not None:
             return settings
         # An error in `health` is reported once, at its own place.
@@ -112,6 +147,23 @@ class Targets:
             place = self.report.at(*path, keys[0])
             self.report.error(place, message, needs=["health", path[0]])
         return settings
+
+    def _check_samples(
+        self, path: tuple[str, ...], model: TransactionModel, settings: TransactionSettings
+    ) -> None:
+        # A problem in `health` is reported once, at its own place.
+        keys = [key for key in ("samples", "recipient") if key in model.model_fields_set]
+        if not settings.samples or not keys:
+            return
+        if settings.recipient is None:
+            message = "samples need a recipient: an address whose mail the nodes filter and discard"
+            self.report.error(self.report.at(*path, keys[0]), message, needs=["health", path[0]])
+        elif settings.recipient.partition("@")[0].lower() in ("postmaster", "abuse"):
+            message = (
+                f"a person reads {settings.recipient}, and gets every sample that a node accepts:"
+                " use an address whose mail the nodes filter and discard"
+            )
+            self.report.warning(self.report.at(*path, keys[-1]), message)
 
     def _targets(
         self,

@@ -35,6 +35,13 @@ from rrdns.config.fields import (
 )
 from rrdns.config.models import BeforeValidator, Model, PlainValidator, WrapValidator
 from rrdns.config.scalars import DAY_SECONDS
+from rrdns.config.slow_checks import (
+    AgentModel,
+    CommandModel,
+    TransactionModel,
+    command_forms,
+    switchable,
+)
 from rrdns.config.tlsa import tlsa_item
 from rrdns.config.transferschema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.config.wholezones.overlay import MX_OF_APEX, PARTS, RECORDS
@@ -121,6 +128,9 @@ class ProbeModel(Model):
     proxy_protocol: Annotated[str, PlainValidator(scalars.choice(*ProxyProtocol))] = (
         _PROBE.proxy_protocol
     )
+    transaction: Annotated[TransactionModel | None, WrapValidator(switchable)] = None
+    agent: Annotated[AgentModel | None, WrapValidator(switchable)] = None
+    command: Annotated[CommandModel | None, WrapValidator(command_forms)] = None
 
 
 class NodeProbeModel(ProbeModel):

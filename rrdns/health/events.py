@@ -5,8 +5,9 @@ Values in, text out; the callers do the logging.
 
 import json
 
+from rrdns.health.combined import CheckWarning, failure
 from rrdns.health.state import TargetState
-from rrdns.model.targets import ProbeResult, Target, TargetKey
+from rrdns.model.targets import CheckKind, ProbeResult, Target, TargetKey
 
 
 def describe_key(key: TargetKey) -> str:
@@ -38,7 +39,16 @@ def describe_change(before: TargetState, after: TargetState) -> str:
     words += f" was_seconds={after.since - before.since:.3f}"
     if after.renewed_at is None and before.renewed_at is not None:
         words += f" unrenewed_seconds={after.since - before.renewed_at:.3f}"
-    return f"{words} {describe_result(after.last)}" if after.last is not None else words
+    result = after.last
+    if (cause := failure(after)) and cause.check is not CheckKind.FAST:
+        words += f" failed={cause.check}"
+        result = cause.result
+    return f"{words} {describe_result(result)}" if result is not None else words
+
+
+def describe_warning(warning: CheckWarning) -> str:
+    """Return the text for a warning about a check."""
+    return f"kind={warning.check} warning={warning.caution} text={json.dumps(warning.text)}"
 
 
 def describe_fits(before: TargetState, after: TargetState) -> str:

@@ -20,9 +20,12 @@ def vote(state: TargetState) -> Verdict | None:
     A verdict from before a restart is no vote, and none is given while this machine itself is in
     trouble.
     """
-    if state.last is None or state.last.reason is Reason.LOCAL or state.verdict is Verdict.UNKNOWN:
+    if state.verdict is Verdict.UNKNOWN:
         return None
-    return state.verdict
+    if state.last is not None:
+        return None if state.last.reason is Reason.LOCAL else state.verdict
+    # With `check: none`, only the slow checks have results.
+    return state.verdict if any(check.last for check in state.slow.values()) else None
 
 
 def is_doubted(state: TargetState) -> bool:

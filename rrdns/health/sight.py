@@ -91,4 +91,4 @@ def _is_open(state: TargetState, since: float) -> bool:
     if state.last is None:
         return False
     began = (state.last_at or 0.0) - sum(state.last.seconds.values())
-    return began <= since or state.last.ok is not (state.verdict is Verdict.UP)
+    return began <= since or state.last.ok is not (state.fast_verdict is Verdict.UP)

@@ -7,14 +7,18 @@ Pure functions over a frozen value. Times are arguments, in seconds of one monot
 from collections.abc import Mapping
 from dataclasses import field, replace
 
+from rrdns.health.slowdown import Slowdown, next_slowdown, slowed_seconds
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import (
+    Caution,
     Check,
+    CheckKind,
     Dane,
     Health,
     ProbeResult,
     ProbeSettings,
     Reason,
+    Sample,
     Verdict,
 )
 
@@ -29,6 +33,8 @@ _REPLIES = {
     Check.RCPT: 4,
 }
 _INTERVALS_BEFORE_LAPSE = 3
+# A rate limit hides a node for the rest of its window, usually a minute, and one slowed interval.
+_RATE_LIMIT_SECONDS = 90.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +50,30 @@ class Fit:
 
 
 @dataclass(frozen=True, slots=True)
+class CheckState:
+    """The state of a transaction, agent or command check; `combined.py` has the transitions.
+
+    `failure` is the result that holds the check down, and is None for any other verdict.
+    """
+
+    verdict: Verdict = Verdict.UNKNOWN
+    successes: int = 0
+    failures: int = 0
+    failure: ProbeResult | None = None
+    last: ProbeResult | None = None
+    last_at: float | None = None
+    caution: Caution | None = None
+    caution_text: str = ""
+    slowdown: Slowdown | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class TargetState:
     """The state of one target.
+
+    `verdict` combines all checks. `slow` has the checks beside the fast one, and `fast` is the
+    fast check's own verdict if it differs. `refused_samples` are those that the target has ever
+    refused. The counts and results here are the fast check's.
 
     `since` is when the verdict last changed; `successes` and `failures` count results in a row (one
     of them is 0); `last` and `last_at` are the latest result and its time, local trouble included;
@@ -63,6 +91,23 @@ class TargetState:
     added_by_reload: bool = False
     renewed_at: float | None = None
     fits: Mapping[str, Fit] = field(default_factory=dict)
+    slowdown: Slowdown | None = None
+    fast: Verdict | None = None
+    refused_samples: frozenset[Sample] = frozenset()
+    slow: Mapping[CheckKind, CheckState] = field(default_factory=dict)
+
+    @property
+    def fast_verdict(self) -> Verdict:
+        """The verdict of the fast check alone."""
+        return self.fast or self.verdict
+
+    @property
+    def awaits_slow_check(self) -> bool:
+        """Whether a slow check has no first result yet, or is confirming its first failure."""
+        return any(
+            check.verdict is Verdict.UNKNOWN and (check.last is None or check.failures)
+            for check in self.slow.values()
+        )
 
     @property
     def unfit(self) -> frozenset[str]:
@@ -76,7 +121,7 @@ def new_state(now: float, added_by_reload: bool = False) -> TargetState:
 
 
 def unprobed_state(now: float) -> TargetState:
-    """Return the state of a target with the check ``none``: it always counts as up."""
+    """Return the state of a target with the check ``none``: its fast check always counts as up."""
     return TargetState(Verdict.UP, now)
 
 
@@ -87,24 +132,36 @@ def step(
 
     From unknown, one success makes a target up. `rise` successes in a row bring a target up that is
     down, and `fall` failures in a row take any target down. Trouble of this machine (the reason
-    `local`) becomes the last result and changes nothing else.
+    `local`) becomes the last result and changes nothing else. A rate limit also slows the probes.
 
     A certificate that is not valid for a host counts for that host alone: after
     `fall` of them in a row the target leaves its answers, after `rise` matches it is back.
     """
     if result.reason is Reason.LOCAL:
         return replace(state, last=result, last_at=now)
+    slowdown = next_slowdown(state.slowdown, result, now, settings.interval_seconds)
+    if result.reason is Reason.RATE_LIMITED:
+        # A new target must not stay out for as long as the limit hides it.
+        state = replace(state, last=result, last_at=now, slowdown=slowdown, added_by_reload=False)
+        return with_fast_verdict(state, state.fast_verdict, now)
     passed = result.ok or result.is_unfit
-    state = replace(
-        state,
+    # This runs for every probe, and `replace` takes twice as long.
+    state = TargetState(
+        verdict=state.verdict,
+        since=state.since,
         successes=state.successes + 1 if passed else 0,
         failures=0 if passed else state.failures + 1,
         last=result,
         last_at=now,
+        added_by_reload=state.added_by_reload,
         renewed_at=now,
         fits=_fits(state.fits, result, settings) if passed else state.fits,
+        slowdown=slowdown,
+        fast=state.fast,
+        refused_samples=state.refused_samples,
+        slow=state.slow,
     )
-    return _judged(state, _verdict(state, settings), now)
+    return with_fast_verdict(state, _verdict(state, settings), now)
 
 
 def _fits(
@@ -133,25 +190,34 @@ def _fits(
 def _verdict(state: TargetState, settings: ProbeSettings) -> Verdict:
     if state.failures >= settings.fall:
         return Verdict.DOWN
-    needed = settings.rise if state.verdict is Verdict.DOWN else 1
+    needed = settings.rise if state.fast_verdict is Verdict.DOWN else 1
     if state.successes >= needed:
         return Verdict.UP
-    return state.verdict
+    return state.fast_verdict
 
 
-def _judged(state: TargetState, verdict: Verdict, now: float) -> TargetState:
-    if verdict is state.verdict:
-        return state
-    return replace(state, verdict=verdict, since=now, added_by_reload=False)
+def with_fast_verdict(state: TargetState, fast: Verdict, now: float) -> TargetState:
+    """Return the state with this verdict of the fast check, combined with the slow checks."""
+    verdict = fast
+    if fast is Verdict.UP and state.added_by_reload and state.awaits_slow_check:
+        verdict = Verdict.UNKNOWN
+    for check in state.slow.values():
+        if check.verdict is Verdict.DOWN:
+            verdict = Verdict.DOWN
+    differing = None if fast is verdict else fast
+    if verdict is not state.verdict:
+        return replace(state, verdict=verdict, fast=differing, since=now, added_by_reload=False)
+    return state if differing is state.fast else replace(state, fast=differing)
 
 
 def lapse(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
-    """Return the state; its verdict becomes unknown if it is too old."""
-    if state.renewed_at is None or now - state.renewed_at <= lapse_seconds(settings):
+    """Return the state; the fast check's verdict becomes unknown if it is too old."""
+    holds_seconds = lapse_seconds(settings) + (_RATE_LIMIT_SECONDS if state.slowdown else 0.0)
+    if state.renewed_at is None or now - state.renewed_at <= holds_seconds:
         return state
     # The results before such a long pause say nothing about those after it.
     state = replace(state, successes=0, failures=0, renewed_at=None, fits={})
-    return _judged(state, Verdict.UNKNOWN, now)
+    return with_fast_verdict(state, Verdict.UNKNOWN, now)
 
 
 def lapse_seconds(settings: ProbeSettings) -> float:
@@ -169,9 +235,11 @@ def next_interval_seconds(state: TargetState, settings: ProbeSettings) -> float:
     It is the fast interval while a change is being confirmed: results contradict the verdict, or
     fail while there is none.
     """
-    confirming = state.successes if state.verdict is Verdict.DOWN else state.failures
+    confirming = state.successes if state.fast_verdict is Verdict.DOWN else state.failures
     confirming += sum(fit.matches if fit.is_out else fit.mismatches for fit in state.fits.values())
-    return settings.fast_interval_seconds if confirming else settings.interval_seconds
+    if confirming and not (state.last and state.last.reason is Reason.RATE_LIMITED):
+        return settings.fast_interval_seconds
+    return slowed_seconds(settings.interval_seconds, state.slowdown)
 
 
 # Each publish and each scrape asks for that of all targets.

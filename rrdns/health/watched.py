@@ -6,16 +6,22 @@ Times are arguments, in seconds of one monotonic clock.
 from dataclasses import replace
 from typing import Final
 
+from rrdns.health.combined import configured
 from rrdns.health.events import describe_target
+from rrdns.health.slowdown import slowed_seconds
 from rrdns.health.state import TargetState, lapse, lapse_seconds, unprobed_state
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.targets import Check, ProbeResult, Reason, Target
+from rrdns.model.targets import Check, ProbeResult, Reason, Target, Verdict
 
 # So long after a verdict has lapsed, all deadlines of a probe have passed, also that of QUIT.
 _HUNG_SECONDS: Final = 5.0
 # After this time, void results of one target in a row count in spite of their cause.
 _BLIND_SECONDS: Final = 10.0
 _SOON_BLIND_SECONDS: Final = 2.0
+# A target that is down must greet within this share of the timeout, or it would flap at the limit.
+_RETURN_SHARE: Final = 0.95
+# An overdue probe is noticed a little late, and the second one is to start within `fast_interval`.
+_OVERDUE_SHARE: Final = 0.8
 
 # The text of a result that this machine's own firewall made.
 REFUSED_HERE: Final = "this machine's own firewall refuses the packets"
@@ -47,9 +53,15 @@ class Watched:
         """The text for this target in the log."""
         return describe_target(self.target, self.used_by)
 
-    def retarget(self, target: Target) -> None:
+    @property
+    def node(self) -> str:
+        """The name of the first node that uses the target, or else its address."""
+        return self.used_by.partition("/")[0] or self.target.address
+
+    def retarget(self, target: Target, now: float) -> None:
         """Take new settings and keep the state."""
         self.target = target
+        self.state = configured(self.state, target.settings, now)
         self.holds_seconds = lapse_seconds(target.settings)
 
     def lapsed(self, now: float) -> TargetState | None:
@@ -57,7 +69,20 @@ class Watched:
         renewed_at = self.state.renewed_at
         if renewed_at is None or now - renewed_at <= self.holds_seconds:
             return None
-        return lapse(self.state, now, self.target.settings)
+        state = lapse(self.state, now, self.target.settings)
+        return None if state is self.state else state
+
+    def is_overdue(self, probing_seconds: float) -> bool:
+        """Return whether a probe takes so much longer than the last that a second should start.
+
+        If the node hangs, the second probe confirms the timeout without another full wait.
+        """
+        state, settings = self.state, self.target.settings
+        late_seconds = probing_seconds - settings.fast_interval_seconds * _OVERDUE_SHARE
+        if late_seconds <= 0 or settings.fall == 1 or state.last is None or state.slowdown:
+            return False
+        is_up = state.fast_verdict is Verdict.UP and state.last.ok
+        return is_up and late_seconds > sum(state.last.seconds.values())
 
     def judged(self, result: ProbeResult, now: float, passed: Passed) -> ProbeResult:
         """Return a result as it counts, and note in `passed` if it passed.
@@ -71,11 +96,20 @@ class Watched:
             self.refused_since = None
             if result.ok:
                 passed[is_ipv6] = now - sum(result.seconds.values())
+                if self._greets_too_late_to_return(result):
+                    text = "the greeting came just before the timeout"
+                    return replace(
+                        result, reason=Reason.TIMEOUT, phase="banner", code=None, text=text
+                    )
             return result
         if self.refused_since is None:
             self.refused_since = now
         is_alone = passed.get(is_ipv6, self.refused_since) > self.refused_since
         return replace(result, reason=Reason.UNREACHABLE) if is_alone else result
+
+    def _greets_too_late_to_return(self, result: ProbeResult) -> bool:
+        limit = self.target.settings.banner_timeout_seconds * _RETURN_SHARE
+        return self.state.fast_verdict is Verdict.DOWN and result.seconds.get("banner", 0) > limit
 
     def excuses_lateness(self, now: float, *, is_late: bool) -> bool:
         """Return whether a result is void because the event loop was late.
@@ -95,7 +129,11 @@ class Watched:
 
     def is_stuck(self, now: float) -> bool:
         """Return whether no probe reported anything for longer than a verdict holds."""
-        return now - self.quiet_since > self.holds_seconds and is_probed(self.target)
+        overdue_seconds = now - self.quiet_since - self.holds_seconds
+        if self.state.slowdown is not None:
+            interval = self.target.settings.interval_seconds
+            overdue_seconds -= slowed_seconds(interval, self.state.slowdown)
+        return overdue_seconds > 0 and is_probed(self.target)
 
     def is_hung(self, probing_seconds: float) -> bool:
         """Return whether a probe has been running for longer than all its deadlines allow."""
@@ -110,10 +148,10 @@ class Watched:
 
 def watch(target: Target, used_by: str, fresh: TargetState, now: float) -> Watched:
     """Start to watch a target, with the state `fresh` if it is probed at all."""
-    state = fresh if is_probed(target) else unprobed_state(now)
+    state = configured(fresh if is_probed(target) else unprobed_state(now), target.settings, now)
     return Watched(target, used_by, state, now, lapse_seconds(target.settings))
 
 
 def is_probed(target: Target) -> bool:
-    """Return whether a target is probed at all."""
+    """Return whether a target has a fast check."""
     return target.settings.check is not Check.NONE

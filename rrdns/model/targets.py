@@ -66,9 +66,59 @@ class Dane(StrEnum):
     REQUIRE = "require"
 
 
+class CheckKind(StrEnum):
+    """One of the checks of a target. FAST is the one that `Check` describes."""
+
+    FAST = "fast"
+    TRANSACTION = "transaction"
+    AGENT = "agent"
+    COMMAND = "command"
+
+
+class Sample(StrEnum):
+    """A test message that a filter must refuse."""
+
+    GTUBE = "gtube"
+    EICAR = "eicar"
+
+
+@dataclass(frozen=True, slots=True)
+class TransactionSettings:
+    """The transaction check; `timeout_seconds` is for each reply.
+
+    `is_implicit`: the configuration does not mention it, so only a 4xx to MAIL FROM fails it.
+    """
+
+    interval_seconds: float = 30.0
+    timeout_seconds: float = 20.0
+    sender: str | None = None
+    recipient: str | None = None
+    samples: tuple[Sample, ...] = ()
+    removes_unfiltered: bool = True
+    is_implicit: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class AgentSettings:
+    """The agent check; without an interval it has that of the fast check."""
+
+    port: int = 2599
+    interval_seconds: float | None = None
+    timeout_seconds: float = 5.0
+
+
+@dataclass(frozen=True, slots=True)
+class CommandSettings:
+    """The command check; without an interval it has that of the fast check."""
+
+    arguments: tuple[str, ...] = ()
+    interval_seconds: float | None = None
+    timeout_seconds: float = 10.0
+
+
 @dataclass(frozen=True, slots=True)
 class ProbeSettings:
-    """How one target is probed; the defaults are the configuration's."""
+    """How one target is probed; the defaults are those of a configuration with `check: ehlo`."""
 
     check: Check = Check.EHLO
     port: int = 25
@@ -77,7 +127,8 @@ class ProbeSettings:
     fall: int = 2
     rise: int = 3
     connect_timeout_seconds: float = 2.0
-    banner_timeout_seconds: float = 10.0
+    # Not 10 s: that is how long a node's greeting takes when its resolver is silent.
+    banner_timeout_seconds: float = 9.5
     command_timeout_seconds: float = 5.0
     helo: str | None = None
     recipient: str | None = None
@@ -86,6 +137,22 @@ class ProbeSettings:
     source_ipv4: str | None = None
     source_ipv6: str | None = None
     proxy_protocol: ProxyProtocol = ProxyProtocol.NONE
+    transaction: TransactionSettings | None = None
+    agent: AgentSettings | None = None
+    command: CommandSettings | None = None
+
+    @property
+    def slow_checks(self) -> dict[CheckKind, float]:
+        """The checks beside the fast one, each with its interval in seconds."""
+        return {
+            kind: settings.interval_seconds or self.interval_seconds
+            for kind, settings in (
+                (CheckKind.TRANSACTION, self.transaction),
+                (CheckKind.AGENT, self.agent),
+                (CheckKind.COMMAND, self.command),
+            )
+            if settings is not None
+        }
 
 
 class TargetKey(NamedTuple):
@@ -157,6 +224,38 @@ class Reason(StrEnum):
     PROTOCOL = "protocol"
     TLS = "tls"
     LOCAL = "local"
+    RATE_LIMITED = "rate_limited"
+    GREYLISTED = "greylisted"
+    INCONCLUSIVE = "inconclusive"
+    REFUSES_MAIL = "refuses_mail"
+    STALLS = "stalls"
+    UNFILTERED = "unfiltered"
+    AGENT_DOWN = "agent_down"
+    AGENT_DRAIN = "agent_drain"
+    COMMAND_FAILED = "command_failed"
+
+    @property
+    def is_failure(self) -> bool:
+        """Whether it counts against the target."""
+        return self not in _NO_FAILURES
+
+
+_NO_FAILURES: Final = frozenset(
+    {Reason.OK, Reason.LOCAL, Reason.RATE_LIMITED, Reason.GREYLISTED, Reason.INCONCLUSIVE}
+)
+
+
+class Caution(StrEnum):
+    """A warning about a check that takes no target out; docs/health.md explains each."""
+
+    RATE_LIMITED = "rate_limited"
+    GREYLISTED = "greylisted"
+    NEVER_REFUSED = "never_refused"
+    UNFILTERED = "unfiltered"
+    SLOW = "slow"
+    AGENT_UNREACHABLE = "agent_unreachable"
+    COMMAND_WARNING = "command_warning"
+    INCONCLUSIVE = "inconclusive"
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,6 +282,7 @@ class ProbeResult:
     TLS; None if there was neither. `tls` is set if the peer showed certificates. `tlsa` has each
     host whose TLSA records were compared, with those that the peer's certificates fit. `verified`
     has each host name that `verify` covers, and whether its certificate is valid (None: no answer).
+    `refused` and `accepted` are the samples of a transaction check.
     """
 
     reason: Reason
@@ -193,6 +293,8 @@ class ProbeResult:
     tls: TlsSession | None = None
     tlsa: tuple[TlsaRecords, ...] = ()
     verified: tuple[tuple[str, bool | None], ...] = ()
+    refused: tuple[Sample, ...] = ()
+    accepted: tuple[Sample, ...] = ()
 
     @property
     def ok(self) -> bool:
@@ -203,6 +305,14 @@ class ProbeResult:
     def is_unfit(self) -> bool:
         """Whether the target failed only because a certificate is not valid for some host."""
         return self.reason is Reason.TLS and bool(self.tlsa or self.verified)
+
+
+class Outcome(NamedTuple):
+    """The result of a transaction, agent or command check as it counts, and its warning."""
+
+    result: ProbeResult
+    caution: Caution | None = None
+    caution_text: str = ""
 
 
 class Verdict(StrEnum):

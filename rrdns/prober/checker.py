@@ -15,9 +15,10 @@ from collections import deque
 from contextlib import suppress
 
 from rrdns.health.state import TargetState
-from rrdns.model.targets import Reason, TargetKey
+from rrdns.model.targets import CheckKind, Reason, TargetKey
 from rrdns.prober.messages import Channel, Hurry, Line, Report, Watch
 from rrdns.prober.scheduler import Scheduler
+from rrdns.prober.slow_checks import MAX_COMMANDS
 from rrdns.process.descriptors import allow
 from rrdns.process.signals import ignore_signals
 
@@ -30,6 +31,8 @@ _CALM_SECONDS = 0.1
 _MOST_LINES = 1000
 # Beside those of probes: the channel, the event loop's own, name resolution.
 _OTHER_FILES = 32
+# The pipes and the process handle of a running command.
+_FILES_PER_COMMAND = 4
 
 
 class Checker:
@@ -69,8 +72,7 @@ class Checker:
 
             become(request.user, directories=(), readable=())
         scheduler = self._scheduler
-        files = allow(request.concurrency + _OTHER_FILES)
-        scheduler.set_concurrency(max(1, min(request.concurrency, files - _OTHER_FILES)))
+        scheduler.set_concurrency(_allowed_concurrency(request))
         scheduler.set_targets(
             request.targets, added_by_reload=request.added_by_reload, used_by=request.used_by
         )
@@ -119,6 +121,15 @@ class Checker:
         told |= states
         self._counted = dict(scheduler.failures)
         self._voided = scheduler.voided
+
+
+def _allowed_concurrency(request: Watch) -> int:
+    """Raise the limit of open files; return how many probes of each kind fit within it."""
+    kinds = {kind for target in request.targets for kind in target.settings.slow_checks}
+    reserved = _OTHER_FILES + (CheckKind.COMMAND in kinds) * MAX_COMMANDS * _FILES_PER_COMMAND
+    connecting_kinds = 1 + len(kinds - {CheckKind.COMMAND})
+    files = allow(request.concurrency * connecting_kinds + reserved)
+    return max(1, min(request.concurrency, (files - reserved) // connecting_kinds))
 
 
 class _Keeper(logging.Handler):

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
+from rrdns.health.combined import configured, inherited
 from rrdns.health.events import describe_change, describe_key
 from rrdns.health.sight import Blindness, blindness
 from rrdns.health.state import TargetState, health, lapse, new_state, unprobed_state
@@ -111,8 +112,14 @@ class Checks:
             return
         now = time.monotonic()
         fresh = new_state(now, added_by_reload)
+        heirs = inherited(self.states, request.targets, now, added_by_reload=added_by_reload)
+        kept = {**self.states, **heirs}
         self.states = {
-            key: self.states.get(key) or (fresh if is_probed(target) else unprobed_state(now))
+            key: configured(
+                kept.get(key) or (fresh if is_probed(target) else unprobed_state(now)),
+                target.settings,
+                now,
+            )
             for key, target in wanted.items()
         }
         self._healths = {key: health(state) for key, state in self.states.items()}
@@ -121,7 +128,7 @@ class Checks:
             place: count for place, count in self.failures.items() if place[0] in wanted
         }
         self._watch = request
-        self._reports.send(request)
+        self._reports.send(replace(request, states=heirs))
 
     def hurry(self, target: TargetKey) -> None:
         """Have a target checked at once."""
@@ -129,16 +136,21 @@ class Checks:
 
     def restore(self, states: Mapping[TargetKey, TargetState]) -> None:
         """Set the states from before a restart; to be called before `start`."""
-        known = {key: state for key, state in states.items() if key in self.states}
-        self.states |= known
-        self._healths |= {key: health(state) for key, state in known.items()}
+        now, targets = time.monotonic(), self._watch.targets
+        restored = inherited(states, targets, now, added_by_reload=False) | {
+            target.key: configured(states[target.key], target.settings, now)
+            for target in targets
+            if target.key in states
+        }
+        self.states |= restored
+        self._healths |= {key: health(state) for key, state in restored.items()}
         self._unfit = _unfit(self.states)
 
     async def first_round(self, limit_seconds: float) -> None:
         """Return when every target has a verdict, or when the limit passed."""
         with suppress(TimeoutError):
             async with asyncio.timeout(limit_seconds):
-                while any(state.verdict is Verdict.UNKNOWN for state in self.states.values()):
+                while any(map(_is_undecided, self.states.values())):
                     self._all_judged.clear()
                     await self._all_judged.wait()
 
@@ -220,6 +232,8 @@ class Checks:
                 before, self.states[key] = self.states[key], state
                 effective = health(state)
                 refitted |= state.unfit != before.unfit
+                # Has the state saved at once: a crash must not make rrdns forget it.
+                changed |= state.refused_samples != before.refused_samples
                 if effective is not self._healths[key]:
                     self._healths[key] = effective
                     changed = True
@@ -261,6 +275,14 @@ class Checks:
 
 def _unfit(states: Mapping[TargetKey, TargetState]) -> Unfit:
     return {key: hosts for key, state in states.items() if (hosts := state.unfit)}
+
+
+def _is_undecided(state: TargetState) -> bool:
+    """Return whether the first round waits for a target; a restored verdict is good enough."""
+    if state.verdict is Verdict.UNKNOWN:
+        return state.slowdown is None
+    is_restored = state.last is None and state.last_at is not None
+    return state.verdict is Verdict.UP and not is_restored and state.awaits_slow_check
 
 
 def _is_local(state: TargetState) -> bool:

@@ -15,14 +15,17 @@ from enum import Enum
 from operator import attrgetter
 from typing import Any, Final
 
-from rrdns.health import state
-from rrdns.health.state import TargetState
+from rrdns.health import slowdown, state
+from rrdns.health.state import CheckState, TargetState
 from rrdns.model import targets
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.targets import Check, ProbeResult, Reason, Target, TargetKey, Verdict
+from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
 
 _LENGTH: Final = struct.Struct("!I")
 _MOST_OCTETS: Final = 256 * 1024 * 1024
+
+# The states of each target's slow checks that last went over a channel.
+_SlowStates = dict[TargetKey, Mapping[CheckKind, CheckState]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +89,7 @@ class Channel(asyncio.Protocol):
         self._on_message = on_message
         self._on_lost = on_lost
         self._received = bytearray()
+        self._slow: _SlowStates = {}
         self._transport: asyncio.Transport | None = None
 
     @property
@@ -96,7 +100,7 @@ class Channel(asyncio.Protocol):
     def send(self, message: Watch | Hurry | Report) -> None:
         """Send a message; never blocks."""
         if self._transport is not None:
-            plain = _plain(message) if type(message) is Report else message
+            plain = _plain(message, self._slow) if type(message) is Report else message
             data = pickle.dumps(plain, pickle.HIGHEST_PROTOCOL)
             self._transport.write(_LENGTH.pack(len(data)) + data)
 
@@ -125,7 +129,7 @@ class Channel(asyncio.Protocol):
             message = bytes(received[_LENGTH.size : end])
             del received[:end]
             found = _Reader(io.BytesIO(message)).load()
-            self._on_message(_report(*found) if type(found) is tuple else found)
+            self._on_message(_report(self._slow, *found) if type(found) is tuple else found)
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         """Report that the other end is closed."""
@@ -134,7 +138,8 @@ class Channel(asyncio.Protocol):
 
 
 # A verdict waits for its report, and a pickle takes longer to find a class or a member of an
-# enumeration than to read all values. So the states of a report travel as plain tuples.
+# enumeration than to read all values. So the states of a report travel as plain tuples, and
+# those of the slow checks only when they changed.
 _OF_STATE: Final = attrgetter(*(each.name for each in fields(TargetState)))
 _OF_RESULT: Final = attrgetter(*(each.name for each in fields(ProbeResult)))
 _CHECKS: Final = {each.value: each for each in Check}
@@ -142,10 +147,14 @@ _VERDICTS: Final = {each.value: each for each in Verdict}
 _REASONS: Final = {each.value: each for each in Reason}
 
 
-def _plain(report: Report) -> tuple[Any, ...]:
+def _plain(report: Report, sent: _SlowStates) -> tuple[Any, ...]:
     states = []
-    for (address, port, check), each in report.states.items():
+    for key, each in report.states.items():
+        address, port, check = key
         verdict, since, successes, failures, last, *rest = _OF_STATE(each)
+        if sent.get(key) is each.slow:
+            rest[-1] = None
+        sent[key] = each.slow
         last = last and (str(last.reason), *_OF_RESULT(last)[1:])
         states.append(
             (address, port, str(check), str(verdict), since, successes, failures, last, rest)
@@ -153,19 +162,19 @@ def _plain(report: Report) -> tuple[Any, ...]:
     return states, report.failures, report.voided, report.troubles, report.log
 
 
-def _report(plain: Iterable[tuple[Any, ...]], *others: Any) -> Report:
+def _report(received: _SlowStates, plain: Iterable[tuple[Any, ...]], *others: Any) -> Report:
     states = {}
     for address, port, check, verdict, since, successes, failures, last, rest in plain:
         result = last and ProbeResult(_REASONS[last[0]], *last[1:])
-        states[TargetKey(address, port, _CHECKS[check])] = TargetState(
-            _VERDICTS[verdict], since, successes, failures, result, *rest
-        )
+        key = TargetKey(address, port, _CHECKS[check])
+        rest[-1] = received[key] = received[key] if rest[-1] is None else rest[-1]
+        states[key] = TargetState(_VERDICTS[verdict], since, successes, failures, result, *rest)
     return Report(states, *others)
 
 
 _CLASSES: Final = {
     (module.__name__, name): found
-    for module in (state, targets, sys.modules[__name__])
+    for module in (slowdown, state, targets, sys.modules[__name__])
     for name, found in vars(module).items()
     if isinstance(found, type) and found.__module__ == module.__name__
 }

@@ -24,7 +24,8 @@ class Run:
     """A probe under way, and for how long it had been in line when it started.
 
     `given_up` is set once nobody wants its result any more: it has been cancelled. Until
-    `excused_until`, a stall of the event loop may be why it fails.
+    `excused_until`, a stall of the event loop may be why it fails. `may_overlap` holds until it has
+    a result or a second probe runs beside it.
     """
 
     key: TargetKey
@@ -32,11 +33,14 @@ class Run:
     waited_seconds: float
     given_up: bool = False
     excused_until: float = float("-inf")
+    may_overlap: bool = True
     task: asyncio.Task[None] | None = None
 
 
 class Pacer:
-    """Runs `work` for every target that is due, at most `concurrency` of them, one for a target.
+    """Runs `work` for every target that is due, at most `concurrency` of them.
+
+    A target has one run at a time, unless `overlap` starts a second one.
 
     `on_end` is called when a run ended, with what it raised, None for nothing: it plans the next
     one. It is not called for a run that was given up. To be used from one event loop, whose clock
@@ -57,13 +61,32 @@ class Pacer:
         self.concurrency = concurrency
         self._clock = clock
         self._running: dict[TargetKey, Run] = {}
+        self._overlapping: dict[TargetKey, Run] = {}
         self._waker: asyncio.TimerHandle | None = None
         self._waker_at = float("inf")
 
     @property
     def running(self) -> Iterable[Run]:
         """The running probes, including cancelled ones that are closing."""
-        return self._running.values()
+        return (*self._running.values(), *self._overlapping.values())
+
+    def is_running(self, key: TargetKey) -> bool:
+        """Return whether a planned probe of this target is running."""
+        return key in self._running
+
+    def is_overlapping(self, key: TargetKey) -> bool:
+        """Return whether a second probe of this target is running."""
+        return key in self._overlapping
+
+    @property
+    def _is_full(self) -> bool:
+        return len(self._running) + len(self._overlapping) >= self.concurrency
+
+    def overlap(self, first: Run) -> None:
+        """Start a second probe beside a running one, if the limit allows it."""
+        if not self._is_full and first.key not in self._overlapping:
+            first.may_overlap = False
+            self._launch(Run(first.key, self._clock(), 0.0, may_overlap=False), self._overlapping)
 
     def set_concurrency(self, concurrency: int) -> None:
         """Set a new limit; if more probes are running, some have to end before others start."""
@@ -78,10 +101,10 @@ class Pacer:
     def give_up(self, key: TargetKey) -> None:
         """Cancel a target's plan, and its probe if that is running."""
         self.agenda.forget(key)
-        run = self._running.get(key)
-        if run is not None and run.task is not None:
-            run.given_up = True
-            run.task.cancel()
+        for run in (self._running.get(key), self._overlapping.get(key)):
+            if run is not None and run.task is not None:
+                run.given_up = True
+                run.task.cancel()
 
     async def close(self) -> None:
         """Cancel all probes, and wait until their connections are closed."""
@@ -89,9 +112,9 @@ class Pacer:
             self._waker.cancel()
             self._waker = None
         self._waker_at = float("-inf")
-        tasks = [run.task for run in self._running.values() if run.task is not None]
-        for key in list(self._running):
-            self.give_up(key)
+        tasks = [run.task for run in self.running if run.task is not None]
+        for run in self.running:
+            self.give_up(run.key)
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _wake(self, at: float) -> None:
@@ -109,7 +132,7 @@ class Pacer:
         self._waker_at = float("inf")
         now = self._clock()
         for _ in range(_STARTS_A_TURN):
-            if len(self._running) >= self.concurrency:
+            if self._is_full:
                 return  # the next one that ends wakes us
             due = self.agenda.take(now)
             if due is None:
@@ -126,14 +149,17 @@ class Pacer:
             # It was given up for this very start: one connection at a time to a target.
             self.agenda.plan(key, now + _CLOSING_SECONDS, urgent=True)
             return
-        run = self._running[key] = Run(key, now, now - due)
-        run.task = asyncio.get_running_loop().create_task(self._work(run))
-        run.task.add_done_callback(partial(self._ended, run))
+        self._launch(Run(key, now, now - due), self._running)
 
-    def _ended(self, run: Run, task: asyncio.Task[None]) -> None:
-        if len(self._running) >= self.concurrency:
+    def _launch(self, run: Run, runs: dict[TargetKey, Run]) -> None:
+        runs[run.key] = run
+        run.task = asyncio.get_running_loop().create_task(self._work(run))
+        run.task.add_done_callback(partial(self._ended, run, runs))
+
+    def _ended(self, run: Run, runs: dict[TargetKey, Run], task: asyncio.Task[None]) -> None:
+        if self._is_full:
             self._wake(self._clock())
-        del self._running[run.key]
+        del runs[run.key]
         error = asyncio.CancelledError() if task.cancelled() else task.exception()
         if not run.given_up:
             self._on_end(run, error)

@@ -66,15 +66,17 @@ async def probe(
     on_verdict: Callable[[ProbeResult], None] | None = None,
     transcript: list[TranscriptLine] | None = None,
     certificates: list[bytes] | None = None,
+    new_dialogue: Callable[[str], Dialogue] | None = None,
 ) -> ProbeResult:
     """Probe `target` once and return how it ended, with the seconds of each phase.
 
     `helo` is the name to say where the target's settings have none; None says an address literal
     (RFC 5321, section 4.1.3). `on_verdict` gets the result as soon as it is certain, before QUIT.
     `transcript` is appended to, and so are `certificates`: those of the peer in DER, its own first.
+    `new_dialogue` gets the name for EHLO, and returns a dialogue to use instead of the check's.
     Raises nothing but CancelledError; `settings.check` is not `none`.
     """
-    talk = _Probe(target, helo, on_verdict, transcript)
+    talk = _Probe(target, helo, on_verdict, transcript, new_dialogue)
     result = await talk.run()
     if certificates is not None:
         certificates += talk.certificates()
@@ -97,7 +99,9 @@ class _Probe:
         helo: str | None,
         on_verdict: Callable[[ProbeResult], None] | None,
         transcript: list[TranscriptLine] | None,
+        new_dialogue: Callable[[str], Dialogue] | None,
     ) -> None:
+        self._new_dialogue = new_dialogue
         self._target = target
         self._settings = target.settings
         self._helo = target.settings.helo or helo
@@ -149,7 +153,10 @@ class _Probe:
             self._link.close()
             return
         helo = self._helo or self._address_literal()
-        self._dialogue = Dialogue(settings.check, helo, settings.recipient or "")
+        if self._new_dialogue is None:
+            self._dialogue = Dialogue(settings.check, helo, settings.recipient or "")
+        else:
+            self._dialogue = self._new_dialogue(helo)
         self._talk: Dialogue | TlsDialogue = self._dialogue
         self._enter(self._dialogue.phase, settings.banner_timeout_seconds)
 
@@ -176,18 +183,21 @@ class _Probe:
                     if detail:
                         self._say("*", detail)
                     self._judge(result)
-                case Send(data):
-                    self._send(data)
-                case Handshake():
-                    self._start_tls()
+                case Send(data, summary):
+                    self._send(data, summary)
+                case Handshake() if self._tls is None:
+                    # Only a transaction check gets here: it needs TLS if the node demands it.
+                    self._link.compute(partial(_open_tls, self._target), self._start_tls)
+                case Handshake() if self._tls is not None:
+                    self._start_tls(self._tls)
                 case Secured():
                     self._learn_session()
                 case Finished():
                     self._finish()
 
-    def _send(self, data: bytes) -> None:
+    def _send(self, data: bytes, summary: str) -> None:
         if self._transcript is not None:
-            self._say(">", data.decode("ascii").rstrip())
+            self._say(">", summary or data.decode("ascii").rstrip())
         timeout = self._settings.command_timeout_seconds
         if self._result is not None:
             timeout = min(timeout, _QUIT_TIMEOUT_SECONDS)
@@ -205,9 +215,8 @@ class _Probe:
             self._flush_tls()
         self._link.close()
 
-    def _start_tls(self) -> None:
-        assert self._tls is not None  # noqa: S101 - only this check asks for a handshake
-        self._talk = self._tls
+    def _start_tls(self, tls: "TlsDialogue") -> None:
+        self._talk = self._tls = tls
         self._has_tls_begun = True
         if self._transcript is not None:
             name = self._target.server_name or "no name"

@@ -13,17 +13,29 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Final
 
-from rrdns.health.events import describe_change, describe_fits, describe_result
+from rrdns.health.combined import cautions, configured, step_slow
+from rrdns.health.events import describe_change, describe_fits, describe_result, describe_warning
 from rrdns.health.lateness import BEAT_SECONDS, Pulse, excuses
 from rrdns.health.quorum import is_news
 from rrdns.health.state import TargetState, health, new_state, next_interval_seconds, step
 from rrdns.health.tally import Tally
 from rrdns.health.watched import Passed, Watched, is_probed, watch
-from rrdns.model.targets import Health, ProbeResult, Reason, Target, TargetKey, Verdict
+from rrdns.model.targets import (
+    Caution,
+    CheckKind,
+    Health,
+    Outcome,
+    ProbeResult,
+    Reason,
+    Target,
+    TargetKey,
+    Verdict,
+)
 from rrdns.prober.dane import probe_hosts
 from rrdns.prober.hostname import HostName
 from rrdns.prober.pacer import Pacer, Run
 from rrdns.prober.probe import Prober
+from rrdns.prober.slow_checks import SlowChecks
 
 logger = logging.getLogger("rrdns.health")
 
@@ -81,6 +93,15 @@ class Scheduler:
         self._host_name = HostName()
         self._hurried: set[TargetKey] = set()
         self._passed: Passed = {}
+        self._warned: dict[TargetKey, set[tuple[CheckKind, Caution]]] = {}
+        self._slow_checks = SlowChecks(
+            self._watched,
+            self._take_slow,
+            is_late=lambda: self._timer is not None and self._pulse.is_late(clock()),
+            own_name=lambda: self._host_name.text,
+            concurrency=concurrency,
+            clock=clock,
+        )
 
     @property
     def states(self) -> Mapping[TargetKey, TargetState]:
@@ -105,6 +126,7 @@ class Scheduler:
     def set_concurrency(self, concurrency: int) -> None:
         """Limit the running probes; if more are running, some have to end before others start."""
         self._pacer.set_concurrency(concurrency)
+        self._slow_checks.set_concurrency(concurrency)
 
     def set_targets(
         self,
@@ -134,10 +156,13 @@ class Scheduler:
                 if watched.target == target:
                     continue
                 self._pacer.give_up(key)
-                watched.retarget(target)
+                self._slow_checks.stop(key)
+                watched.retarget(target, now)
+                self._healths[key] = health(watched.state)
+            at = now + starts % _SPREAD_STARTS * _SPREAD_SECONDS
+            self._slow_checks.start(key, at)
             if is_probed(target):
-                delay = starts % _SPREAD_STARTS * _SPREAD_SECONDS
-                self._pacer.plan(key, now + delay, urgent=watched is None)
+                self._pacer.plan(key, at, urgent=watched is None)
                 starts += 1
         if self._timer is None:
             self._pulse = Pulse(now)
@@ -145,6 +170,8 @@ class Scheduler:
 
     def _forget(self, key: TargetKey) -> None:
         self._pacer.give_up(key)
+        self._slow_checks.stop(key)
+        self._warned.pop(key, None)
         for reason in self._watched[key].failed_by:
             del self.failures[key, reason]
         del self._watched[key], self._healths[key]
@@ -153,9 +180,11 @@ class Scheduler:
         """Set the states from before a restart, for targets without a verdict."""
         for key, state in states.items():
             watched = self._watched.get(key)
-            if watched is not None and watched.state.verdict is Verdict.UNKNOWN:
-                watched.state = state
-                self._healths[key] = health(state)
+            if watched is None:
+                continue
+            if watched.state.verdict is Verdict.UNKNOWN or not is_probed(watched.target):
+                watched.state = configured(state, watched.target.settings, self._clock())
+                self._healths[key] = health(watched.state)
 
     def hurry(self, key: TargetKey) -> None:
         """Probe a target now, because another server saw it fail.
@@ -173,34 +202,41 @@ class Scheduler:
     async def close(self) -> None:
         """Stop all probes and wait until their connections are closed."""
         self._disarm()
-        await self._pacer.close()
+        await asyncio.gather(self._pacer.close(), self._slow_checks.close())
 
     # --- one probe ----------------------------------------------------------------------------
 
     async def _probe(self, run: Run) -> None:
         watched = self._watched[run.key]
         watched.quiet_since += run.waited_seconds
-        counted = False
+        counted: ProbeResult | None = None
 
         def on_verdict(result: ProbeResult) -> None:
             nonlocal counted
-            counted = not run.given_up and self._take(run, watched, result)
+            run.may_overlap = False
+            if not run.given_up and self._take(run, watched, result):
+                counted = watched.state.last
 
         helo = watched.target.settings.helo or self._host_name.text
         result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
-        if counted and (last := watched.state.last) is not None:
+        if counted is not None and watched.state.last is counted:
             # The same result, now with the seconds of QUIT.
-            watched.state = replace(watched.state, last=replace(last, seconds=result.seconds))
+            watched.state = replace(watched.state, last=replace(counted, seconds=result.seconds))
 
     def _ended(self, run: Run, error: BaseException | None) -> None:
         watched = self._watched[run.key]
         if error is not None:
             logger.error("event=probe_error %s", watched.words, exc_info=error)
+        if self._pacer.is_running(run.key) or (
+            watched.state.failures and self._pacer.is_overlapping(run.key)
+        ):
+            # The other one of two overlapping probes plans the next.
+            return
         now = self._clock()
         settings = watched.target.settings
         pace = next_interval_seconds(watched.state, settings)
         at = run.started + pace
-        is_confirming = watched.state.failures and watched.state.verdict is not Verdict.DOWN
+        is_confirming = watched.state.failures and watched.state.fast_verdict is not Verdict.DOWN
         if run.key in self._hurried and not is_confirming:
             # The other servers probed at the same moments. In step, all of them would see the next
             # death no sooner than one.
@@ -230,10 +266,47 @@ class Scheduler:
             self._tally.add(f"event=probe_local {describe_result(result)}", watched.words)
         state = step(watched.state, result, now, watched.target.settings)
         news = is_news(watched.state, state)
+        if state.successes and CheckKind.TRANSACTION in state.slow:
+            is_returning = state.successes == 1 and watched.state.fast_verdict is Verdict.DOWN
+            self._slow_checks.note_fast_success(key, was_down=is_returning)
         self._enter(key, watched, state)
         if news:
             self._on_news(key, state)
+        if state.slowdown is not None or key in self._warned:
+            self._log_warnings(key, watched)
         return True
+
+    def _take_slow(self, key: TargetKey, kind: CheckKind, outcome: Outcome) -> None:
+        """Count one outcome of a transaction, agent or command check."""
+        watched, result = self._watched[key], outcome.result
+        if logger.isEnabledFor(logging.DEBUG):
+            logger.debug("event=probe %s kind=%s %s", watched.words, kind, describe_result(result))
+        if result.reason.is_failure:
+            self._count(key, watched, result.reason)
+        before = watched.state
+        state = step_slow(before, kind, outcome, self._clock(), watched.target.settings)
+        self._enter(key, watched, state)
+        # The server's start waits for the first results.
+        if is_news(before, state) or before.awaits_slow_check != state.awaits_slow_check:
+            self._on_news(key, state)
+        self._log_warnings(key, watched)
+
+    def _log_warnings(self, key: TargetKey, watched: Watched) -> None:
+        """Log the warnings of a target that began or ended."""
+        if watched.state.fast_verdict is Verdict.DOWN:
+            return
+        warnings = {(each.check, each.caution): each for each in cautions(watched.state)}
+        logged = self._warned.pop(key, set())
+        for new in warnings.keys() - logged:
+            logger.warning(
+                "event=check_warning %s %s", watched.words, describe_warning(warnings[new])
+            )
+        for kind, caution in logged - warnings.keys():
+            logger.info(
+                "event=check_warning_over %s kind=%s warning=%s", watched.words, kind, caution
+            )
+        if warnings:
+            self._warned[key] = set(warnings)
 
     def _count(self, key: TargetKey, watched: Watched, reason: Reason) -> None:
         self.failures[key, reason] = self.failures.get((key, reason), 0) + 1
@@ -272,12 +345,21 @@ class Scheduler:
         stall = self._pulse.beat(now)
         if stall >= _EXCUSED_STALL_SECONDS:
             self._excuse(stall, now)
+        if not stall:
+            self._overlap_overdue(now)
         if now >= self._look_at:
             self._look_at = now + _LOOK_SECONDS
             self._look_round(now)
             if not any(is_probed(watched.target) for watched in self._watched.values()):
                 # Until there are targets again, beats would only take time from the answers.
                 self._disarm()
+
+    def _overlap_overdue(self, now: float) -> None:
+        for run in self._pacer.running:
+            if run.given_up or not run.may_overlap:
+                continue
+            if self._watched[run.key].is_overdue(now - run.started):
+                self._pacer.overlap(run)
 
     def _excuse(self, stall: float, now: float) -> None:
         """Let no verdict age, and no probe count as hung, by a time in which nothing ran."""

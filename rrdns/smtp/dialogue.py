@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import Check, ProbeResult, Reason
+from rrdns.smtp.refusals import is_rate_limit
 from rrdns.smtp.steps import COMMANDS, LEAVING, PHASES, TABLES, Step
 
 MAX_REPLY_OCTETS: Final = 64 * 1024
@@ -37,9 +38,13 @@ class Received(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """A command to write, with its CRLF; the next event follows the peer's reply."""
+    """A command to write, with its CRLF; the next event follows the peer's reply.
+
+    A transcript shows `summary` instead of the data, if there is one.
+    """
 
     data: bytes
+    summary: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +85,7 @@ class Dialogue:
     def __init__(self, check: Check, helo: str, recipient: str = "") -> None:
         self._table = TABLES[check]
         self._helo = helo
+        self._sender = ""
         self._recipient = recipient
         self._step = Step.GREETING
         self._greeted = False
@@ -149,7 +155,9 @@ class Dialogue:
             return [Handshake()]
         if self._step not in COMMANDS:
             return []
-        command = COMMANDS[self._step].format(helo=self._helo, recipient=self._recipient)
+        command = COMMANDS[self._step].format(
+            helo=self._helo, sender=self._sender, recipient=self._recipient
+        )
         return [Send(command.encode("ascii", "replace") + b"\r\n")]
 
     def _line(self, line: bytes) -> Iterable[Event]:
@@ -159,7 +167,9 @@ class Dialogue:
         if self._reply_octets > MAX_REPLY_OCTETS:
             return self._malformed(line, "a reply is too long")
         code, dash, text = match.groups()
-        if self._code is None:
+        # postscreen starts with "220-" before it decides, and may end that reply with 521 or 421.
+        is_late_refusal = not self._greeted and self._code == b"220" and code[:1] in b"45"
+        if self._code is None or is_late_refusal:
             self._code, self._text = code, printable(text or b"")
         elif code != self._code:
             return self._malformed(line, "the codes within one reply differ")
@@ -175,16 +185,23 @@ class Dialogue:
             return self._end()
         if self._step is Step.RSET:
             return self._leave(Step.QUIT)
-        after = self._table.get((self._step, code), self._table.get((self._step, code // 100)))
+        after = self._after(code, text)
         if isinstance(after, Step):
             return self._go_on(after, code, text)
         reason = after or Reason.PROTOCOL
         detail = "" if after else f"{code} is no reply to this"
         phase = None if reason is Reason.OK else self.phase
         judged = Judged(ProbeResult(reason, phase, code, text), detail)
-        # Only RCPT leaves a transaction open, and a peer that closes with 421 reads no RSET.
-        self._leave(Step.RSET if self._step is Step.RCPT and code != 421 else Step.QUIT)
+        # These steps leave a transaction open, and a peer that closes with 421 reads no RSET.
+        is_open = self._step in (Step.RCPT, Step.DATA) and code != 421
+        self._leave(Step.RSET if is_open else Step.QUIT)
         return [judged]
+
+    def _after(self, code: int, text: str) -> Step | Reason | None:
+        """Return the step or the result that follows a reply, None if it is invalid here."""
+        if is_rate_limit(code, text):
+            return Reason.RATE_LIMITED
+        return self._table.get((self._step, code), self._table.get((self._step, code // 100)))
 
     def _go_on(self, after: Step, code: int, text: str) -> list[Event]:
         early = bytes(self._buffer)

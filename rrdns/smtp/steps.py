@@ -22,6 +22,9 @@ class Step(Enum):
     EHLO_AGAIN = auto()
     MAIL = auto()
     RCPT = auto()
+    DATA = auto()
+    MESSAGE = auto()
+    RSET_FOR_TLS = auto()
     RSET = auto()
     QUIT = auto()
     END = auto()
@@ -36,6 +39,9 @@ PHASES: Final = {
     Step.EHLO_AGAIN: "ehlo",
     Step.MAIL: "mail",
     Step.RCPT: "rcpt",
+    Step.DATA: "data",
+    Step.MESSAGE: "message",
+    Step.RSET_FOR_TLS: "starttls",
     # The result is known before these steps; they only end the session politely.
     Step.RSET: "quit",
     Step.QUIT: "quit",
@@ -46,8 +52,10 @@ COMMANDS: Final = {
     Step.HELO: "HELO {helo}",
     Step.STARTTLS: "STARTTLS",
     Step.EHLO_AGAIN: "EHLO {helo}",
-    Step.MAIL: "MAIL FROM:<>",
+    Step.MAIL: "MAIL FROM:<{sender}>",
     Step.RCPT: "RCPT TO:<{recipient}>",
+    Step.DATA: "DATA",
+    Step.RSET_FOR_TLS: "RSET",
     Step.RSET: "RSET",
     Step.QUIT: "QUIT",
 }
@@ -95,6 +103,26 @@ _RCPT: Final[Table] = {
     (Step.RCPT, 251): Reason.OK,
     (Step.RCPT, 4): Reason.BUSY,
     (Step.RCPT, 5): Reason.REJECTED,
+}
+# The transaction check. It enters the rows of STARTTLS only if the node demands TLS.
+TO_RCPT: Final[Table] = {
+    **_STARTTLS,
+    **_RCPT,
+    (Step.EHLO_AGAIN, 250): Step.MAIL,
+    (Step.RSET_FOR_TLS, 250): Step.STARTTLS,
+    (Step.RSET_FOR_TLS, 4): Reason.BUSY,
+}
+TO_MAIL: Final[Table] = {**TO_RCPT, (Step.MAIL, 250): Reason.OK}
+TO_MESSAGE: Final[Table] = {
+    **TO_RCPT,
+    (Step.RCPT, 250): Step.DATA,
+    (Step.RCPT, 251): Step.DATA,
+    (Step.DATA, 354): Step.MESSAGE,
+    (Step.DATA, 4): Reason.BUSY,
+    (Step.DATA, 5): Reason.REJECTED,
+    (Step.MESSAGE, 2): Reason.OK,
+    (Step.MESSAGE, 4): Reason.BUSY,
+    (Step.MESSAGE, 5): Reason.OK,
 }
 TABLES: Final[Mapping[Check, Table]] = MappingProxyType(
     {Check.BANNER: _BANNER, Check.EHLO: _EHLO, Check.STARTTLS: _STARTTLS, Check.RCPT: _RCPT}

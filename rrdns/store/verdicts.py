@@ -5,11 +5,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from rrdns.health.state import Fit, TargetState, new_state
-from rrdns.model.targets import Check, TargetKey, Verdict
+from rrdns.health.state import CheckState, Fit, TargetState, new_state, with_fast_verdict
+from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, TargetKey, Verdict
 from rrdns.store.jsonfiles import restored, write_json
 
 EXPIRY_SECONDS = 300.0
+
+Entry = Mapping[str, Any]
 
 
 class VerdictFile:
@@ -27,45 +29,94 @@ class VerdictFile:
         """Replace the file. Raises OSError."""
         offset = unix_now - monotonic_now
         targets = [
-            {
-                "address": key.address,
-                "port": key.port,
-                "check": str(key.check),
-                "state": str(state.verdict),
-                "since": state.since + offset,
-                "probed": state.renewed_at + offset,
-                "unfit": sorted(state.unfit),
-            }
+            _entry(key, state, probed_at, offset)
             for key, state in states.items()
-            if state.renewed_at is not None and state.verdict is not Verdict.UNKNOWN
+            if state.verdict is not Verdict.UNKNOWN and (probed_at := _probed_at(state)) is not None
         ]
-        write_json(self.path, {"targets": targets})
+        refusals = [
+            {**_key_entry(key), "samples": sorted(state.refused_samples)}
+            for key, state in states.items()
+            if state.refused_samples
+        ]
+        write_json(self.path, {"targets": targets, "refused_samples": refusals})
 
     def restore(self, monotonic_now: float, unix_now: float) -> dict[TargetKey, TargetState]:
-        """Return the verdicts that are at most five minutes old.
+        """Return the verdicts that are at most five minutes old, and all refused samples.
 
-        They keep the time of their last probe and become too old like any other verdict.
+        Verdicts keep the time of their last probe and become too old like any other verdict.
         """
 
-        def make(found: Mapping[str, Any]) -> dict[TargetKey, TargetState]:
-            return dict(
-                _restored(entry, monotonic_now, unix_now)
-                for entry in found["targets"]
+        def make(document: Entry) -> dict[TargetKey, TargetState]:
+            states = {
+                _key(entry): _state(entry, monotonic_now, unix_now)
+                for entry in document["targets"]
                 if 0 <= unix_now - float(entry["probed"]) <= EXPIRY_SECONDS
-            )
+            }
+            for entry in document.get("refused_samples", ()):
+                state = states.get(_key(entry)) or new_state(monotonic_now)
+                samples = frozenset(map(Sample, entry["samples"]))
+                states[_key(entry)] = replace(state, refused_samples=samples)
+            return states
 
         return restored(self.path, make) or {}
 
 
-def _restored(
-    entry: Mapping[str, Any], monotonic_now: float, unix_now: float
-) -> tuple[TargetKey, TargetState]:
-    key = TargetKey(str(entry["address"]), int(entry["port"]), Check(entry["check"]))
+def _probed_at(state: TargetState) -> float | None:
+    """Return the time of the last result that counted, None without one."""
+    if state.renewed_at is not None:
+        return state.renewed_at
+    return max((each.last_at or 0.0 for each in state.slow.values() if each.failure), default=None)
+
+
+def _key_entry(key: TargetKey) -> Entry:
+    return {"address": key.address, "port": key.port, "check": str(key.check)}
+
+
+def _entry(key: TargetKey, state: TargetState, probed_at: float, offset: float) -> Entry:
+    entry = {
+        **_key_entry(key),
+        "state": str(state.verdict),
+        "since": state.since + offset,
+        "probed": probed_at + offset,
+        "unfit": sorted(state.unfit),
+    }
+    failed = {
+        str(kind): {
+            "result": str(result.reason),
+            "phase": result.phase,
+            "code": result.code,
+            "text": result.text,
+        }
+        for kind, check in state.slow.items()
+        if (result := check.failure)
+    }
+    return {**entry, "fast": str(state.fast_verdict), "failed": failed} if failed else entry
+
+
+def _key(entry: Entry) -> TargetKey:
+    return TargetKey(str(entry["address"]), int(entry["port"]), Check(entry["check"]))
+
+
+def _state(entry: Entry, monotonic_now: float, unix_now: float) -> TargetState:
     offset = unix_now - monotonic_now
-    return key, replace(
+    probed_at = float(entry["probed"]) - offset
+    is_probed = entry["check"] != Check.NONE
+    state = replace(
         new_state(min(float(entry["since"]), unix_now) - offset),
         verdict=Verdict(entry["state"]),
-        last_at=float(entry["probed"]) - offset,
-        renewed_at=monotonic_now,
+        last_at=probed_at if is_probed else None,
+        renewed_at=monotonic_now if is_probed else None,
         fits={str(host): Fit(is_out=True) for host in entry.get("unfit", ())},
+        slow={
+            CheckKind(kind): CheckState(Verdict.DOWN, failure=_result(result), last_at=probed_at)
+            for kind, result in entry.get("failed", {}).items()
+        },
+    )
+    return with_fast_verdict(state, Verdict(entry.get("fast", entry["state"])), monotonic_now)
+
+
+def _result(entry: Entry) -> ProbeResult:
+    phase, code, text = entry["phase"], entry["code"], entry["text"]
+    return ProbeResult(
+        Reason(entry["result"]), phase and str(phase), code and int(code), text and str(text)
     )

@@ -10,7 +10,19 @@ from rrdns.model.settings import Config
 from rrdns.model.targets import Check
 from rrdns.web.status import node_entry
 from rrdns.web.view import Use, View
-from rrdns.web.words import age_text, left_text, result_text
+from rrdns.web.words import age_text, left_text, result_text, warning_text
+
+_NODE_KEYS = (
+    "state",
+    "since",
+    "probed",
+    "override",
+    "last",
+    "checks",
+    "failed",
+    "tested",
+    "warnings",
+)
 
 
 def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, Any]:
@@ -29,7 +41,7 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
     for reason, shown in zip(found.host.addresses, document["host"]["addresses"], strict=True):
         use = uses[_place(reason)]
         entry = node_entry(view, use)
-        shown |= {key: entry[key] for key in ("state", "since", "probed", "override", "last")}
+        shown |= {key: entry[key] for key in _NODE_KEYS}
         told.append(replace(reason, why=f"{reason.why}; {_live(use, entry, view.unix_now)}"))
     found = replace(found, host=replace(found.host, addresses=tuple(told)))
     return {**document, "text": found.lines()}
@@ -56,10 +68,13 @@ def _live(use: Use, node: dict[str, Any], unix_now: float) -> str:
         if override["until"] is not None:
             words.append(f"for another {left_text(override['until'] - unix_now)}")
     probed = node["probed"]
-    if use.target.settings.check is Check.NONE:
+    if use.target.settings.check is Check.NONE and not node["checks"]:
         words.append("never checked")
     else:
         words.append(f"probes say {probed['state']} for {age_text(unix_now - probed['since'])}")
     if last := node["last"]:
         words.append(f"the last one {age_text(unix_now - last['at'])} ago: {result_text(last)}")
+    if node["tested"]:
+        words.append(f"passed: {' '.join(node['tested'])}")
+    words += (f"warning: {warning_text(warning)}" for warning in node["warnings"])
     return ", ".join(words)

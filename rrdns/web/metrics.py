@@ -11,6 +11,7 @@ from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
 from rrdns.web import audit, cluster, others
 from rrdns.web.certificates import CERTIFICATE_FAMILIES
+from rrdns.web.check_results import CHECK_FAMILIES
 from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, Zeros, single
 from rrdns.web.secondaries import FAMILIES as SECONDARIES
 from rrdns.web.signedzones import SIGNED_FAMILIES
@@ -19,7 +20,16 @@ from rrdns.web.state_files import STATE_FILE_FAMILIES
 from rrdns.web.tlsa import TLSA_FAMILIES
 from rrdns.web.view import Use, selections
 
-_FAILURES = tuple(reason for reason in Reason if reason is not Reason.OK)
+# These series start at 0. Those of the rarer reasons appear with their first failure.
+_FAILURES = (
+    Reason.UNREACHABLE,
+    Reason.TIMEOUT,
+    Reason.BUSY,
+    Reason.REJECTED,
+    Reason.PROTOCOL,
+    Reason.TLS,
+    Reason.LOCAL,
+)
 _NO_FAILURES = Zeros.of(map(str, _FAILURES))
 
 
@@ -117,12 +127,14 @@ def _probe_failures(scrape: Scrape) -> Told:
 
     def samples(use: Use) -> Samples:
         key = use.target.key
-        if use.target.settings.check is Check.NONE:
-            return ()
         # Most have never failed, and they are many.
         if key not in failed:
-            return _NO_FAILURES
-        return [(str(reason), counts.get((key, reason), 0)) for reason in _FAILURES]
+            return () if use.target.settings.check is Check.NONE else _NO_FAILURES
+        return [
+            (str(reason), counts.get((key, reason), 0))
+            for reason in Reason
+            if reason in _FAILURES or (key, reason) in counts
+        ]
 
     return samples
 
@@ -190,6 +202,7 @@ FAMILIES: tuple[Family, ...] = (
     Family("rrdns_probe_age_seconds", "gauge",
            "Time since the last probe ended, before one since the address is probed.",
            TARGET, _probe_age),
+    *CHECK_FAMILIES,
     *CERTIFICATE_FAMILIES,
     Family("rrdns_checks_blind", "gauge",
            "1 while the server itself keeps all of its checks from leaving.",

@@ -4,14 +4,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from rrdns import __version__
-from rrdns.health.state import TargetState
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import suffix_offsets, to_text
 from rrdns.model.sources import SourceState
-from rrdns.model.targets import Health, Override, TlsSession, Verdict
+from rrdns.model.targets import Health, Override, Verdict
 from rrdns.selection.overrides import Place, idle
 from rrdns.web import cluster as cluster_module
 from rrdns.web import others, signedzones, tlsa
+from rrdns.web.check_results import check_entries
 from rrdns.web.secondaries import secondaries
 from rrdns.web.view import Cluster, Told, Use, View, in_rotation, selections, uses
 
@@ -148,8 +148,8 @@ def node_entry(view: View, use: Use) -> dict[str, Any]:
         "probed": probed,
         "override": None if found is None else override_entry(*found),
         "since": since if found is None else found[1].since,
-        "last": _last(view, state) if state is not None else None,
         "certificate_invalid_for": sorted(view.snapshot.unfit.get(use.target.key, ())),
+        **check_entries(view, use.target),
         **together,
     }
 
@@ -159,31 +159,6 @@ def _decided(view: View, cluster: Cluster, use: Use, since: float) -> tuple[Verd
     health = view.effective(use.target)
     verdict = Verdict.UNKNOWN if health is Health.PENDING else Verdict(health.value)
     return verdict, cluster.since.get(use.target.key, since)
-
-
-def _last(view: View, state: TargetState) -> dict[str, Any] | None:
-    if state.last is None or state.last_at is None:
-        return None
-    return {
-        "result": str(state.last.reason),
-        "phase": state.last.phase,
-        "code": state.last.code,
-        "text": state.last.text,
-        "at": view.unix(state.last_at),
-        "seconds": dict(state.last.seconds),
-        "tls": _tls(state.last.tls),
-    }
-
-
-def _tls(session: TlsSession | None) -> dict[str, Any] | None:
-    if session is None:
-        return None
-    return {
-        "version": session.version,
-        "cipher": session.cipher,
-        "names": list(session.names),
-        "earliest_expiry": session.earliest_expiry,
-    }
 
 
 def hosts(view: View) -> Iterator[dict[str, Any]]:

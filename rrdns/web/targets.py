@@ -4,7 +4,18 @@ from dataclasses import asdict
 from typing import Any, NamedTuple
 
 from rrdns.model.settings import Config
-from rrdns.model.targets import Check, Dane, ProbeSettings, ProxyProtocol, Target, TlsaRecords
+from rrdns.model.targets import (
+    AgentSettings,
+    Check,
+    CommandSettings,
+    Dane,
+    ProbeSettings,
+    ProxyProtocol,
+    Sample,
+    Target,
+    TlsaRecords,
+    TransactionSettings,
+)
 
 
 class Subject(NamedTuple):
@@ -15,8 +26,11 @@ class Subject(NamedTuple):
     target: Target
 
     def __str__(self) -> str:
-        settings = self.target.settings
-        place = f"{self.target.address} port {settings.port} ({settings.check})"
+        return self.labelled(self.target.settings.check)
+
+    def labelled(self, check: str) -> str:
+        """Return the text for the target, with the name of one of its checks."""
+        place = f"{self.target.address} port {self.target.settings.port} ({check})"
         return " ".join(word for word in (self.node, self.role, place) if word)
 
 
@@ -92,9 +106,16 @@ def _target(found: dict[str, Any]) -> Target:
 
 
 def _settings(found: dict[str, Any]) -> ProbeSettings:
-    words = {
+    words: dict[str, Any] = {
         "check": Check(found["check"]),
         "dane": Dane(found["dane"]),
         "proxy_protocol": ProxyProtocol(found["proxy_protocol"]),
     }
+    if transaction := found.get("transaction"):
+        samples = tuple(map(Sample, transaction["samples"]))
+        words["transaction"] = TransactionSettings(**{**transaction, "samples": samples})
+    if agent := found.get("agent"):
+        words["agent"] = AgentSettings(**agent)
+    if command := found.get("command"):
+        words["command"] = CommandSettings(**{**command, "arguments": tuple(command["arguments"])})
     return ProbeSettings(**{**found, **words})

@@ -35,7 +35,9 @@ def left_text(seconds: float) -> str:
 
 def result_text(last: dict[str, Any]) -> str:
     """Return the result of a probe, from its entry in the status: ``timeout in banner``."""
-    words = [last["result"]]
+    # Servers of earlier releases name no check.
+    check = last.get("check", "fast")
+    words = [last["result"] if check == "fast" else f"{check} check: {last['result']}"]
     if last["phase"]:
         words.append(f"in {last['phase']}")
     if last["code"] is not None:
@@ -43,6 +45,11 @@ def result_text(last: dict[str, Any]) -> str:
     if last["text"]:
         words.append(last["text"])
     return " ".join(words)
+
+
+def warning_text(warning: Mapping[str, str]) -> str:
+    """Return a warning about a check, from its entry in the status."""
+    return f"{warning['check']} check: {warning['warning']}: {warning['text']}"
 
 
 def leads_of(host: Mapping[str, Any]) -> Mapping[str, int]:

@@ -1,0 +1,100 @@
+"""The keys `transaction`, `agent` and `command` of `health`: their schema and their settings."""
+
+from dataclasses import replace
+from typing import Annotated, Any, TypeVar
+
+from rrdns.config import hostnames, scalars
+from rrdns.config.document import Scalar
+from rrdns.config.fields import Port, Timeout, listed
+from rrdns.config.models import BeforeValidator, Model, PlainValidator, Read, WrapValidator
+from rrdns.config.models import ValidationError as SchemaError
+from rrdns.model.targets import AgentSettings, CommandSettings, Sample, TransactionSettings
+
+Settings = TypeVar("Settings", TransactionSettings, AgentSettings, CommandSettings)
+
+_TRANSACTION, _AGENT, _COMMAND = TransactionSettings(), AgentSettings(), CommandSettings()
+_FIELDS = {"interval": "interval_seconds", "timeout": "timeout_seconds", "run": "arguments"}
+
+
+def _sender(value: Any) -> str:
+    """Read a mail address; "" and "<>" are the null sender."""
+    return "" if scalars.text(value) in ("", "<>") else hostnames.recipient(value)
+
+
+def _argument(value: Any) -> str:
+    if isinstance(value, dict):
+        raise ValueError('must be text: put a placeholder in quotes, such as "{address}"')
+    text = value.text if isinstance(value, Scalar) else scalars.text(value)
+    if "\0" in text:
+        raise ValueError("must not contain a NUL character")
+    return text
+
+
+def _arguments(value: Any, read: Read) -> Any:
+    arguments = read(value)
+    if not arguments or not arguments[0]:
+        raise ValueError("is empty: name a program and its arguments")
+    return tuple(arguments)
+
+
+class TransactionModel(Model):
+    """`health.transaction`."""
+
+    interval: Timeout = _TRANSACTION.interval_seconds
+    timeout: Timeout = _TRANSACTION.timeout_seconds
+    sender: Annotated[str, PlainValidator(_sender)] | None = None
+    recipient: Annotated[str, PlainValidator(hostnames.recipient)] | None = None
+    samples: Annotated[
+        list[Annotated[str, PlainValidator(scalars.choice(*Sample))]], BeforeValidator(listed)
+    ] = []
+    unfiltered: Annotated[str, PlainValidator(scalars.choice("remove", "alert"))] = "remove"
+
+
+class AgentModel(Model):
+    """`health.agent`."""
+
+    port: Port = _AGENT.port
+    interval: Timeout | None = None
+    timeout: Timeout = _AGENT.timeout_seconds
+
+
+class CommandModel(Model):
+    """`health.command` in its long form."""
+
+    run: Annotated[list[Annotated[str, PlainValidator(_argument)]], WrapValidator(_arguments)]
+    interval: Timeout | None = None
+    timeout: Timeout = _COMMAND.timeout_seconds
+
+
+def switchable(value: Any, read: Read) -> Any:
+    """Read a mapping, or true for its defaults, or false (as None) to turn the check off."""
+    if isinstance(value, Scalar) and value.kind == "bool":
+        return read({}) if scalars.boolean(value) else None
+    return read(value)
+
+
+def command_forms(value: Any, read: Read) -> Any:
+    """Read a list of arguments, the long form, or false (as None)."""
+    if isinstance(value, Scalar):
+        if value.kind == "bool" and not scalars.boolean(value):
+            return None
+        raise ValueError('must be a list, because no shell runs it: [PROGRAM, -H, "{address}"]')
+    if not isinstance(value, list):
+        return read(value)
+    try:
+        return read({"run": value})
+    except SchemaError as error:
+        # The file has no key `run` that the errors could point to.
+        raise SchemaError(each._replace(path=each.path[1:]) for each in error.findings) from None
+
+
+def overridden(base: Settings, model: Model | None) -> Settings | None:
+    """Return `base` with the keys that are written in `model`; None for a check that is off."""
+    if model is None:
+        return None
+    values = {_FIELDS.get(key, key): getattr(model, key) for key in model.model_fields_set}
+    if "samples" in values:
+        values["samples"] = tuple(dict.fromkeys(map(Sample, values["samples"])))
+    if "unfiltered" in values:
+        values["removes_unfiltered"] = values.pop("unfiltered") == "remove"
+    return replace(base, **values)

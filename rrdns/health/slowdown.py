@@ -1,0 +1,44 @@
+"""Checks a target less often while it limits the checker's rate.
+
+Times are arguments, in seconds of one monotonic clock.
+"""
+
+from typing import Final
+
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.targets import ProbeResult, Reason
+
+# Intervals grow up to this, and longer ones double once. A dead node must still be noticed.
+_LONGEST_INTERVAL_SECONDS: Final = 15.0
+_RECOVERY_SECONDS: Final = 300.0
+
+
+@dataclass(frozen=True, slots=True)
+class Slowdown:
+    """The factor on a check's interval, when it last changed, and the reply that caused it."""
+
+    factor: int
+    changed_at: float
+    reply: str
+
+
+def next_slowdown(
+    before: Slowdown | None, result: ProbeResult, now: float, interval_seconds: float
+) -> Slowdown | None:
+    """Return the slowdown after a result: a limit doubles it, five minutes without one halve it."""
+    if result.reason is Reason.RATE_LIMITED:
+        factor = 1 if before is None else before.factor
+        if factor == 1 or interval_seconds * factor < _LONGEST_INTERVAL_SECONDS:
+            factor *= 2
+        return Slowdown(factor, now, f"{result.code} {result.text}")
+    if before is None or now - before.changed_at < _RECOVERY_SECONDS:
+        return before
+    return Slowdown(before.factor // 2, now, before.reply) if before.factor > 2 else None
+
+
+def slowed_seconds(interval_seconds: float, slowdown: Slowdown | None) -> float:
+    """Return a check's interval under a slowdown."""
+    if slowdown is None:
+        return interval_seconds
+    longest = max(2 * interval_seconds, _LONGEST_INTERVAL_SECONDS)
+    return min(interval_seconds * slowdown.factor, longest)

@@ -1,0 +1,94 @@
+"""Judges a transaction check: the node refuses mail, stalls, or does not filter."""
+
+from collections.abc import Collection
+from dataclasses import replace
+from typing import Final
+
+from rrdns.model.targets import (
+    Caution,
+    Check,
+    Outcome,
+    ProbeResult,
+    Reason,
+    Sample,
+    TransactionSettings,
+)
+
+PHASES: Final = ("mail", "rcpt", "data", "message")
+# These fast checks do not see every failure before MAIL FROM, so the transaction check counts it.
+_SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
+# rspamd sends this both for greylisting and for a failed scanner.
+_RSPAMD_SOFT_REJECT: Final = "4.7.1 Try again later"
+
+
+def judge_transaction(
+    result: ProbeResult,
+    settings: TransactionSettings,
+    fast_check: Check,
+    refused_before: Collection[Sample],
+) -> Outcome:
+    """Return the outcome of a transaction; `refused_before` are the samples ever refused."""
+    outcome = _judge_replies(result, settings, fast_check, refused_before)
+    if not result.accepted or outcome.result.reason.is_failure:
+        return outcome
+    if missed := [sample for sample in result.accepted if sample in refused_before]:
+        text = f"accepted the {_names(missed)} test message, which it refused before"
+        if settings.removes_unfiltered:
+            return Outcome(
+                replace(result, reason=Reason.UNFILTERED, phase="message", code=250, text=text)
+            )
+        return Outcome(outcome.result, Caution.UNFILTERED, text)
+    text = f"has never refused the {_names(result.accepted)} test message: its filter is not tested"
+    return Outcome(outcome.result, Caution.NEVER_REFUSED, text)
+
+
+def _judge_replies(
+    result: ProbeResult,
+    settings: TransactionSettings,
+    fast_check: Check,
+    refused_before: Collection[Sample],
+) -> Outcome:
+    if result.ok or result.reason is Reason.RATE_LIMITED:
+        return Outcome(result)
+    if result.reason is Reason.GREYLISTED or _may_be_greylisting(result, settings, refused_before):
+        return Outcome(replace(result, reason=Reason.GREYLISTED), Caution.GREYLISTED, _text(result))
+    if not _counts(result, settings, fast_check):
+        inconclusive = replace(result, reason=Reason.INCONCLUSIVE)
+        if settings.is_implicit:
+            return Outcome(inconclusive)
+        return Outcome(inconclusive, Caution.INCONCLUSIVE, _text(result))
+    if result.phase not in PHASES:
+        return Outcome(result)
+    reason = Reason.STALLS if result.reason is Reason.TIMEOUT else Reason.REFUSES_MAIL
+    return Outcome(replace(result, reason=reason))
+
+
+def _counts(result: ProbeResult, settings: TransactionSettings, fast_check: Check) -> bool:
+    """Return whether a transaction that did not complete is a failure of the node."""
+    if settings.is_implicit:
+        return result.reason is Reason.BUSY and result.phase == "mail"
+    if result.reason is Reason.LOCAL:
+        return False
+    if result.phase not in PHASES:
+        return result.reason is Reason.TLS or fast_check in _SHALLOW_CHECKS
+    # A node may refuse the null sender by policy.
+    return result.reason is not Reason.REJECTED or bool(settings.sender or settings.recipient)
+
+
+def _may_be_greylisting(
+    result: ProbeResult, settings: TransactionSettings, refused_before: Collection[Sample]
+) -> bool:
+    """Return whether rspamd deferred a sample that it may have no scanner for."""
+    if result.phase != "message" or result.text != _RSPAMD_SOFT_REJECT:
+        return False
+    deferred = settings.samples[len(result.refused) + len(result.accepted)]
+    return deferred not in refused_before
+
+
+def _text(result: ProbeResult) -> str:
+    words = (result.reason, result.phase and f"in {result.phase}", result.code, result.text)
+    return " ".join(str(word) for word in words if word)
+
+
+def _names(samples: Collection[Sample]) -> str:
+    return " and ".join(sample.upper() for sample in samples)

@@ -1,0 +1,31 @@
+"""Recognizes temporary refusals that concern the checker and say nothing about the node.
+
+SMTP has no reply code for them, so they are recognized by the texts of common servers.
+"""
+
+import re
+from typing import Final
+
+from rrdns.model.patterns import pattern
+
+_RATE_LIMIT: Final = pattern(
+    # Postfix's anvil and Exim's smtp_accept_max_per_host name the client. A full server does not.
+    r"\btoo (?:many|much) [a-z ]+ from\b"
+    # postscreen_client_connection_count_limit
+    r"|^4\.7\.0 (?:\S+ )?Error: too many connections$"
+    # rspamd's ratelimit module, and the usual messages of Exim ACLs and policy services.
+    r"|\brate.?limit|\brate exceed|\bthrottl|\btoo many (?:recipients|messages|e?mails)\b",
+    re.IGNORECASE,
+)
+# postgrey and its relatives (4.2.0 also with a custom text), and greylistd.
+_GREYLISTING: Final = pattern(r"gr[ae]y.?list|^4\.2\.0 |not yet authorized", re.IGNORECASE)
+
+
+def is_rate_limit(code: int, text: str) -> bool:
+    """Return whether a reply limits the rate or the connections of this client."""
+    return code // 100 == 4 and _RATE_LIMIT.search(text) is not None
+
+
+def is_greylisting(code: int, text: str) -> bool:
+    """Return whether a reply greylists this client."""
+    return code // 100 == 4 and _GREYLISTING.search(text) is not None
