@@ -1,14 +1,18 @@
 """One SMTP node of the demo: `python -m rrdns.demo.node NAME PORT ADDRESS...`.
 
 Prints `listening PORT` once it listens on all its addresses (PORT 0: any port that is free on all
-of them), or the error. SIGUSR1 closes its sockets as if the node had died, SIGUSR2 opens them
-again. It ends when its stdin is closed, so it never outlives the demo.
+of them), or the error. It ends when its stdin is closed, so it never outlives the demo.
+
+SIGUSR1 closes its sockets as if the node had died. SIGALRM kills its filter, so that it greets but
+defers all mail. SIGURG makes it accept mail unfiltered. SIGUSR2 repairs all of that.
 """
 
 import asyncio
+import base64
 import os
 import signal
 import sys
+from enum import Enum, auto
 
 ATTEMPTS = 10
 REPLIES = {
@@ -18,16 +22,32 @@ REPLIES = {
     "RSET": "250 OK\r\n",
     "MAIL": "250 OK\r\n",
     "RCPT": "550 this is a demo: no mail is taken\r\n",
+    "DATA": "554 no valid recipients\r\n",
     "QUIT": "221 {name} closes\r\n",
 }
+# Mail for this local part is scanned and then discarded, as on a real node.
+PROBE_RECIPIENT = b"<probe@"
+# The reply of Postfix when its milter is gone.
+FILTER_DEAD = "451 4.7.1 Service unavailable - try again later\r\n"
+# Parts of GTUBE and of EICAR, which may come in base64.
+SAMPLE_MARKS = (b"GTUBE-STANDARD", b"EICAR-STANDARD", base64.b64encode(b"X5O!P%@AP"))
+
+
+class FilterState(Enum):
+    """The state of a node's simulated spam filter."""
+
+    WORKING = auto()
+    DEAD = auto()
+    BYPASSED = auto()
 
 
 class DemoNode:
-    """An SMTP server that takes no mail, on several addresses and one port."""
+    """An SMTP server that delivers no mail, on several addresses and one port."""
 
     def __init__(self, name: str, port: int, addresses: list[str]) -> None:
         self.port = port
         self.name = name
+        self.filter = FilterState.WORKING
         self._addresses = addresses
         self._servers: list[asyncio.Server] = []
         self._writers: set[asyncio.StreamWriter] = set()
@@ -69,9 +89,19 @@ class DemoNode:
         self._writers.add(writer)
         try:
             writer.write(f"220 {self.name} demo ESMTP\r\n".encode())
+            has_recipient = False
             while line := await reader.readline():
                 verb = line[:4].decode("ascii", "replace").upper()
                 reply = REPLIES.get(verb, "502 not in this demo\r\n")
+                if verb == "MAIL" and self.filter is FilterState.DEAD:
+                    reply = FILTER_DEAD
+                elif verb == "RCPT" and PROBE_RECIPIENT in line.lower():
+                    reply, has_recipient = "250 OK\r\n", True
+                elif verb == "DATA" and has_recipient:
+                    writer.write(b"354 end with a dot\r\n")
+                    reply = await self._scan_message(reader)
+                if verb in ("MAIL", "DATA", "RSET"):
+                    has_recipient = False
                 writer.write(reply.format(name=self.name).encode())
                 if verb == "QUIT":
                     break
@@ -82,10 +112,21 @@ class DemoNode:
             self._writers.discard(writer)
             writer.close()
 
+    async def _scan_message(self, reader: asyncio.StreamReader) -> str:
+        """Read a message to its end and return the reply."""
+        has_sample = False
+        while (line := await reader.readline()) not in (b".\r\n", b""):
+            has_sample = has_sample or any(mark in line for mark in SAMPLE_MARKS)
+        if self.filter is FilterState.DEAD:
+            return FILTER_DEAD
+        if has_sample and self.filter is FilterState.WORKING:
+            return "554 5.7.1 rejected by the filter\r\n"
+        return "250 OK, discarded\r\n"
+
 
 async def _run(node: DemoNode) -> None:
     loop = asyncio.get_running_loop()
-    commands: asyncio.Queue[str] = asyncio.Queue()
+    commands: asyncio.Queue[str | FilterState] = asyncio.Queue()
 
     def read_stdin() -> None:
         if not os.read(sys.stdin.fileno(), 1024):
@@ -96,14 +137,20 @@ async def _run(node: DemoNode) -> None:
     loop.add_signal_handler(signal.SIGINT, lambda: None)
     loop.add_signal_handler(signal.SIGUSR1, commands.put_nowait, "close")
     loop.add_signal_handler(signal.SIGUSR2, commands.put_nowait, "open")
+    loop.add_signal_handler(signal.SIGALRM, commands.put_nowait, FilterState.DEAD)
+    loop.add_signal_handler(signal.SIGURG, commands.put_nowait, FilterState.BYPASSED)
     loop.add_reader(sys.stdin.fileno(), read_stdin)
     await node.open()
     sys.stdout.write(f"listening {node.port}\n")
     sys.stdout.flush()
     while (command := await commands.get()) != "end":
+        if isinstance(command, FilterState):
+            node.filter = command
+            continue
         if command == "close":
             node.close()
             continue
+        node.filter = FilterState.WORKING
         try:
             await node.open()
         except OSError as error:

@@ -48,6 +48,24 @@ def test_signals_stop_it_and_start_it_again(smtp_node: SmtpNode) -> None:
         wait_until(partial(_listens, address, port), 5, f"{address} open")
 
 
+def _final_reply(port: int, body: str) -> int:
+    with smtplib.SMTP(NODE_ADDRESSES[0], port, "test", timeout=20) as client:
+        try:
+            client.sendmail("", ["probe@customer.test"], f"Subject: test\n\n{body}\n")
+        except smtplib.SMTPResponseException as refusal:
+            return refusal.smtp_code
+    return 250
+
+
+def test_signals_break_and_repair_its_filter(smtp_node: SmtpNode) -> None:
+    process, port = smtp_node
+    spam = "GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL"
+    assert (_final_reply(port, "hello"), _final_reply(port, spam)) == (250, 554)
+    for number, code in ((signal.SIGALRM, 451), (signal.SIGURG, 250), (signal.SIGUSR2, 554)):
+        process.send_signal(number)
+        wait_until(lambda code=code: _final_reply(port, spam) == code, 20, f"reply {code}")
+
+
 def test_it_ends_with_its_standard_input(smtp_node: SmtpNode) -> None:
     process, _ = smtp_node
     process.send_signal(signal.SIGINT)
