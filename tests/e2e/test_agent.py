@@ -1,0 +1,285 @@
+"""The shipped agent on a real Postfix, alone and under its systemd unit."""
+
+import ast
+import os
+import re
+import shutil
+import smtplib
+import socket
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from support.machines.ports import free_port
+from support.machines.processes import background
+from support.machines.programs import require_namespaces, require_program
+from support.machines.systemd import systemd_machine
+from support.waiting import wait_until
+
+AGENT = Path(__file__).parents[2] / "agent/rrdns-agent"
+MAIN = """\
+compatibility_level = 3.6
+queue_directory = {root}/spool
+data_directory = {root}/data
+myhostname = mx1.example.com
+inet_interfaces = 127.0.0.1
+inet_protocols = ipv4
+mydestination =
+alias_maps =
+relay_domains = customer.test
+relayhost = [127.0.0.1]:{customer}
+smtpd_peername_lookup = no
+smtp_dns_support_level = disabled
+smtp_connection_cache_on_demand = no
+maillog_file = /dev/stdout
+content_filter = scan:[127.0.0.1]:{filter}
+"""
+MASTER = """\
+127.0.0.1:{public} inet n - n - - smtpd
+127.0.0.1:{reinjection} inet n - n - - smtpd -o content_filter=
+scan unix - - n - 1 smtp
+relay unix - - n - - smtp
+retry unix - - n - - error
+defer unix - - n - 0 bounce
+flush unix n - n 1000? 0 flush
+qmgr unix n - n 300 1 qmgr
+cleanup unix n - n - 0 cleanup
+rewrite unix - - n - - trivial-rewrite
+anvil unix - - n - 1 anvil
+proxymap unix - - n - - proxymap
+postlog unix-dgram n - n - 1 postlogd
+"""
+
+
+@pytest.fixture
+def node():
+    """Postfix with a content filter that is not running, and a customer who is down."""
+    postfix = require_program("postfix")
+    require_namespaces()
+    # Postfix's user may not enter pytest's directories.
+    with tempfile.TemporaryDirectory(prefix="rrdns-agent-") as directory:
+        root = Path(directory)
+        root.chmod(0o755)
+        for name in ("config", "spool", "data"):
+            (root / name).mkdir()
+        shutil.chown(root / "data", "postfix")
+        ports = {name: free_port() for name in ("public", "reinjection", "filter", "customer")}
+        write_config(root / "config", MAIN.format(root=root, **ports), MASTER.format(**ports))
+        config = ["-c", str(root / "config")]
+        subprocess.run([postfix, *config, "check"], capture_output=True, check=True)
+        daemons = subprocess.check_output(
+            [require_program("postconf"), "-dh", "daemon_directory"], text=True
+        )
+        master = [f"{daemons.strip()}/master", "-i", *config]
+        with background(["unshare", "--pid", "--fork", "--kill-child", *master], root / "log") as p:
+            p.wait_for_output("daemon started")
+            yield SimpleNamespace(root=root, config=root / "config", **ports)
+            p.kill()
+
+
+def write_config(directory, main, master):
+    for name, text in (("main.cf", main), ("master.cf", master)):
+        (directory / name).write_text(text)
+        # Postfix waits while a file looks as if it were being edited.
+        os.utime(directory / name, (1e9, 1e9))
+
+
+@contextmanager
+def filter_on(port, serve):
+    """Run a stand-in for the filter, which calls `serve` with each connection."""
+
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = daemon_threads = True
+
+        def finish_request(self, request, client_address):
+            with suppress(OSError):
+                serve(request)
+
+    with Server(("127.0.0.1", port), None) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        try:
+            yield
+        finally:
+            server.shutdown()
+
+
+def greets(connection):
+    connection.sendall(b"220-filter\r\n220 ready\r\n")
+
+
+def hangs(connection):
+    connection.recv(1)
+
+
+@contextmanager
+def agent(node, *options):
+    """Run the agent, and yield a function that waits for a reply that matches a pattern."""
+    command = [sys.executable, "-I", str(AGENT), "--listen=127.0.0.1", "--port=0"]
+    command += [f"--config={node.config}", f"--drain-file={node.root}/drain", "--interval=0.05"]
+    with background([*command, *options], node.root / "agent.log") as program:
+        port = int(re.search(r"port (\d+)", program.wait_for_output("listening on"))[1])
+
+        def ask():
+            with socket.create_connection(("127.0.0.1", port), 20) as connection:
+                return connection.recv(4096).decode()
+
+        yield lambda pattern: wait_until(lambda: re.fullmatch(f"{pattern}\n", ask()), 60, pattern)
+
+
+def send(port, count=1):
+    with smtplib.SMTP("127.0.0.1", port, "sender.test", timeout=60) as client:
+        for _ in range(count):
+            client.sendmail("a@sender.test", ["b@customer.test"], "Subject: test\n\nHello\n")
+
+
+def once(config, *options):
+    command = [sys.executable, "-I", AGENT, "--once", f"--config={config}", *options]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60)
+    return result.returncode, (result.stdout + result.stderr).strip()
+
+
+def test_dead_hung_and_refusing_filters_are_down(node):
+    down = f"down # filter 127.0.0.1:{node.filter}"
+    with agent(node, "--timeout=0.5") as replies:
+        replies(f"{down}: Connection refused")
+        with filter_on(node.filter, hangs):
+            replies(f"{down}: no greeting within 0.5 s")
+        with filter_on(node.filter, lambda connection: connection.sendall(b"421 no\x1b\r\n")):
+            replies(rf"{down}: 421 no\?")
+        with filter_on(node.filter, greets):
+            replies("up ready # no mail waits for the filter")
+            (node.root / "drain").write_text("kernel update\nup\n")
+            replies("drain # kernel update")
+            (node.root / "drain").unlink()
+            replies("up ready # .*")
+
+
+def test_stuck_mail_is_down_but_a_customers_outage_is_not(node):
+    def deferred():
+        return sum(path.is_file() for path in (node.root / "spool/deferred").rglob("*"))
+
+    with filter_on(node.filter, greets):
+        send(node.reinjection, 3)
+        send(node.public)
+        wait_until(lambda: deferred() == 4, 60, "all mail is deferred")
+        with agent(node, "--max-age=0.001", "--min-messages=2") as replies:
+            replies(r"up ready # 1 queued for the filter, oldest \d+ s")
+            send(node.public)
+            replies(r"down # mail is stuck: 2 queued for the filter, oldest \d+ s")
+        wait_until(lambda: deferred() == 5, 60, "all mail is deferred")
+        code, reply = once(node.config, "--min-messages=2")
+        assert (code, reply.partition(",")[0]) == (0, "up ready # 2 queued for the filter")
+
+
+def test_busy_filter_that_takes_mail_is_up(node):
+    send(node.public)
+    deferred = node.root / "spool/deferred"
+    (message,) = wait_until(lambda: list(deferred.glob("*/*")), 60, "the message is deferred")
+    is_first = iter([True])
+
+    def takes_one_message(connection):
+        if next(is_first, False):
+            # The agent has seen the message once it replies with more than "starting".
+            seen.wait(60)
+            message.unlink()
+        hangs(connection)
+
+    seen = threading.Event()
+    with filter_on(node.filter, takes_one_message), agent(node, "--timeout=4") as replies:
+        seen.set()
+        assert replies("(up|down).*")[1] == "up"
+        replies("down # .*no greeting within 4 s")
+
+
+@pytest.mark.parametrize(
+    ("main", "master", "reply"),
+    [
+        ("", "smtp inet n - n - - smtpd", "up ready # no after-queue filter is configured"),
+        (
+            "content_filter = lmtp:unix:gone",
+            "smtp inet n - n - 1 postscreen\nsmtpd pass - - n - - smtpd",
+            "down # filter gone: No such file or directory",
+        ),
+        (
+            "content_filter = lmtp:unix:outgoing\nincoming = lmtp:unix:incoming",
+            "smtp inet n - n - - smtpd\n -o content_filter=$incoming\n587 inet n - n - - smtpd",
+            "down # filter incoming: No such file or directory",
+        ),
+        (
+            "content_filter = scan:dummy",
+            "smtp inet n - n - - smtpd\nscan unix - n n - - pipe user=nobody argv=/bin/true",
+            "up ready # no mail waits for the filter",
+        ),
+    ],
+)
+def test_filter_of_incoming_mail_is_found(tmp_path, main, master, reply):
+    require_program("postconf")
+    write_config(tmp_path, f"queue_directory = {tmp_path}\n{main}\n", f"{master}\n")
+    assert once(tmp_path) == (0 if reply.startswith("up") else 2, reply)
+
+
+def test_unreadable_configuration_is_an_error(tmp_path):
+    require_program("postconf")
+    code, output = once(tmp_path)
+    assert code == 3
+    assert f"{tmp_path}/main.cf" in output
+
+
+def test_exim_counts_only_mail_that_the_filter_deferred(tmp_path, monkeypatch):
+    """Exim cannot be installed beside Postfix: settings and logs are in Exim 4.96's format."""
+    exim = tmp_path / "exim4"
+    exim.write_text(
+        f'#!/bin/sh\n[ "$4" = transports ] && cat "$2" || echo "spool_directory = {tmp_path}"\n'
+    )
+    exim.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    port = free_port()
+    (tmp_path / "config").write_text(
+        f"\nout transport:\nport = smtp\n\namavis transport:\nhosts = 127.0.0.1\nport = {port}\n"
+    )
+    (tmp_path / "msglog").mkdir()
+    for number, line in enumerate([
+        "b@customer.test R=amavis T=amavis defer (111): Connection refused",
+        "b@customer.test R=amavis T=amavis defer (-54): retry time not reached for any host",
+        "b@customer.test R=customer T=out defer (111): Connection refused",
+        "Received from a@sender.test",
+    ]):  # fmt: skip
+        (tmp_path / f"msglog/1pAAAA-00000{number}-00").write_text(f"2022-12-27 13:00:00 {line}\n")
+    with filter_on(port, greets):
+        code, reply = once(tmp_path / "config", "--mta=exim", "--min-messages=2")
+    assert (code, reply.partition(",")[0]) == (2, "down # mail is stuck: 2 queued for the filter")
+
+
+def test_agent_has_the_syntax_of_python_3_6():
+    ast.parse(AGENT.read_text(), feature_version=(3, 6))
+
+
+def test_unit_reads_the_queue_of_debians_postfix(node, tmp_path):
+    send(node.public)
+    deferred = node.root / "spool/deferred"
+    (message,) = wait_until(lambda: list(deferred.glob("*/*")), 60, "the message is deferred")
+    with systemd_machine(tmp_path) as machine:
+        shutil.copy(AGENT, machine.path("/usr/local/bin"))
+        shutil.copy(f"{AGENT}@.service", machine.path("/etc/systemd/system"))
+        machine.path("/etc/postfix/main.cf").write_text(
+            f"content_filter = smtp-amavis:[127.0.0.1]:{node.filter}\n"
+        )
+        machine.run("install", "-d", "-o", "postfix", "-m", "700", "/var/spool/postfix/deferred")
+        queued = shutil.copy(message, machine.path("/var/spool/postfix/deferred"))
+        shutil.chown(queued, "postfix")
+        machine.run("systemctl", "daemon-reload")
+        machine.run("systemctl", "start", "rrdns-agent@postfix")
+
+        def ask():
+            return machine.run("bash", "-c", "cat </dev/tcp/127.0.0.1/2599", good=False)
+
+        wait_until(lambda: "refused; 1 queued for the filter" in ask(), 60, "the agent's report")
+        machine.path("/run/rrdns-agent/drain").touch()
+        machine.run("systemctl", "restart", "rrdns-agent@postfix")
+        wait_until(lambda: ask().startswith("drain #"), 60, "the drain outlives a restart")
