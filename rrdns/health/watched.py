@@ -36,7 +36,8 @@ class Watched:
     `quiet_since` is the time of the last event of a probe, without the time that the target waited
     for its turn. `holds_seconds` is how long a verdict holds without a result. `failed_by` are the
     reasons of its failures so far. `void_since` is when its results began to be void,
-    `refused_since` when this machine's own firewall began to refuse it.
+    `refused_since` when this machine's own firewall began to refuse it. `passed_probe_started` is
+    when the latest probe started that passed.
     """
 
     target: Target
@@ -47,6 +48,7 @@ class Watched:
     failed_by: tuple[Reason, ...] = ()
     void_since: float | None = None
     refused_since: float | None = None
+    passed_probe_started: float = float("-inf")
 
     @property
     def words(self) -> str:

@@ -248,7 +248,7 @@ class Scheduler:
         self._pacer.plan(run.key, max(at, now), urgent=pace < settings.interval_seconds)
 
     def _take(self, run: Run, watched: Watched, result: ProbeResult) -> bool:
-        """Count one result; return False for a void one."""
+        """Count one result; return False for a void or outdated one."""
         key, now = run.key, self._clock()
         if logger.isEnabledFor(logging.DEBUG):
             logger.debug("event=probe %s %s", watched.words, describe_result(result))
@@ -259,8 +259,13 @@ class Scheduler:
             return False
         watched.quiet_since = now
         result = watched.judged(result, now, self._passed)
-        if not result.ok:
+        if result.ok:
+            watched.passed_probe_started = max(watched.passed_probe_started, run.started)
+        else:
             self._count(key, watched, result.reason)
+            if run.started < watched.passed_probe_started:
+                # An overlapping probe that started later has passed.
+                return False
         before = watched.state.last
         if result.reason is Reason.LOCAL and (before is None or before.reason is not Reason.LOCAL):
             self._tally.add(f"event=probe_local {describe_result(result)}", watched.words)

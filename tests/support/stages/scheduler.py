@@ -52,7 +52,8 @@ VIRTUAL_TIME = ("asyncio", {"loop_factory": VirtualLoop})
 class Peers:
     """What is at each address.
 
-    ``ok``, ``refused``, ``silent``, ``local``, ``broken``, ``cancelled``, ``hung`` or ``late``;
+    ``ok``, ``refused``, ``silent``, ``mute`` (no greeting), ``local``, ``broken``, ``cancelled``,
+    ``hung`` or ``late``;
     `answer`, where it is set, says what every probe ends with.
     """
 
@@ -95,6 +96,9 @@ class Peers:
         if mode == "silent":
             await asyncio.sleep(target.settings.connect_timeout_seconds)
             return ProbeResult(Reason.TIMEOUT, "connect")
+        if mode == "mute":
+            await asyncio.sleep(target.settings.banner_timeout_seconds)
+            return ProbeResult(Reason.TIMEOUT, "banner")
         await asyncio.sleep(0.02)
         if mode == "late":
             stall(0.5)

@@ -71,7 +71,7 @@ def test_verdict_after_a_history(history: str, verdict: Verdict, since: float) -
     assert (state.verdict, state.since) == (verdict, since)
 
 
-@pytest.mark.parametrize("reason", [r for r in Reason if r not in (Reason.OK, Reason.LOCAL)])
+@pytest.mark.parametrize("reason", [reason for reason in Reason if reason.is_failure])
 def test_every_reason_of_the_far_end_counts(reason: Reason) -> None:
     state = step(
         step(new_state(0), ProbeResult(reason), 1, SETTINGS), ProbeResult(reason), 2, SETTINGS
@@ -115,10 +115,10 @@ def test_pace(history: str, expected: str) -> None:
     ("check", "seconds"),
     [
         (Check.TCP, 2 + 9),
-        (Check.BANNER, 2 + 10 + 9),
-        (Check.EHLO, 2 + 10 + 2 * 5 + 9),
-        (Check.STARTTLS, 2 + 10 + 5 * 5 + 9),
-        (Check.RCPT, 2 + 10 + 4 * 5 + 9),
+        (Check.BANNER, 2 + 9.5 + 9),
+        (Check.EHLO, 2 + 9.5 + 2 * 5 + 9),
+        (Check.STARTTLS, 2 + 9.5 + 5 * 5 + 9),
+        (Check.RCPT, 2 + 9.5 + 4 * 5 + 9),
     ],
 )
 def test_lapse_seconds_cover_the_slowest_probe(check: Check, seconds: float) -> None:

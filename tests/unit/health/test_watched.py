@@ -56,7 +56,7 @@ def test_lateness_excuses_results_but_not_for_ever() -> None:
 
 def test_new_settings_change_for_how_long_a_verdict_holds() -> None:
     watched = up(100)
-    watched.retarget(Target("192.0.2.1", replace(SETTINGS, interval_seconds=2.0)))
+    watched.retarget(Target("192.0.2.1", replace(SETTINGS, interval_seconds=2.0)), 100)
     assert watched.lapsed(103 + HOLDS) is None
     assert watched.lapsed(103.1 + HOLDS) is not None
 

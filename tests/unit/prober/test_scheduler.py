@@ -20,7 +20,7 @@ MOMENTS = [step * 0.25 for step in range(14)]
 
 
 @pytest.mark.parametrize("moment", MOMENTS)
-@pytest.mark.parametrize(("mode", "limit"), [("refused", 4.0), ("silent", 8.0)])
+@pytest.mark.parametrize(("mode", "limit"), [("refused", 4.0), ("silent", 5.5), ("mute", 14.0)])
 async def test_default_settings_are_quick_enough(mode: str, limit: float, moment: float) -> None:
     async with Stage() as stage:
         await stage.until(Health.UP, 1)
@@ -29,7 +29,8 @@ async def test_default_settings_are_quick_enough(mode: str, limit: float, moment
         await stage.until(Health.DOWN, limit)
         await asyncio.sleep(20 + moment)
         stage.peers.modes[ADDRESS] = "ok"
-        await stage.until(Health.UP, 6)
+        # A probe that waits for a greeting has to time out first.
+        await stage.until(Health.UP, 11 if mode == "mute" else 6)
         assert len(stage.changes) == 3
 
 
@@ -50,7 +51,8 @@ async def test_the_pace() -> None:
         stage.peers.starts.clear()
         await stage.until(Health.UP)
         assert all(0.449 <= gap <= 0.501 for gap in gaps(stage))
-        assert stage.peers.most_under_way == 1
+        # The second probe that confirmed the silence.
+        assert stage.peers.most_under_way == 2
 
 
 def gaps(stage: Stage) -> list[float]:

@@ -126,10 +126,11 @@ async def test_void_probes_are_told_of_in_one_line(caplog: pytest.LogCaptureFixt
         await asyncio.sleep(4)
         stall(5)
         await asyncio.sleep(2)
-        assert stage.scheduler.voided == 100
+        # Each overdue probe had a second one beside it.
+        assert stage.scheduler.voided == 200
     void = [record.message for record in caplog.records if "event=probe_void" in record.message]
     assert len(void) <= 2
-    assert sum(int(line.partition("probes=")[2].split()[0]) for line in void) == 100
+    assert sum(int(line.partition("probes=")[2].split()[0]) for line in void) == 200
     assert "port=25 check=ehlo" in void[0]
     [stalled] = [record.message for record in caplog.records if "event=stalled" in record.message]
     assert stalled.startswith("event=stalled seconds=4.9")
