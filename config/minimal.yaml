@@ -4,6 +4,14 @@ nodes:
   server1: {primary: 192.0.2.11}               # CHANGE
   server2: {primary: 192.0.2.21}               # CHANGE
 
+# Without further settings, the transaction check stops after MAIL FROM and misses a filter that
+# lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
+# health:
+#   transaction:
+#     sender: rrdns@example.com
+#     recipient: probe@check.example.com       # every node must discard its mail
+#     samples: [gtube, eicar]                  # test spam and a test virus, which a node must reject
+
 zones:
   example.com:                                 # CHANGE
     nameservers: {ns1: 198.51.100.53, ns2: 203.0.113.53}   # CHANGE

@@ -12,9 +12,16 @@ nodes:
   server3: {primary: 192.0.2.31, secondary: 192.0.2.32}   # CHANGE
 
 # rrdns connects to port 25 of every address every 3 seconds and sends EHLO. After two failures in a
-# row the address leaves the answers, and after three successes it returns. The greeting may take up
-# to 10 seconds, because some filters greet late on purpose.
-# health: {interval: 3s, fall: 2, rise: 3, banner_timeout: 10s}
+# row the address leaves the answers, and after three successes it returns. Every 30 seconds the
+# transaction check also takes a sender's steps. Setting `health.check` turns that default off.
+#
+# Without further settings, the transaction check stops after MAIL FROM and misses a filter that
+# lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
+# health:
+#   transaction:
+#     sender: rrdns@example.com
+#     recipient: probe@check.example.com       # every node must discard its mail
+#     samples: [gtube, eicar]                  # test spam and a test virus, which a node must reject
 
 # The zone of the MX names. It is delegated to rrdns: the parent zone must have the same name servers
 # with the same addresses.
