@@ -19,7 +19,7 @@ from tools.fences import ROOT
 # What a clone has that documentation speaks of.
 SOURCE = (
     *("LICENSE", "MANIFEST.in", "Makefile", "README.md", "pyproject.toml", "setup.py"),
-    *("config", "deploy", "man", "rrdns", "systemd"),
+    *("agent", "config", "deploy", "man", "rrdns", "systemd"),
 )
 SHIPPED = ROOT / "config" / "rrdns.yaml"
 # A fourth server that nobody has heard of yet, and the machine's own address.
