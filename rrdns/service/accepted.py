@@ -1,11 +1,13 @@
 """Keeps the last accepted configuration for the day on which a start finds a broken one."""
 
+import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AsyncExitStack
 from functools import partial
 from pathlib import Path
 
 from rrdns.model.settings import Config
+from rrdns.process.aside import start_aside
 from rrdns.service.lists import DomainLists
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
@@ -13,11 +15,14 @@ from rrdns.service.reloads import Reloads
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.sources.reading import Stamp, stamp
 from rrdns.store.accepted import AcceptedFile
+from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 
 # What is copied on an average: it takes less than a tenth of a core.
 _FILES_PER_SECOND = 500
 _OCTETS_PER_SECOND = 5_000_000
+# The start waits this long for the verification of the old archive; the first write waits for all.
+_VERIFY_SECONDS = 0.5
 
 
 class AcceptedConfiguration(Part):
@@ -40,11 +45,18 @@ class AcceptedConfiguration(Part):
     async def start(self, stack: AsyncExitStack) -> None:
         """Keep the configuration in force, and each one after it."""
         if (file := self._state_directory.file(AcceptedFile)) is not None:
+            verified = asyncio.wrap_future(start_aside(file.verify))
+            await asyncio.wait([verified], timeout=_VERIFY_SECONDS)
             # A reload says which files it read once its configuration is in force.
             take = partial(self._take, file)
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)
             self._saver.note_change()
+            guard(file.path).rewrite = guard(file.counts_path).rewrite = self._rewrite
+
+    def _rewrite(self) -> None:
+        self._kept = {}
+        self.adopt(self._publisher.config)
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - its files are what counts
         """Look soon whether other files were accepted."""

@@ -104,6 +104,9 @@ class ClusterMember(Part):
         name = settings.name or socket.gethostname()
         self._membership = membership = Membership(settings, name, __version__, self)
         kept = NOTHING if self._file is None else self._file.load()
+        if self._operator_overrides.is_incomplete:
+            # Missing overrides would count as ended on all servers, so take them from etcd.
+            kept = NOTHING
         overrides = self._operator_overrides.current
         membership.overrides.known.update(implied(kept.known, overrides, name, time.time()))
         membership.overrides.synced.update(kept.synced)

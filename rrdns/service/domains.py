@@ -25,6 +25,7 @@ from rrdns.service.lists import DomainLists
 from rrdns.service.primaries import Primaries
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
+from rrdns.store.guard import UnreadableFileError
 
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
 
@@ -187,6 +188,8 @@ class Domains:
         changed = lists[API].changed(*changes)
         try:
             kept = self._domain_lists.kept_lists.keep_changes(API, changes, changed, config)
+        except UnreadableFileError as error:
+            raise NotKeptError(f"nothing was changed: {error.strerror}") from None
         except OSError as error:
             text = f"nothing was changed, as the disk takes nothing: {error.strerror or error}"
             raise NotKeptError(text) from None

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from rrdns.config.lists.claims import Lists, contested, fitted, followed
 from rrdns.config.lists.listed import note_contested, read_texts
-from rrdns.config.lists.listlog import has_many_changes, read_list
+from rrdns.config.lists.listlog import change_text, has_many_changes, read_list, whole_text
 from rrdns.config.lists.origins import API, ApiDomains, former_lists
 from rrdns.config.lists.shrinking import lost, why_held_back
 from rrdns.config.lists.taken import taken_by
@@ -48,12 +48,14 @@ _NOTE_SECONDS = 60.0
 class _Fitted(NamedTuple):
     """A source's list for a configuration, and how many domains that leaves out.
 
-    `late` is the whole list if it has to be written down anew.
+    `late` is the whole list if it has to be written down anew. `text` is its saved form, including
+    the domains that are left out.
     """
 
     domains: DomainMap
     left_out: int = 0
     late: DomainMap | None = None
+    text: bytes | None = None
 
 
 class DomainLists(Part):
@@ -84,7 +86,7 @@ class DomainLists(Part):
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Use the last good lists, and start to fetch new ones; `first` waits for these."""
-        self.kept_lists = KeptLists(self._make_files())
+        self.kept_lists = KeptLists(self._make_files(), self._reread_api)
         stack.push_async_callback(self._close)
         for work in (self._note_good, self._keep_again):
             task = asyncio.create_task(work(), name=work.__name__)
@@ -100,6 +102,8 @@ class DomainLists(Part):
     async def _close(self) -> None:
         for following in self._following.values():
             following.close()
+        if not self.changing.locked():
+            await self._keep_late()
         await self.kept_lists.note_good(self._good_at())
 
     async def _note_good(self) -> None:
@@ -110,7 +114,33 @@ class DomainLists(Part):
     async def _keep_again(self) -> None:
         while True:
             await asyncio.sleep(_AGAIN_SECONDS)
+            await self._keep_late()
+
+    async def _keep_late(self) -> None:
+        async with self.changing:
             await self.kept_lists.keep_again(self.lists, self._publisher.config)
+
+    async def _reread_api(self) -> None:
+        """Use the API's file after a repair or restore; after a removal, save the list in force."""
+        async with self.changing:
+            config, was_unreadable = self._publisher.config, self.kept_lists.is_api_unreadable
+            source = next((each for each in config.sources.others if each.name == API), None)
+            text = await self.kept_lists.text(API, config)
+            if source is None:
+                return
+            if text is not None:
+                if not was_unreadable:
+                    # An older backup must not remove domains that were acknowledged since.
+                    in_force = await in_background(change_text, self.lists[API], ())
+                    text = text[: text.rfind(b"\n") + 1] + in_force
+                restored = await self._from_text(source, config, text, is_late=False)
+                await self.enter({**self.lists, API: restored.domains})
+                self._note_left_out(restored)
+            await self.kept_lists.keep(API, self.lists[API], config)
+
+    def _note_left_out(self, api_list: _Fitted) -> None:
+        self.left_out = api_list.left_out
+        self.kept_lists.retain_api_text(api_list.text)
 
     def _good_at(self) -> dict[str, float]:
         states = {name: following.state for name, following in self._following.items()}
@@ -179,7 +209,8 @@ class DomainLists(Part):
             self.lists = lists
             self.left_out = 0
             for source, each in zip(others, found, strict=True):
-                self.left_out += each.left_out * (source.name == API)
+                if source.name == API:
+                    self._note_left_out(each)
                 if each.late is not None:
                     await self.kept_lists.keep(source.name, each.late, config)
             if not self.held_files:
@@ -209,16 +240,13 @@ class DomainLists(Part):
             if known is None or (source.name == API and self.left_out):
                 text = await self.kept_lists.text(former, config)
         if text is not None:
-            self.first.note(source.name)
-            domains, orphans = await in_background(read_list, text, config.profiles)
-            if orphans:
-                _log.warning("event=profile_gone source=%s domains=%d", source.name, orphans)
-            late = domains if not orphans and (is_late or has_many_changes(text)) else None
-            found = await in_background(fitted, domains, config.profiles, taken)
-            return _Fitted(found, orphans + len(domains) - len(found), late)
+            return await self._from_text(source, config, text, is_late=is_late)
         if known is not None:
             found = await in_background(fitted, known, config.profiles, taken)
-            return _Fitted(found, len(known) - len(found), known if is_late else None)
+            left_out = len(known) - len(found)
+            if left_out and source.name == API:
+                text = await in_background(b"".join, whole_text(known, source.digest))
+            return _Fitted(found, left_out, known if is_late else None, text)
         if not self.first.may_take.is_set():
             return _Fitted(NO_DOMAINS)
         # Its ListSource asks again, and tells what is wrong.
@@ -231,6 +259,19 @@ class DomainLists(Part):
                 first, _ = await in_background(read)
                 return _Fitted(first, late=first)
         return _Fitted(NO_DOMAINS)
+
+    async def _from_text(
+        self, source: Source, config: Config, text: bytes, *, is_late: bool
+    ) -> _Fitted:
+        """Return the list in a saved text; `is_late` if it has to be saved under a new name."""
+        self.first.note(source.name)
+        domains, orphans = await in_background(read_list, text, config.profiles)
+        if orphans:
+            _log.warning("event=profile_gone source=%s domains=%d", source.name, orphans)
+        late = domains if not orphans and (is_late or has_many_changes(text)) else None
+        usable = await in_background(fitted, domains, config.profiles, _taken(config))
+        left_out = orphans + len(domains) - len(usable)
+        return _Fitted(usable, left_out, late, text if left_out else None)
 
     # --- lists that are fetched ---------------------------------------------------------------
 

@@ -48,5 +48,6 @@ def view_of(service: "Service") -> View:
         blind=checks.blind is not None,
         told=service.alerts.told,
         others=service.others.states,
+        state_files=service.state_files(),
         digest=partial(service.digest.of, publisher.table.snapshot),
     )

@@ -11,10 +11,12 @@ import logging
 import time
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from rrdns.model.settings import Config
 from rrdns.model.targets import Override
+from rrdns.process.aside import aside
 from rrdns.process.tasks import Tasks
 from rrdns.selection.overrides import (
     Change,
@@ -34,6 +36,7 @@ from rrdns.selection.overrides import (
 from rrdns.selection.select import Overrides
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
+from rrdns.store.guard import guard
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.saver import Saver
 
@@ -64,6 +67,8 @@ class OperatorOverrides(Part):
         self._deadlines: dict[Place, float] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._tasks = Tasks()
+        # An override from a repaired file must not undo a later change.
+        self._changed_places: set[Place] = set()
 
     @property
     def saved(self) -> Overrides:
@@ -79,12 +84,13 @@ class OperatorOverrides(Part):
         if file is None:
             return
         unix_now = time.time()
-        self.current = kept = file.load(unix_now)
+        self.current = kept = file.load()
         self._saver = Saver(
             file.path, lambda: self.current, file.save, pause_seconds=0, log=_log_trouble
         )
         self._saver.saved = kept
         self._saver.start(stack)
+        guard(file.path).reread = partial(self._reread, file, self._saver)
         if len(held := unexpired(kept, unix_now)) < len(kept):
             self.current = held
             self._saver.note_change()
@@ -93,6 +99,27 @@ class OperatorOverrides(Part):
         self._set_deadlines(self.current)
         self._arm()
         self.adopt(self._publisher.config)
+
+    @property
+    def is_incomplete(self) -> bool:
+        """Whether overrides may be missing because their file cannot be read."""
+        return self._saver is not None and guard(self._saver.path).is_blocked
+
+    async def _reread(self, file: OverrideFile, saver: Saver[Overrides]) -> None:
+        """Add the overrides of a repaired file to those in force, and save all."""
+        in_file = unexpired(await aside(file.load), time.time())
+        restored = {
+            place: override
+            for place, override in in_file.items()
+            if place not in self._changed_places
+        }
+        for place, override in restored.items():
+            _tell("restored", place, override)
+        added = changes(self.current, after := {**self.current, **restored})
+        self._enter(after)
+        saver.note_change()
+        if self.share is not None and added:
+            self._tasks.start(self.share(added), "share-overrides")
 
     def _stop(self) -> None:
         if self._timer is not None:
@@ -132,6 +159,7 @@ class OperatorOverrides(Part):
 
     def follow(self, place: Place, override: Override | None, member: str) -> None:
         """Put an override in force that was set at another server."""
+        self._changed_places.add(place)
         after = {each: held for each, held in self.current.items() if each != place}
         if override is not None:
             after[place] = override
@@ -175,6 +203,7 @@ class OperatorOverrides(Part):
     def _enter(self, after: Overrides) -> None:
         new = {change.place: change.now for change in changes(self.current, after)}
         self.current = after
+        self._changed_places.update(new)
         self._deadlines = {
             place: deadline
             for place, deadline in self._deadlines.items()

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
+from rrdns.model.state_files import StateFileProblem
 from rrdns.web.app import Backend
 from rrdns.web.domains import DomainBackend
 from rrdns.web.signing import SignedZones
@@ -32,6 +33,10 @@ class PageBackend(Backend):
     def ready(self) -> bool:
         """Whether answers are served."""
         return self._backend.ready
+
+    def state_files(self) -> tuple[StateFileProblem, ...]:
+        """Return the problems with state files."""
+        return self._backend.state_files()
 
     def view(self) -> View:
         """Return the present moment."""

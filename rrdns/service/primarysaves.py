@@ -1,17 +1,15 @@
 """Keeps the zones from primaries on the disk, so that a restart answers without these."""
 
 import asyncio
-import logging
 import time
 from collections.abc import Mapping
 from contextlib import AsyncExitStack
 
 from rrdns.model.names import Name, to_text
+from rrdns.store.guard import guard
 from rrdns.store.primaries import PrimariesFile
 from rrdns.store.saver import log_trouble
 from rrdns.transfer.primaryzone import PrimaryZone
-
-_log = logging.getLogger("rrdns.sources")
 
 _SAVE_SECONDS = 1.0
 
@@ -24,7 +22,6 @@ class PrimarySaves:
         self._held = held
         # Of each zone, whether its version is new.
         self._unsaved: dict[Name, bool] = {}
-        self._is_unkept = False
         self._writing = asyncio.Lock()
 
     def start(self, stack: AsyncExitStack) -> None:
@@ -32,6 +29,10 @@ class PrimarySaves:
         if self._file is not None:
             saving = asyncio.create_task(self._keep_saving(), name="save-transferred")
             stack.callback(saving.cancel)
+            guard(self._file.path).rewrite = self._rewrite
+
+    def _rewrite(self) -> None:
+        self._unsaved.update(dict.fromkeys(self._held, True))
 
     def note(self, name: Name, *, is_new: bool) -> None:
         """Have a zone written soon: its version, or only that it was confirmed."""
@@ -47,18 +48,16 @@ class PrimarySaves:
         if not self._unsaved or self._file is None:
             return
         unsaved, self._unsaved = self._unsaved, {}
+        write_error = None
         try:
             await asyncio.to_thread(self._file.save, *_rows(self._held, unsaved))
         except Exception as error:
             # Also what nobody expects must not end the task that saves.
-            if not self._is_unkept:
-                log_trouble(self._file.path, getattr(error, "strerror", None) or repr(error))
-            self._is_unkept = True
+            write_error = getattr(error, "strerror", None) or repr(error)
             self._unsaved = {**unsaved, **self._unsaved}
-        else:
-            if self._is_unkept:
-                log_trouble(self._file.path, None)
-            self._is_unkept = False
+        if write_error != guard(self._file.path).write_error:
+            guard(self._file.path).write_error = write_error
+            log_trouble(self._file.path, write_error)
 
     async def _keep_saving(self) -> None:
         while True:
@@ -92,7 +91,5 @@ def restored(file: PrimariesFile) -> dict[Name, PrimaryZone]:
         try:
             found[name] = PrimaryZone.of(octets, min(good_at + offset, time.monotonic()))
         except ValueError as error:
-            _log.warning(
-                "event=restore_failed file=%s zone=%s: %s", file.path, to_text(name), error
-            )
+            guard(file.path).note_unreadable(ValueError(f"zone {to_text(name)}: {error}"))
     return found

@@ -15,6 +15,7 @@ from dataclasses import replace
 
 from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config, Endpoint
+from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.hiring import Hired, hire_checker
 from rrdns.process.descriptors import Capacity
 from rrdns.process.ending import ending_in_time
@@ -49,6 +50,7 @@ from rrdns.service.seals import DomainSeals
 from rrdns.service.secondaries import Secondaries
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.signing import Signing
+from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.service.tlsa import TlsaAges
 from rrdns.service.zonecache import ZoneCache
@@ -133,7 +135,7 @@ class Service:
         self.publisher = publisher = Publisher(config, inputs, self._adopt)
         zone_serials = ZoneSerials(publisher, known, zones.left_seconds)
         self.primaries = Primaries(publisher, zones)
-        state_directory = StateDirectory(publisher)
+        self._state_directory = state_directory = StateDirectory(publisher)
         self.domain_lists = DomainLists(loaded, publisher, lambda: state_directory.file(ListFiles))
         self.domain_lists.complete = lambda config: self.acme_texts.completed(
             zones.completed(config)
@@ -209,6 +211,7 @@ class Service:
             self.audits,
             self.others,
             self.alerts,
+            StateWatcher(state_directory),
         )
 
     async def start(self, stack: contextlib.AsyncExitStack) -> str:
@@ -307,6 +310,10 @@ class Service:
     def ready(self) -> bool:
         """Whether answers are served, with the domains of all lists."""
         return self.is_answering and self.domain_lists.first.were_complete
+
+    def state_files(self) -> tuple[StateFileProblem, ...]:
+        """Return the problems with state files; any thread may call this."""
+        return (*self._state_directory.problems(), *self.signing.current.unreadable_keys)
 
     def view(self) -> View:
         """Return a view of the present state."""

@@ -11,7 +11,8 @@ import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import AsyncExitStack, suppress
 from dataclasses import field, replace
-from functools import cache
+from functools import cache, partial
+from itertools import chain
 from pathlib import Path
 
 from rrdns.dnssec.keys import Key, changes
@@ -24,12 +25,14 @@ from rrdns.model.seals import NO_SEALS, Seals
 from rrdns.model.settings import Config
 from rrdns.model.signed import Signed
 from rrdns.model.snapshot import Snapshot
-from rrdns.process.aside import Patience
+from rrdns.model.state_files import StateFileProblem
+from rrdns.process.aside import Patience, aside
 from rrdns.service.firstkeys import FirstKeyError, OtherKeyError, UndecidedError, first_keys
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.sharedkeys import following, profile_of, with_earlier_keys
 from rrdns.service.statedirectory import StateDirectory
+from rrdns.store.guard import guard
 from rrdns.store.keys import KeyDirectory, KeyFileError
 from rrdns.store.saver import Saver
 from rrdns.store.signed import SignedFile
@@ -61,6 +64,7 @@ class Signings:
     ended: tuple[Holder, ...] = ()
     made_at: float = 0.0
     until: float = math.inf
+    unreadable_keys: tuple[StateFileProblem, ...] = ()
 
     @property
     def troubles(self) -> tuple[str, ...]:
@@ -110,6 +114,7 @@ class Signing(Part):
         self._publisher = publisher
         self._state_directory = state_directory
         self._saver: Saver[frozenset[Holder]] | None = None
+        self._are_keys_lost = False
         self._adopted = asyncio.Event()
         self._patience = Patience()
         self._read: dict[str, tuple[object, Key]] = {}
@@ -122,8 +127,9 @@ class Signing(Part):
         file = self._state_directory.file(SignedFile)
         if file is not None:
             self._signed_once = await asyncio.to_thread(file.load)
-            self._saver = Saver(file.path, lambda: self._signed_once, file.save)
+            self._saver = Saver(file.path, lambda: self._signed_once, partial(self._save, file))
             self._saver.start(stack)
+            guard(file.path).reread = partial(self._reread, file, self._saver)
         config = self._publisher.config
         self.current = await asyncio.to_thread(
             self._make, config, self._publisher.index, tolerant=True
@@ -133,6 +139,25 @@ class Signing(Part):
         self._tell(())
         renewing = asyncio.create_task(self._keep_renewing(), name="signing")
         stack.callback(renewing.cancel)
+
+    async def _reread(self, file: SignedFile, saver: Saver[frozenset[Holder]]) -> None:
+        """Use the list of signed zones again after it was changed or removed."""
+        in_file = await aside(file.load)
+        self._signed_once |= in_file
+        saver.note_change()
+
+    def _save(self, file: SignedFile, signed: frozenset[Holder]) -> None:
+        """Save the list of signed zones, and the keys in use if the state directory was emptied."""
+        keys_path, state = self._publisher.config.dnssec.keys, file.path.parent
+        if keys_path is not None and Path(keys_path).is_relative_to(state) and state.is_dir():
+            self._are_keys_lost |= not (file.path.exists() or Path(keys_path).exists())
+            if self._are_keys_lost:
+                # Prefer the keys as they were read: those in use may have adjusted times.
+                as_read = {key.file_stem: key for _, key in self._read.copy().values()}
+                for key in chain.from_iterable(self.current.keys.values()):
+                    KeyDirectory(Path(keys_path)).write(as_read.get(key.file_stem, key))
+                self._are_keys_lost = False
+        file.save(signed)
 
     def adopt(self, config: Config) -> None:
         """Use the signatures that were prepared for this configuration."""
@@ -229,7 +254,11 @@ class Signing(Part):
         for text in set(directory.exposed) - self._exposed:
             _log.warning("event=key_exposed %s", text)
         self._exposed = set(directory.exposed)
-        if without:
+        if without and self._saver is not None and guard(self._saver.path).is_blocked:
+            # A zone may have lost its key, and a new one would not match the DS record.
+            why = f"no first key is generated while {self._saver.path} cannot be read"
+            troubles |= dict.fromkeys(without, FirstKeyError(why))
+        elif without:
             made, refusals = first_keys(
                 config, directory, without, now, is_start=before is None, known=keys
             )
@@ -248,7 +277,11 @@ class Signing(Part):
         told = {holder: str(error) for holder, error in troubles.items()}
         withheld = self._withheld(troubles)
         remarks, ended_ones = directory.remarks, tuple(ended)
-        return Signings(signed, withheld, keys, told, remarks, ended_ones, now, until)
+        unreadable = tuple(
+            StateFileProblem(str(Path(directory.path.name, name)), "unreadable", message)
+            for name, message in directory.unreadable.items()
+        )
+        return Signings(signed, withheld, keys, told, remarks, ended_ones, now, until, unreadable)
 
     def _find(
         self, config: Config, directory: KeyDirectory, holder: Holder, now: int

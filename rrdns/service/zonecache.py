@@ -22,6 +22,7 @@ from rrdns.service.reloads import Reloads
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.sources.reading import Stamp
 from rrdns.sources.zonefiles import Known, KnownFile
+from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 from rrdns.store.zonecache import MadeZone, ZoneCacheFile
 
@@ -55,6 +56,11 @@ class ZoneCache(Part):
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)
             self._saver.note_change()
+            guard(file.path).rewrite = self._rewrite
+
+    def _rewrite(self) -> None:
+        self._kept, self._seen = {}, None
+        self.adopt(self._publisher.config)
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - the reload says what it read
         """Look soon whether other files were read."""

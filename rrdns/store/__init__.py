@@ -1,5 +1,5 @@
 """The files of the state directory, which survive a restart. Each is replaced atomically.
 
 The server starts without a file that is missing, old or broken, and continues if it cannot write
-one. Both are logged.
+one. `guard` reports both, and keeps an unreadable file from being overwritten.
 """

@@ -1,7 +1,6 @@
 """The last accepted configuration with all files that it names: what a start falls back to."""
 
 import json
-import logging
 import os
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
@@ -11,13 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 from rrdns.config.lists.shrinking import Counts
 from rrdns.model.dataclasses import dataclass
-from rrdns.store.jsonfiles import read_json, write_json
+from rrdns.store.guard import guard
+from rrdns.store.jsonfiles import read_json, restored, write_json
 from rrdns.store.lists import ListFiles
 
 if TYPE_CHECKING:
     import zipfile
-
-_log = logging.getLogger("rrdns.store")
 
 _FILE_NAME = "accepted.zip"
 _COUNTS_NAME = "accepted.json"
@@ -64,12 +62,16 @@ def _copy(kept: "zipfile.ZipFile", path: str, name: str) -> float:
         os.close(descriptor)
 
 
+def _counts(document: Mapping[str, Any]) -> Counts:
+    return Counts(*(int(document[each.name]) for each in fields(Counts)))
+
+
 class AcceptedFile:
     """The archive in a state directory."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / _FILE_NAME
-        self._counts_path = directory / _COUNTS_NAME
+        self.counts_path = directory / _COUNTS_NAME
         self._lists = ListFiles(directory)
 
     def save(
@@ -116,21 +118,34 @@ class AcceptedFile:
                 file.flush()
                 os.fsync(file.fileno())
             if still():
-                temporary.replace(self.path)
-                write_json(self._counts_path, {**about, **asdict(counts)})
+                with guard(self.path).writing():
+                    temporary.replace(self.path)
+                write_json(self.counts_path, {**about, **asdict(counts)})
         finally:
             with suppress(OSError):
                 temporary.unlink(missing_ok=True)
+
+    def verify(self) -> None:
+        """Report the files if they are unreadable; most starts have no other need to read them."""
+        restored(self.counts_path, _counts)
+        guard(self.path).load(self._verify_archive)
+
+    def _verify_archive(self) -> None:
+        import zipfile
+
+        with zipfile.ZipFile(self.path) as archive:
+            if archive.testzip() is not None:
+                raise ValueError("a file in the archive is damaged")
+            json.loads(archive.read(_INDEX))
 
     def counts(self, configuration: str) -> Counts | None:
         """Return how much a configuration had; None where that is not known."""
 
         def make(found: dict[str, Any]) -> Counts | None:
-            is_its = found["configuration"] == configuration
-            return Counts(*(int(found[each.name]) for each in fields(Counts))) if is_its else None
+            return _counts(found) if found["configuration"] == configuration else None
 
         try:
-            return read_json(self._counts_path, make)
+            return read_json(self.counts_path, make)
         except (OSError, ValueError):
             return None
 
@@ -139,26 +154,23 @@ class AcceptedFile:
 
         With `some`, only these files are read.
         """
+        return guard(self.path).load(lambda: self._read(configuration, some))
+
+    def _read(self, configuration: str, some: Collection[str] | None) -> Accepted | None:
         import zipfile
 
-        try:
-            found = self.path.stat()
-            with zipfile.ZipFile(self.path) as kept:
-                index = json.loads(kept.read(_INDEX))
-                if index["format"] != _FORMAT or index["configuration"] != configuration:
-                    return None
-                files = {
-                    str(path): (kept.read(name), float(mtime))
-                    for name, (path, mtime) in index["files"].items()
-                    if some is None or path in some
-                }
-            for path, (name, mtime) in index.get("lists", {}).items() if some is None else ():
-                text = self._lists.read(name)
-                if text is not None:
-                    files[path] = (text, float(mtime))
-            return Accepted(found.st_uid, files)
-        except FileNotFoundError:
-            return None
-        except (OSError, ValueError, KeyError, TypeError, zipfile.BadZipFile) as error:
-            _log.warning("event=restore_failed file=%s: %s", self.path, error)
-            return None
+        owner = self.path.stat().st_uid
+        with zipfile.ZipFile(self.path) as kept:
+            index = json.loads(kept.read(_INDEX))
+            if index["format"] != _FORMAT or index["configuration"] != configuration:
+                return None
+            files = {
+                str(path): (kept.read(name), float(mtime))
+                for name, (path, mtime) in index["files"].items()
+                if some is None or path in some
+            }
+        for path, (name, mtime) in index.get("lists", {}).items() if some is None else ():
+            text = self._lists.read(name)
+            if text is not None:
+                files[path] = (text, float(mtime))
+        return Accepted(owner, files)

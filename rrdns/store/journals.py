@@ -1,6 +1,5 @@
 """The journals of the catalog and of whole zones, so that IXFR continues after a restart."""
 
-import logging
 import struct
 from collections.abc import Iterator, Mapping
 from hashlib import blake2b
@@ -11,10 +10,9 @@ from rrdns.model.rrtypes import SOA
 from rrdns.model.transfers import NO_CHANGES, Change, Journal
 from rrdns.model.zones import RRset
 from rrdns.store.files import replace_file
+from rrdns.store.guard import guard
 from rrdns.transfer.differences import Owned, followed
 from rrdns.transfer.primaryversions import Version, pack, unpack
-
-_log = logging.getLogger("rrdns.store")
 
 _FILE_NAME = "journals"
 _FORMAT = b"rrdns journals 1\n"
@@ -33,22 +31,19 @@ class JournalFile:
 
         Without them secondaries take whole zones.
         """
-        found: dict[Name, Journal] = {}
-        try:
-            octets = self.path.read_bytes()
-            body = octets[:-_DIGEST_OCTETS]
-            if not octets.startswith(_FORMAT) or octets[len(body) :] != _digest(body):
-                raise ValueError("it is damaged")
-            parts = _parts(body)
-            for name, removed, added in zip(parts, parts, parts, strict=True):
-                change = _change(unpack(removed), unpack(added))
-                found[name] = followed(found.get(name, NO_CHANGES), change)
-        except FileNotFoundError:
-            return {}
-        except (OSError, ValueError) as error:
-            _log.warning("event=restore_failed file=%s: %s", self.path, error)
-            return {}
-        return found
+        return guard(self.path).load(self._read) or {}
+
+    def _read(self) -> dict[Name, Journal]:
+        content = self.path.read_bytes()
+        body = content[:-_DIGEST_OCTETS]
+        if not content.startswith(_FORMAT) or content[len(body) :] != _digest(body):
+            raise ValueError("it is damaged")
+        journals: dict[Name, Journal] = {}
+        parts = _parts(body)
+        for name, removed, added in zip(parts, parts, parts, strict=True):
+            change = _change(unpack(removed), unpack(added))
+            journals[name] = followed(journals.get(name, NO_CHANGES), change)
+        return journals
 
     def save(self, journals: Mapping[Name, Journal]) -> None:
         """Replace the file, as a whole or not at all. Raises OSError."""
@@ -59,7 +54,8 @@ class JournalFile:
                 for part in (name, *(_packed(soa, records) for soa, records in sides)):
                     content += _LENGTH.pack(len(part)) + part
         content += _digest(content)
-        replace_file(self.path, content)
+        with guard(self.path).writing():
+            replace_file(self.path, content)
 
 
 def _packed(soa: bytes, records: tuple[Owned, ...]) -> bytes:

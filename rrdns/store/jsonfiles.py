@@ -1,14 +1,12 @@
 """Files of JSON in the state directory: an object each, with the number of its format."""
 
 import json
-import logging
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeVar
 
 from rrdns.store.files import replace_file
-
-_log = logging.getLogger("rrdns.store")
+from rrdns.store.guard import guard
 
 _FORMAT = 1
 
@@ -17,7 +15,8 @@ T = TypeVar("T")
 
 def write_json(path: Path, document: Mapping[str, Any]) -> None:
     """Replace a file, as a whole or not at all. Raises OSError."""
-    replace_file(path, as_text(document))
+    with guard(path).writing():
+        replace_file(path, as_text(document))
 
 
 def as_text(document: Mapping[str, Any]) -> str:
@@ -43,9 +42,5 @@ def read_json(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
 
 
 def restored(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
-    """Return the same, and None for a broken file, which is logged."""
-    try:
-        return read_json(path, make)
-    except (OSError, ValueError) as error:
-        _log.warning("event=restore_failed file=%s: %s", path, error)
-        return None
+    """Like `read_json`, for a file that can be rebuilt; an unreadable one is reported as None."""
+    return guard(path).load(lambda: read_json(path, make))

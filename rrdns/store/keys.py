@@ -53,6 +53,8 @@ class KeyDirectory:
         self.remarks: dict[Holder, str] = {}
         # And of files that others could read.
         self.exposed: list[str] = []
+        # The errors of needed files that cannot be read, by file name.
+        self.unreadable: dict[str, str] = {}
 
     def read(self, owners: Collection[Name]) -> Mapping[Name, tuple[Key, ...]]:
         """Return the keys of each owner, in the order of their tags; an owner without any has none.
@@ -71,19 +73,20 @@ class KeyDirectory:
         return found
 
     def _read(self, files: Mapping[str, KeyFileName], now: int) -> tuple[Key, ...]:
-        found, errors, is_needed = list[Key](), list[str](), False
+        found, errors, is_needed = list[Key](), dict[str, str](), False
         for name, told in files.items():
             try:
                 found.append(self._known_key(name, told))
                 self._look_at_mode(self.path / f"{name}.private")
                 continue
             except OSError as error:
-                errors.append(f"{error.filename}: {_why_unreadable(error)}")
+                errors[f"{name}.private"] = f"{error.filename}: {_why_unreadable(error)}"
             except ValueError as error:
-                errors.append(f"{self.path / name}.private: {error}")
+                errors[f"{name}.private"] = f"{self.path / name}.private: {error}"
             is_needed |= not self._is_over(name, now)
         if errors and (is_needed or not found):
-            raise KeyFileError("\n".join(errors))
+            self.unreadable |= errors
+            raise KeyFileError("\n".join(errors.values()))
         return tuple(sorted(found, key=lambda key: key.tag))
 
     def _look_at_mode(self, private: Path) -> None:
@@ -162,6 +165,7 @@ class KeyDirectory:
             # Whoever copied the directory as root copied what is in it, too.
             why = _why_unreadable(error, "chown -R")
             message = f"{self.path}: the directory of keys {why}"
+            self.unreadable["."] = message
             raise KeyFileError(message) from error
         # A private key alone counts as well: its name has all that the public file would add.
         found = {Path(name).stem: read_file_name(name) for name in names if name.endswith(_KINDS)}

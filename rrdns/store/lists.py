@@ -1,54 +1,98 @@
 """The last good lists of domains: a file for each source, for use after a restart.
 
-The first line has the source's name; what follows is for others to read. A list is replaced as a
-whole, or a change is written at its end.
+The first line has the source's name, and the second one the length and checksum of the acknowledged
+content, which follows. A list is replaced as a whole, or a change is appended.
 """
 
 import contextlib
 import hashlib
 import os
+import re
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
+from typing import NamedTuple
+from zlib import crc32
 
+from rrdns.config.lists.listlog import check_syntax
+from rrdns.config.lists.origins import API
 from rrdns.process.pieces import read_in_pieces, write_in_pieces
 from rrdns.store.files import replace_file, sync_directory
+from rrdns.store.guard import Guard, guard, release
 
 _DIRECTORY = "sources"
 _FORMAT = b"#rrdns list 1 "
 _LINE_OCTETS = 1000
+# Earlier releases wrote no such line, and read it as a comment.
+_CHECK_LINE = re.compile(rb"#rrdns check (\d{12}) ([0-9a-f]{8})\n")
+
+
+class _Check(NamedTuple):
+    """The length and CRC-32 of a list's content."""
+
+    length: int = 0
+    crc: int = 0
+
+    def extended(self, text: bytes | memoryview) -> "_Check":
+        return _Check(self.length + len(text), crc32(text, self.crc))
+
+    def line(self) -> bytes:
+        # The width is fixed, so that an append can update the line in place.
+        return b"#rrdns check %012d %08x\n" % self
 
 
 class ListFiles:
     """The lists in a state directory. To be used by one thread at a time for each source."""
 
     def __init__(self, directory: Path) -> None:
-        self._directory = directory / _DIRECTORY
-        # Lists whose file may end in a part of a line.
-        self._broken: set[str] = set()
+        self.directory = directory / _DIRECTORY
+        # The files that can take an append: they have a check line, and no torn last line.
+        self._checks: dict[str, _Check] = {}
+
+    def guard(self, source: str) -> Guard:
+        """Return the guard of a source's file."""
+        return guard(self._path(source))
 
     def read(self, source: str) -> bytes | None:
-        """Return the contents of a source's file, None if there is no readable one."""
+        """Return the content of a source's file; None if it is missing, or reported as unreadable.
+
+        Only the list of the API cannot be fetched again.
+        """
+        at_stake = "the domains of the API (some may not be answered)" if source == API else None
+        return self.guard(source).load(lambda: self._read(source), at_stake=at_stake)
+
+    def _read(self, source: str) -> bytes:
+        self._checks.pop(source, None)
+        first, check, content = _split(self._path(source))
+        _verify(source, first, check, content)
+        if check is not None and check.length == len(content):
+            self._checks[source] = check
+        return content
+
+    def salvage(self, source: str) -> bytes:
+        """Return the content of a damaged file without verifying it."""
         try:
-            with self._path(source).open("rb") as file:
-                first = file.readline()
-                # Not cut off a larger text: a copy of many megabytes holds up other threads.
-                rest = read_in_pieces(file)
+            return _split(self._path(source))[2]
         except OSError:
-            return None
-        if not (rest or first).endswith(b"\n"):
-            # A crash left a part of a line, to which nothing may be added.
-            self._broken.add(source)
-        return rest if first == _first_line(source) + b"\n" else None
+            return b""
+
+    def can_append(self, source: str) -> bool:
+        """Return whether the file, as last read or written, can take an append."""
+        return source in self._checks
 
     def beginnings(self) -> dict[str, bytes]:
-        """Return the first line of each list, by the name of its source."""
-        found = {}
+        """Return the first line of each readable list, by the name of its source."""
+        paths: list[Path] = []
         with contextlib.suppress(OSError):
-            for path in self._directory.glob("*.list"):
-                with path.open("rb") as file:
-                    name = file.readline().removeprefix(_FORMAT).decode("utf-8", "replace")
-                    found[name.removesuffix("\n")] = file.readline(_LINE_OCTETS)
-        return found
+            paths += self.directory.glob("*.list")
+        lines = {}
+        for path in paths:
+            with contextlib.suppress(OSError), path.open("rb") as file:
+                first, line = file.readline(), file.readline(_LINE_OCTETS)
+                if first.startswith(_FORMAT):
+                    name = first[len(_FORMAT) :].decode("utf-8", "replace").removesuffix("\n")
+                    has_check = _CHECK_LINE.fullmatch(line)
+                    lines[name] = file.readline(_LINE_OCTETS) if has_check else line
+        return lines
 
     def rename(self, before: str, source: str) -> None:
         """Give a source the list that an earlier release kept under another name.
@@ -63,11 +107,16 @@ class ListFiles:
             if text is not None:
                 self.replace(source, [text])
                 self.note_good({source: good_at})
+                release(old)
                 old.unlink()
 
     def has(self, source: str) -> bool:
-        """Return whether a source has a file."""
-        return self._path(source).exists()
+        """Return whether a source has a file, or may have one in an inaccessible directory."""
+        try:
+            self._path(source).lstat()
+        except OSError as error:
+            return not isinstance(error, FileNotFoundError)
+        return True
 
     def good_at(self, source: str) -> float | None:
         """Return when a source's list was last known to be right, None if there is none."""
@@ -79,63 +128,115 @@ class ListFiles:
     def note_good(self, times: Mapping[str, float]) -> None:
         """Note when lists were last known to be right: it is the time of their files."""
         for source, unix_seconds in times.items():
-            with contextlib.suppress(OSError):
+            with contextlib.suppress(OSError), self.guard(source).writing():
                 os.utime(self._path(source), (unix_seconds, unix_seconds))
 
     def replace(self, source: str, lines: Iterable[bytes]) -> None:
         """Replace a source's file; on return it is on the disk. Raises OSError."""
-        if not self._directory.is_dir():
-            self._directory.mkdir(mode=0o700, exist_ok=True)
-            sync_directory(self._directory.parent)
-        self._broken.add(source)
-        replace_file(self._path(source), b"".join([_first_line(source), b"\n", *lines]))
-        self._broken.discard(source)
+        content = b"".join(lines)
+        check = _Check().extended(content)
+        self._checks.pop(source, None)
+        with self.guard(source).writing(lambda: self._read(source)):
+            if not self.directory.is_dir():
+                self.directory.mkdir(mode=0o700, exist_ok=True)
+                sync_directory(self.directory.parent)
+            self._checks.pop(source, None)
+            replace_file(self._path(source), b"".join([_first_line(source), check.line(), content]))
+            self._checks[source] = check
 
     def append(self, source: str, text: bytes) -> bool:
         """Write whole lines at the end of a source's file; on return they are on the disk.
 
-        Returns whether there is a file to write to; else it has to be replaced. Raises OSError;
+        Returns whether the file can take them; else it has to be replaced. Raises OSError;
         nothing of the text is in the file then, if the disk still allows that.
         """
-        path = self._path(source)
-        if source in self._broken or not self.has(source):
-            return False
-        self._broken.add(source)
-        before = path.stat().st_size
-        try:
-            with path.open("ab") as file:
-                write_in_pieces(file, text)
-                file.flush()
-                os.fsync(file.fileno())
-        except OSError:
-            self._cut(source, before)
-            raise
-        self._broken.discard(source)
+        path, offset = self._path(source), len(_first_line(source))
+        with self.guard(source).writing():
+            before = self._checks.pop(source, None)
+            if before is None or not self.has(source):
+                return False
+            after, size = before.extended(text), path.stat().st_size
+            try:
+                with path.open("rb+") as file:
+                    file.seek(size)
+                    write_in_pieces(file, text)
+                    file.flush()
+                    os.fsync(file.fileno())
+                    # The check line must never be ahead of the content. It needs no sync of its
+                    # own: after a crash, lines beyond the recorded length still count.
+                    os.pwrite(file.fileno(), after.line(), offset)
+            except PermissionError:
+                # The file was read, so it may be replaced.
+                return False
+            except OSError:
+                # A full disk often has room for a part of the text.
+                with contextlib.suppress(OSError), path.open("rb+") as file:
+                    file.truncate(size)
+                    os.fsync(file.fileno())
+                    self._checks[source] = before
+                raise
+            self._checks[source] = after
         return True
 
-    def _cut(self, source: str, octets: int) -> None:
-        """Take back what was written of a change: a full disk has often room for a part of it."""
-        with contextlib.suppress(OSError), self._path(source).open("rb+") as file:
-            file.truncate(octets)
-            os.fsync(file.fileno())
-            self._broken.discard(source)
-
     def forget_others(self, sources: Collection[str]) -> None:
-        """Remove the files of all sources but these."""
-        known = {self._path(source) for source in sources}
+        """Remove the files of all sources but these; damaged files that were set aside stay."""
+        wanted = {self._path(source).stem for source in sources}
         with contextlib.suppress(OSError):
-            for path in self._directory.iterdir():
-                if path not in known:
+            for path in self.directory.iterdir():
+                if path.suffix in (".list", ".tmp") and path.stem not in wanted:
+                    release(path)
                     path.unlink()
 
     def _path(self, source: str) -> Path:
-        return self._directory / f"{hashlib.sha256(source.encode()).hexdigest()[:16]}.list"
+        return _path(self.directory, source)
+
+
+def _path(directory: Path, source: str) -> Path:
+    return directory / f"{hashlib.sha256(source.encode()).hexdigest()[:16]}.list"
 
 
 def _first_line(source: str) -> bytes:
-    return _FORMAT + source.encode("utf-8", "backslashreplace")
+    return _FORMAT + source.encode("utf-8", "backslashreplace") + b"\n"
+
+
+def _split(path: Path) -> tuple[bytes, _Check | None, bytes]:
+    """Return the first line of a file, the values of its check line, and its content."""
+    with path.open("rb") as file:
+        first = file.readline()
+        match = _CHECK_LINE.fullmatch(file.readline(_LINE_OCTETS))
+        if match is None:
+            file.seek(len(first))
+        check = None if match is None else _Check(int(match[1]), int(match[2], 16))
+        # Not cut off a larger text: a copy of many megabytes holds up other threads.
+        return first, check, read_in_pieces(file)
+
+
+def _verify(source: str, first: bytes, check: _Check | None, content: bytes) -> None:
+    """Raise ValueError if the parts of a file are damaged."""
+    if first != _first_line(source):
+        raise ValueError("its first line is damaged" if first else "it is empty")
+    if check is not None:
+        if len(content) < check.length:
+            raise ValueError(f"it is truncated: {check.length - len(content)} bytes are missing")
+        if _Check().extended(memoryview(content)[: check.length]) != check:
+            raise ValueError("its checksum is wrong; after an edit, delete the line #rrdns check")
+    elif content.startswith(b"#rrdns "):
+        raise ValueError("its second line is damaged")
+    # Other lists may be copies of domain files, with any content.
+    if source == API and (check is None or check.length < len(content)):
+        check_syntax(content)
 
 
 def kept_list(directory: str | None, source: str) -> bytes | None:
-    """Return the last good list of a source from a state directory, None if there is none."""
-    return None if directory is None else ListFiles(Path(directory)).read(source)
+    """Return the last good list of a source, None if there is no intact one.
+
+    This reports nothing, because commands call it too, with fewer permissions than the server.
+    """
+    if directory is None:
+        return None
+    try:
+        first, check, content = _split(_path(Path(directory) / _DIRECTORY, source))
+        _verify(source, first, check, content)
+    except (OSError, ValueError):
+        return None
+    return content

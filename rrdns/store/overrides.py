@@ -1,6 +1,5 @@
 """The file of overrides: written before an override is confirmed, read at the start."""
 
-import logging
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -8,10 +7,8 @@ from typing import Any
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.overrides import Place
 from rrdns.selection.select import Overrides
-from rrdns.store.files import set_aside
+from rrdns.store.guard import guard
 from rrdns.store.jsonfiles import read_json, write_json
-
-_log = logging.getLogger("rrdns.store")
 
 # In the year 5138; functions that read times stop at the year 9999.
 _MAX_TIME = 1e11
@@ -42,28 +39,17 @@ class OverrideFile:
         ]
         write_json(self.path, {"overrides": entries})
 
-    def load(self, unix_now: float) -> dict[Place, Override]:
+    def load(self) -> dict[Place, Override]:
         """Return the overrides in the file, including expired ones.
 
-        A file that cannot be parsed is renamed and logged, so that an operator can look at it.
+        If the file is unreadable, there are none, and `save` raises until a later load succeeds.
         """
-        try:
-            return read_json(self.path, _overrides) or {}
-        except (OSError, ValueError) as error:
-            self._set_aside(str(error), unix_now)
-            return {}
-
-    def _set_aside(self, why: str, unix_now: float) -> None:
-        try:
-            where = f"it is now {set_aside(self.path, unix_now)}"
-        except OSError as error:
-            where = f"it cannot be renamed: {error.strerror}"
-        _log.error(
-            "event=overrides_unreadable file=%s: no override is known any more, %s (%s)",
-            self.path,
-            where,
-            why,
+        overrides = guard(self.path).load(
+            lambda: read_json(self.path, _overrides),
+            at_stake="the overrides (drained nodes may be back in the answers)",
+            event="overrides_unreadable",
         )
+        return overrides or {}
 
 
 def _overrides(found: Mapping[str, Any]) -> dict[Place, Override]:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from rrdns.process.aside import aside, in_background
+from rrdns.store.guard import guard
 
 _log = logging.getLogger("rrdns.store")
 
@@ -66,6 +67,7 @@ class Saver(Generic[T]):
         """Write from now on; the last write is at the end."""
         task = asyncio.create_task(self._run(), name=f"save-{self.path.name}")
         stack.push_async_callback(self._finish, task)
+        guard(self.path).rewrite = self.note_change
 
     def note_change(self) -> None:
         """Have the present state written soon."""
@@ -104,6 +106,7 @@ class Saver(Generic[T]):
         if trouble is None:
             self.saved, self._is_open = value, self._changed.is_set()
         before, self.trouble = self.trouble, trouble
+        guard(self.path).write_error = trouble
         if trouble != before:
             self._log(self.path, trouble)
         answered, self._waiting = self._waiting[:count], self._waiting[count:]

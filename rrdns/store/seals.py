@@ -1,14 +1,12 @@
 """The file with the signatures that were made ahead for filtered domains."""
 
-import logging
 from collections.abc import Iterator
 from hashlib import blake2b
 from pathlib import Path
 
 from rrdns.model.seals import LAYOUT_OCTETS, NO_SEALS, Seals
 from rrdns.store.files import replace_file
-
-_log = logging.getLogger("rrdns.store")
+from rrdns.store.guard import guard
 
 FILE_NAME = "seals"
 _FORMAT = b"rrdns seals 1\n"
@@ -25,24 +23,20 @@ class SealFile:
     def load(self, unix_time: int) -> Seals:
         """Return the seals whose signatures are valid at this time and later.
 
-        Without them all is signed anew, so a damaged file is no more than logged.
+        If the file is unreadable, there are none, and all domains are signed again.
         """
-        try:
-            octets = self.path.read_bytes()
-        except FileNotFoundError:
-            return NO_SEALS
-        except OSError as error:
-            _log.warning("event=seals_unreadable file=%s: %s", self.path, error.strerror)
-            return NO_SEALS
-        body = octets[:-_DIGEST_OCTETS]
-        if not octets.startswith(_FORMAT) or octets[len(body) :] != _digest(body):
-            _log.warning(
-                "event=seals_unreadable file=%s: it is damaged; all domains are signed anew",
-                self.path,
-            )
+        body = guard(self.path).load(self._read, event="seals_unreadable")
+        if body is None:
             return NO_SEALS
         records = [record for record in _records(body) if _end(record) > unix_time]
         return Seals.of(records, len(records))
+
+    def _read(self) -> bytes:
+        content = self.path.read_bytes()
+        body = content[:-_DIGEST_OCTETS]
+        if not content.startswith(_FORMAT) or content[len(body) :] != _digest(body):
+            raise ValueError("it is damaged")
+        return body
 
     def save(self, seals: Seals) -> None:
         """Replace the file. Raises OSError."""
@@ -52,7 +46,8 @@ class SealFile:
             content += len(record).to_bytes(_LENGTH_OCTETS, "big")
             content += record
         content += _digest(content)
-        replace_file(self.path, content)
+        with guard(self.path).writing():
+            replace_file(self.path, content)
 
 
 def _digest(body: bytes | bytearray) -> bytes:

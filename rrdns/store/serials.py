@@ -4,11 +4,10 @@ Beside it is a log: one changed zone among a hundred thousand costs a line there
 version of the file, and counts for no other.
 """
 
-import contextlib
 import json
 import os
 import time
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import field
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,7 @@ from typing import Any
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.store.files import replace_file
+from rrdns.store.guard import guard
 from rrdns.store.jsonfiles import as_text, restored
 from rrdns.transfer.serials import Numbered
 
@@ -54,6 +54,7 @@ class SerialFile:
         self._log = directory / "serials.log"
         # What the first line of the log says of the file; None: it has to be written whole.
         self._version: list[float] | None = None
+        self._log_bytes = 0
 
     def save(self, serials: Serials) -> None:
         """Replace the file, as a whole or not at all. Raises OSError."""
@@ -70,12 +71,14 @@ class SerialFile:
         }
         written_at = time.time()
         self._version = None
-        replace_file(
-            self.path,
-            lambda inode: as_text({**content, "inode": inode, "written": written_at}),
-        )
-        self._version = [self.path.stat().st_ino, written_at]
-        self._log.unlink(missing_ok=True)
+        with guard(self.path).writing():
+            replace_file(
+                self.path,
+                lambda inode: as_text({**content, "inode": inode, "written": written_at}),
+            )
+        with guard(self._log).writing():
+            self._log.unlink(missing_ok=True)
+        self._version, self._log_bytes = [self.path.stat().st_ino, written_at], 0
 
     def append(
         self, changed: Serials, removed: Collection[str], returned: Collection[Name]
@@ -87,9 +90,11 @@ class SerialFile:
         """
         if self._version is None:
             return False
-        with contextlib.suppress(FileNotFoundError):
-            if self._log.stat().st_size > max(self.path.stat().st_size, _SHORT_OCTETS):
+        try:
+            if self._log_bytes > max(self.path.stat().st_size, _SHORT_OCTETS):
                 return False
+        except FileNotFoundError:
+            return False
         gone = {to_text(name): serial for name, serial in changed.gone.items()}
         line = {
             "zones": _written(changed.zones) | dict.fromkeys(removed),
@@ -102,21 +107,32 @@ class SerialFile:
             "signing": [_signing(changed.zones), _signing(changed.profiles)],
         }
         version, self._version = self._version, None
-        with self._log.open("ab") as file:
+        with guard(self._log).writing(), self._log.open("ab") as file:
+            if file.tell() != self._log_bytes:
+                # Earlier lines were lost.
+                return False
             begin = "" if file.tell() else f"{json.dumps(version)}\n"
             file.write(f"{begin}{json.dumps(line)}\n".encode())
             file.flush()
             os.fsync(file.fileno())
+            self._log_bytes = file.tell()
         self._version = version
         return True
 
     def load(self) -> Serials:
         """Return what the file has; nothing where it is missing or broken."""
+        # The log needs its guard even if the file is missing or broken.
+        guard(self._log).load(self._read_log)
         return restored(self.path, self._made) or Serials()
 
     def _made(self, found: dict[str, Any]) -> Serials:
-        for line in self._lines([found["inode"], found["written"]]):
-            _follow(found, line)
+        log = guard(self._log)
+        version, *lines = log.load(self._read_log) or [None]
+        if version == [found["inode"], found["written"]]:
+            for line in lines:
+                _follow(found, line)
+        # Without the log, later serials than these may have been served.
+        is_outdated = log.read_error is not None
         catalog = found["catalog"]
         # Older releases wrote none of these.
         floors, signing = found.get("floors", ({}, {})), found.get("signing", (None, None))
@@ -128,20 +144,17 @@ class SerialFile:
             {from_text(name): int(serial) for name, serial in gone.items()},
             {str(name): int(number) for name, number in found.get("members", {}).items()},
             bool(found.get("followed")),
-            bool(found["complete"]),
-            self._is_copy(int(found["inode"]), float(found["written"])),
+            bool(found["complete"]) and not is_outdated,
+            is_outdated or self._is_copy(int(found["inode"]), float(found["written"])),
         )
 
-    def _lines(self, version: list[float]) -> Iterator[dict[str, Any]]:
-        """Yield the lines of the log that belong to this version of the file."""
-        try:
-            first, *lines = self._log.read_bytes().split(b"\n")
-            if json.loads(first) != version:
-                return
-        except (OSError, ValueError):
-            return
-        # A crash leaves a part of the last line. Before the others there is an end of a line.
-        yield from map(json.loads, lines[:-1])
+    def _read_log(self) -> list[Any]:
+        """Return the lines of the log; the first one is the version of the file that it extends."""
+        # A crash may leave a part of the last line.
+        *lines, torn = self._log.read_bytes().split(b"\n")
+        if torn[:1] not in b"[{":
+            raise ValueError("its last line is damaged")
+        return [json.loads(line) for line in lines]
 
     def _is_copy(self, inode: int, written_at: float) -> bool:
         # A restored file is another one in its file system, or was changed after it was written.

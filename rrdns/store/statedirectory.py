@@ -30,8 +30,10 @@ def open_directory(directory: str | None) -> Path | None:
     except OSError as error:
         advice = "create it for this user, or set it to null to keep nothing"
         said = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
-        if isinstance(error, FileNotFoundError | PermissionError) and (
-            directory == DEFAULT_STATE_DIRECTORY
+        if (
+            isinstance(error, FileNotFoundError | PermissionError)
+            and directory == DEFAULT_STATE_DIRECTORY
+            and not _may_hold_state(path)
         ):
             _log.warning("event=nothing_kept: nothing will be kept for a restart: %s", said)
             return None
@@ -40,6 +42,14 @@ def open_directory(directory: str | None) -> Path | None:
     finally:
         _remove(probe)
     return path
+
+
+def _may_hold_state(directory: Path) -> bool:
+    """Return whether a directory has files, or cannot be listed, as after a restore by root."""
+    try:
+        return any(directory.iterdir())
+    except OSError as error:
+        return not isinstance(error, FileNotFoundError)
 
 
 @contextmanager

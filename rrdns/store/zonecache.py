@@ -4,21 +4,16 @@ It is a cache: without it, or where it is damaged, a start takes longer and noth
 of SQLite, because one changed zone costs its own octets.
 """
 
-import logging
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import closing, contextmanager
+from collections.abc import Collection, Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 from zlib import crc32
 
-if TYPE_CHECKING:
-    import sqlite3
-
-_log = logging.getLogger("rrdns.store")
+from rrdns.store.databases import reading, transaction
+from rrdns.store.guard import guard
 
 _FILE_NAME = "zone-files.sqlite"
 _FORMAT = 3
-_BUSY_SECONDS = 5.0
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS about (text TEXT)",
     "CREATE TABLE IF NOT EXISTS zones (file TEXT PRIMARY KEY, apex BLOB, octets BLOB, digest BLOB,"
@@ -53,45 +48,28 @@ class ZoneCacheFile:
 
     def load(self) -> tuple[str, list[MadeZone]]:
         """Return what was saved; nothing of it where a part is damaged."""
-        import sqlite3
+        return guard(self.path).load(self._read) or ("", [])
 
-        try:
-            if not self.path.exists():
+    def _read(self) -> tuple[str, list[MadeZone]]:
+        with reading(self.path) as (database, version):
+            if version != _FORMAT:
+                # The cache of another release is useless, but not damaged.
                 return "", []
-            with closing(sqlite3.connect(f"{self.path.as_uri()}?mode=rw", uri=True)) as database:
-                (version,) = database.execute("PRAGMA user_version").fetchone()
-                if version != _FORMAT:
-                    return "", []
-                (about,) = database.execute("SELECT text FROM about").fetchone()
-                found = []
-                for *values, checksum in database.execute("SELECT * FROM zones"):
-                    zone = MadeZone(*values)
-                    if zone.checksum() != checksum:
-                        raise sqlite3.DatabaseError(f"the zone of {zone.file} is damaged")
-                    found.append(zone)
-                return about, found
-        except (sqlite3.Error, OSError, TypeError, ValueError, AttributeError) as error:
-            _log.warning("event=restore_failed file=%s: %s", self.path, error)
-            return "", []
+            (about,) = database.execute("SELECT text FROM about").fetchone()
+            zones = []
+            for *values, checksum in database.execute("SELECT * FROM zones"):
+                zone = MadeZone(*values)
+                if zone.checksum() != checksum:
+                    raise ValueError(f"the zone of {zone.file} is damaged")
+                zones.append(zone)
+            return about, zones
 
     def save(self, about: str, new: Iterable[MadeZone], gone: Collection[str] | None) -> None:
         """Drop the zones of the files in `gone` (None: all), and write down new ones.
 
         Raises OSError.
         """
-        import sqlite3
-
-        try:
-            self._save(about, new, gone)
-        except sqlite3.OperationalError as error:
-            raise OSError(None, str(error)) from error
-        except sqlite3.DatabaseError as error:
-            # It is damaged. The next start reads the files.
-            self.path.unlink(missing_ok=True)
-            raise OSError(None, str(error)) from error
-
-    def _save(self, about: str, new: Iterable[MadeZone], gone: Collection[str] | None) -> None:
-        with self._open() as database:
+        with transaction(self.path, _TABLES, _FORMAT) as database:
             if gone is None:
                 database.execute("DELETE FROM zones")
             else:
@@ -103,13 +81,3 @@ class ZoneCacheFile:
             database.executemany(
                 "INSERT OR REPLACE INTO zones VALUES (?, ?, ?, ?, ?, ?, ?)", values
             )
-
-    @contextmanager
-    def _open(self) -> Iterator["sqlite3.Connection"]:
-        import sqlite3
-
-        with closing(sqlite3.connect(self.path, timeout=_BUSY_SECONDS)) as database, database:
-            for table in _TABLES:
-                database.execute(table)
-            database.execute(f"PRAGMA user_version = {_FORMAT}")
-            yield database

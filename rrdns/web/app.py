@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from rrdns.model.state_files import StateFileProblem
 from rrdns.web import audit as audit_module
 from rrdns.web import page
 from rrdns.web.domains import DomainBackend, add_domain_routes
@@ -40,6 +41,10 @@ class Backend(Protocol):
     @property
     def ready(self) -> bool:
         """Whether answers are served, with the domains of all lists."""
+        ...
+
+    def state_files(self) -> tuple[StateFileProblem, ...]:
+        """Return the problems with state files."""
         ...
 
     def troubles(self) -> tuple[str, ...]:
@@ -142,6 +147,10 @@ class _Pages:
         return text_reply("".join(f"{trouble}\n" for trouble in troubles), status=503)
 
     async def readyz(self, _: Request) -> Reply:
+        # A full disk loses nothing while the server runs, so it is no reason to withhold queries.
+        damaged = [each for each in self._backend.state_files() if each.problem != "unwritable"]
+        if damaged:
+            return text_reply("".join(f"{each.message}\n" for each in damaged), status=503)
         if self._backend.ready:
             return text_reply("ok\n")
         text = "answers are not served yet, or a list of domains never came: see rrdns status\n"

@@ -1,6 +1,5 @@
-"""Overrides and the disk: kills in the middle of a write, full and read-only disks, torn files."""
+"""Overrides and the disk: kills in the middle of a write, full and read-only disks."""
 
-import json
 import random
 import threading
 from collections.abc import Mapping
@@ -86,27 +85,6 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
         "accepted.json", "accepted.tmp", "accepted.zip", "health.json", "health.tmp",
         "overrides.json", "overrides.tmp", "serials.json", "serials.tmp",
     }  # fmt: skip
-
-
-@pytest.mark.parametrize(
-    "content",
-    [b"", b'{"format": 1, "overrides": [{"node": "no', b"\0" * 64],
-    ids=["empty", "torn", "zeros"],
-)
-def test_a_torn_or_foreign_file_is_set_aside(
-    path: Path, state: Path, port: int, content: bytes
-) -> None:
-    state.mkdir()
-    (state / "overrides.json").write_bytes(content)
-    with serving(path) as server:
-        server.wait_for_output("event=overrides_unreadable")
-        (aside,) = state.glob("overrides.json.bad-*")
-        server.wait_for_output(str(aside))
-        assert aside.read_bytes() == content
-        control = Control(path.parent / "control.sock")
-        assert control.put("node1", "down")["kept"] is True
-        assert Dig("127.0.0.1", port).addresses(MX1) == ALL - {"192.0.2.1"}
-    assert json.loads((state / "overrides.json").read_text())["overrides"][0]["node"] == "node1"
 
 
 def test_a_full_disk_stops_nothing_and_is_told(path: Path, state: Path, port: int) -> None:

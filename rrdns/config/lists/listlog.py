@@ -16,6 +16,9 @@ from rrdns.model.zones import Profile
 
 _MARK = re.compile(rb"^([+*-][^\n]*)\n", re.MULTILINE)
 _END_OF_THE_WHOLE = b"*\n"
+_BAD_LINE = re.compile(
+    rb"^(?!(?:[\w-]+(?:\.[\w-]+)+|\+[^\0-\x1f]+|[*-]|#of \w*)\n)[^\n]*\n", re.MULTILINE
+)
 # What stands before the first mark is a comment.
 _SOURCE = b"#of "
 # Changes may take this part of a text, before it is written anew.
@@ -56,6 +59,16 @@ def change_text(put: Mapping[Name, Profile], drop: Collection[Name]) -> bytes:
     if drop:
         lines += [b"-\n", *as_lines(drop)]
     return b"".join(lines)
+
+
+def check_syntax(text: bytes) -> None:
+    """Raise ValueError if a text is damaged; a last line that a crash cut off is no damage."""
+    if bad := _BAD_LINE.search(text):
+        raise ValueError(f"a line is damaged: {bad[0][:40]!r}")
+    if b"\n" + _END_OF_THE_WHOLE not in text and not text.startswith(_END_OF_THE_WHOLE):
+        raise ValueError("it is truncated: the line * is missing")
+    if not text.startswith((_SOURCE, b"+", _END_OF_THE_WHOLE)):
+        raise ValueError("its first domains have no profile")
 
 
 def read_list(text: bytes, profiles: Mapping[str, Profile]) -> tuple[DomainMap, int]:

@@ -77,6 +77,9 @@ class FakeBackend:
     def ready(self) -> bool:
         return self.now.ready
 
+    def state_files(self):
+        return self.now.state_files
+
     def troubles(self) -> tuple[str, ...]:
         return self.now.troubles
 

@@ -25,7 +25,12 @@ async def test_many_files_are_not_copied_again_at_once(monkeypatch: pytest.Monke
 
     publisher: Any = SimpleNamespace(config=SimpleNamespace(path="rrdns.yaml"))
     state_directory: Any = SimpleNamespace(
-        file=lambda _: SimpleNamespace(save=save, path=Path("accepted.zip"))
+        file=lambda _: SimpleNamespace(
+            save=save,
+            verify=lambda: None,
+            path=Path("accepted.zip"),
+            counts_path=Path("accepted.json"),
+        )
     )
     reloads: Any = SimpleNamespace(
         state=SimpleNamespace(stale=False), settled=settled, counts=None, broken_zones={}
@@ -59,7 +64,9 @@ async def test_a_copy_that_fails_is_made_again(
         pass
 
     publisher: Any = SimpleNamespace(config=SimpleNamespace(path="rrdns.yaml"))
-    file = SimpleNamespace(save=save, path=Path("accepted.zip"))
+    file = SimpleNamespace(
+        save=save, verify=lambda: None, path=Path("accepted.zip"), counts_path=Path("accepted.json")
+    )
     state_directory: Any = SimpleNamespace(file=lambda _: file)
     reloads: Any = SimpleNamespace(
         state=SimpleNamespace(stale=False),

@@ -77,7 +77,7 @@ class Stage:
     @property
     def kept(self) -> Overrides:
         """What a restart would find."""
-        return OverrideFile(self.disk.path.parent).load(time.time())
+        return OverrideFile(self.disk.path.parent).load()
 
 
 @contextlib.asynccontextmanager
@@ -240,7 +240,7 @@ async def test_the_last_try_is_at_the_end(tmp_path: Path) -> None:
         stage.disk.trouble = OSError(errno.EROFS, "Read-only file system")
         await stage.owner.carry_out(DOWN, ROLES)
         stage.disk.trouble = None
-    assert set(OverrideFile(tmp_path).load(time.time())) == {PLACE}
+    assert set(OverrideFile(tmp_path).load()) == {PLACE}
 
 
 async def test_a_disk_that_hangs_holds_up_no_override(

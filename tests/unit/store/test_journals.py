@@ -38,4 +38,4 @@ def test_a_damaged_file_is_as_good_as_none(
     for damaged in (octets, b"", b"rrdns journals 1\n"):
         file.path.write_bytes(damaged)
         assert file.load() == {}
-    assert caplog.text.count("event=restore_failed") == 3
+    assert caplog.text.count("event=restore_failed") == 1

@@ -106,3 +106,59 @@ def test_nothing_is_added_to_a_part_of_a_line(files: ListFiles, tmp_path: Path) 
     restarted = ListFiles(tmp_path)
     assert restarted.read("one") == b"one\ntw"
     assert not restarted.append("one", b"three\n")
+
+
+WHOLE = b"#of \n+default\none.test\n*\n"
+
+
+def api_file(directory: Path) -> Path:
+    files = ListFiles(directory)
+    files.replace("api", [WHOLE])
+    for name in (b"two", b"three", b"four"):
+        assert files.append("api", b"+default\n%s.test\n" % name)
+    return files.guard("api").path
+
+
+def test_a_cut_at_any_byte_is_noticed(tmp_path: Path) -> None:
+    content = api_file(tmp_path).read_bytes()
+    for length in range(len(content)):
+        state = tmp_path / str(length)
+        (state / "sources").mkdir(parents=True)
+        files = ListFiles(state)
+        files.guard("api").path.write_bytes(content[:length])
+        assert files.read("api") is None, length
+        with pytest.raises(OSError, match="cannot read"):
+            files.replace("api", [WHOLE])
+
+
+def test_a_name_that_became_another_valid_one_is_noticed(tmp_path: Path) -> None:
+    path = api_file(tmp_path)
+    path.write_bytes(path.read_bytes().replace(b"three", b"threw"))
+    assert ListFiles(tmp_path).read("api") is None
+
+
+@pytest.mark.parametrize("tail", [b"+def", b"+default\nfive.te", b"+default\nfive.test\n", b"\0\0"])
+def test_an_append_that_a_crash_interrupted_is_no_damage(tmp_path: Path, tail: bytes) -> None:
+    path = api_file(tmp_path)
+    path.write_bytes(path.read_bytes() + tail)
+    assert ListFiles(tmp_path).read("api").endswith(b"four.test\n" + tail)
+
+
+@pytest.mark.parametrize(
+    ("content", "is_intact"),
+    [
+        (b"*\n", True),
+        (b"+default\none.test\n*\n-\none.test\n+other\nxn--bcher-kva.test\ntw", True),
+        (WHOLE, True),
+        (b"", False),
+        (b"#of \n+default\none.test\n", False),
+        (b"#of \n+default\no\0\0.test\n*\n", False),
+        (b"one.test\n*\n", False),
+    ],
+)
+def test_a_list_of_a_release_without_checksums(
+    files: ListFiles, content: bytes, is_intact: bool
+) -> None:
+    files.directory.mkdir()
+    files.guard("api").path.write_bytes(b"#rrdns list 1 api\n" + content)
+    assert files.read("api") == (content if is_intact else None)

@@ -26,13 +26,13 @@ ENTRY: dict[str, Any] = {
 
 def test_overrides_are_read_as_they_were_written(tmp_path: Path) -> None:
     file = OverrideFile(tmp_path)
-    assert file.load(NOW) == {}
+    assert file.load() == {}
     file.save(OVERRIDES)
-    assert OverrideFile(tmp_path).load(NOW) == OVERRIDES
+    assert OverrideFile(tmp_path).load() == OVERRIDES
     # Which one still holds is not the file's business.
-    assert file.load(NOW + 86400) == OVERRIDES
+    assert file.load() == OVERRIDES
     file.save({})
-    assert file.load(NOW) == {}
+    assert file.load() == {}
     assert [path.name for path in tmp_path.iterdir()] == ["overrides.json"]
 
 
@@ -42,7 +42,7 @@ def document(**changes: Any) -> bytes:
 
 def test_the_entry_that_bad_ones_are_made_of_is_good(tmp_path: Path) -> None:
     (tmp_path / "overrides.json").write_bytes(document())
-    assert set(OverrideFile(tmp_path).load(NOW)) == {("server1", None)}
+    assert set(OverrideFile(tmp_path).load()) == {("server1", None)}
 
 
 @pytest.mark.parametrize(
@@ -78,39 +78,19 @@ def test_the_entry_that_bad_ones_are_made_of_is_good(tmp_path: Path) -> None:
         b" " * (16 * 1024 * 1024 + 1),
     ],
 )
-def test_a_torn_or_foreign_file_is_told_of_and_set_aside(
+def test_a_torn_or_foreign_file_is_logged_and_not_overwritten(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, content: bytes
 ) -> None:
     path = tmp_path / "overrides.json"
     path.write_bytes(content)
-    assert OverrideFile(tmp_path).load(NOW) == {}
+    assert OverrideFile(tmp_path).load() == {}
     (record,) = caplog.records
     assert record.levelno == logging.ERROR
-    (aside,) = tmp_path.iterdir()
-    assert aside.name == "overrides.json.bad-20251124T160000Z"
-    assert aside.read_bytes() == content
     assert str(path) in record.getMessage()
-    assert str(aside) in record.getMessage()
-    # And the next one is written as if nothing had been.
+    with pytest.raises(OSError, match="cannot read"):
+        OverrideFile(tmp_path).save(OVERRIDES)
+    assert path.read_bytes() == content
+    path.unlink()
+    assert OverrideFile(tmp_path).load() == {}
     OverrideFile(tmp_path).save(OVERRIDES)
-    assert OverrideFile(tmp_path).load(NOW) == OVERRIDES
-
-
-def test_what_is_no_file_is_set_aside_too(tmp_path: Path) -> None:
-    (tmp_path / "overrides.json").mkdir()
-    file = OverrideFile(tmp_path)
-    assert file.load(NOW) == {}
-    file.save(OVERRIDES)
-    assert file.load(NOW) == OVERRIDES
-
-
-def test_one_that_cannot_be_set_aside_is_told_of(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    def rename(self: Path, target: Path) -> Path:
-        raise OSError(30, "Read-only file system")
-
-    (tmp_path / "overrides.json").write_bytes(b"torn")
-    monkeypatch.setattr(Path, "rename", rename)
-    assert OverrideFile(tmp_path).load(NOW) == {}
-    assert "cannot be renamed: Read-only file system" in caplog.text
+    assert OverrideFile(tmp_path).load() == OVERRIDES

@@ -31,7 +31,7 @@ def test_a_damaged_file_is_of_no_use(tmp_path: Path, caplog: pytest.LogCaptureFi
     for damaged in (octets, b"", b"rrdns seals 1\n"):
         (tmp_path / "seals").write_bytes(damaged)
         assert not file.load(0)
-    assert caplog.text.count("it is damaged; all domains are signed anew") == 3
+    assert caplog.text.count("(it is damaged)") == 1
     (tmp_path / "seals").unlink()
     (tmp_path / "seals").mkdir()
     assert not file.load(0)

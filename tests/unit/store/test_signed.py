@@ -1,4 +1,4 @@
-"""The memory of what is signed: kept, and set aside where it is damaged."""
+"""The memory of what is signed: kept, and left in place if it is damaged."""
 
 from pathlib import Path
 
@@ -17,18 +17,13 @@ def test_what_is_signed_is_remembered(tmp_path: Path) -> None:
     assert file.load() == {ZONE, "default"}
 
 
-def test_a_damaged_memory_is_set_aside(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+def test_a_damaged_file_is_not_overwritten(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    (tmp_path / "dnssec.json").write_text("{")
-    assert SignedFile(tmp_path).load() == frozenset()
-    assert "it is now" in caplog.text
-    assert [path.name.startswith("dnssec.json.bad-") for path in tmp_path.iterdir()] == [True]
-    (tmp_path / "dnssec.json").write_text("{")
-
-    def refuse(*_: object) -> None:
-        raise OSError(30, "Read-only file system")
-
-    monkeypatch.setattr(Path, "rename", refuse)
-    assert SignedFile(tmp_path).load() == frozenset()
-    assert "cannot be renamed" in caplog.text
+    file = SignedFile(tmp_path)
+    file.path.write_text("{")
+    assert file.load() == frozenset()
+    assert "event=signed_zones_unreadable" in caplog.text
+    with pytest.raises(OSError, match="cannot read"):
+        file.save(frozenset({ZONE}))
+    assert file.path.read_text() == "{"

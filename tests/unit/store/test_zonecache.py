@@ -30,9 +30,9 @@ def test_a_damaged_file_is_as_none(tmp_path: Path, caplog: pytest.LogCaptureFixt
     file.path.write_bytes(b"no database at all" * 100)
     assert file.load() == ("", [])
     assert "event=restore_failed" in caplog.text
-    with pytest.raises(OSError, match="not a database"):
-        file.save("one", [SHOP], None)
     file.save("one", [SHOP], None)
+    (copy,) = tmp_path.glob("*.bad-*")
+    assert copy.read_bytes() == b"no database at all" * 100
     assert file.load() == ("one", [SHOP])
 
 
