@@ -52,7 +52,7 @@ class Guard:
         self.read_error: str | None = None
         self._lock = threading.RLock()
         self._read: Callable[[], object] | None = None
-        self._event = "restore_failed"
+        self._log_event = "event=restore_failed"
         # Set while the file is the only copy of its content: what is lost without it.
         self._at_stake: str | None = None
         # The file after this process last read or wrote it.
@@ -72,7 +72,7 @@ class Guard:
         read: Callable[[], T],
         *,
         at_stake: str | None = None,
-        event: str = "restore_failed",
+        log_event: str = "event=restore_failed",
     ) -> T | None:
         """Return the result of `read`, or None if the file is missing or `read` raises.
 
@@ -81,7 +81,7 @@ class Guard:
         write. `read` is called again whenever another program has changed the file.
         """
         with self._lock:
-            self._read, self._event = read, event
+            self._read, self._log_event = read, log_event
             self._needs_reread = False
             stamp = _stamp(self.path)
             try:
@@ -136,7 +136,7 @@ class Guard:
             self.read_error = cause
             level = logging.ERROR if self.is_blocked else logging.WARNING
             message = self._unreadable_message()
-            _log.log(level, "event=%s file=%s: %s", self._event, self.path, message)
+            _log.log(level, "%s file=%s: %s", self._log_event, self.path, message)
 
     def problems(self, name: str) -> Iterator[StateFileProblem]:
         """Yield the file's problems under this name; does not block."""

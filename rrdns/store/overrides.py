@@ -47,7 +47,7 @@ class OverrideFile:
         overrides = guard(self.path).load(
             lambda: read_json(self.path, _overrides),
             at_stake="the overrides (drained nodes may be back in the answers)",
-            event="overrides_unreadable",
+            log_event="event=overrides_unreadable",
         )
         return overrides or {}
 

@@ -25,7 +25,7 @@ class SealFile:
 
         If the file is unreadable, there are none, and all domains are signed again.
         """
-        body = guard(self.path).load(self._read, event="seals_unreadable")
+        body = guard(self.path).load(self._read, log_event="event=seals_unreadable")
         if body is None:
             return NO_SEALS
         records = [record for record in _records(body) if _end(record) > unix_time]

@@ -21,7 +21,7 @@ class SignedFile:
         signed = guard(self.path).load(
             lambda: memory.read_memory(self.path.read_bytes()),
             at_stake="the list of signed zones (a lost key would go unnoticed)",
-            event="signed_zones_unreadable",
+            log_event="event=signed_zones_unreadable",
         )
         return signed or frozenset()
 

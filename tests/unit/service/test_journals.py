@@ -100,7 +100,7 @@ async def test_a_disk_that_is_full_is_told_once(
     monkeypatch.setattr(journals, "_PAUSE_SECONDS", 0.01)
     monkeypatch.setattr(saver, "_RETRY_SECONDS", 0.01)
     caplog.set_level("INFO")
-    file = path.parent / "state/journals"
+    file = path.parent / "state/journals.tmp"
     file.mkdir()
     async with running(path) as publisher:
         await change(path, publisher)

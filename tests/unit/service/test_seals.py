@@ -178,10 +178,10 @@ async def test_seals_that_the_disk_did_not_take_are_written_later(world, monkeyp
     monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.01)
     caplog.set_level("INFO")
     file = world.directory / "seals"
-    file.mkdir()
+    file.with_suffix(".tmp").mkdir()
     await world.start()
     await until(lambda: f"event=save_failed file={file}:" in caplog.text)
-    file.rmdir()
+    file.with_suffix(".tmp").rmdir()
     await until(lambda: f"event=save_works_again file={file}" in caplog.text)
     assert len(module.SealFile(world.directory).load(0)) == len(NAMES)
     assert caplog.text.count(f"event=save_failed file={file}:") == 1

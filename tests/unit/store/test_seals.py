@@ -35,5 +35,5 @@ def test_a_damaged_file_is_of_no_use(tmp_path: Path, caplog: pytest.LogCaptureFi
     (tmp_path / "seals").unlink()
     (tmp_path / "seals").mkdir()
     assert not file.load(0)
-    with pytest.raises(IsADirectoryError):
-        file.save(NO_SEALS)
+    file.save(NO_SEALS)
+    assert [path.is_dir() for path in tmp_path.glob("seals.bad-*")] == [True]

@@ -34,6 +34,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
         "secondaries": [],
         "other_servers": [],
         "signed_zones": [],
+        "state_files": [],
         "answers": {"digest": ""},
         "nodes": [
             {

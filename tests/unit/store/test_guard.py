@@ -1,0 +1,89 @@
+"""The guard of a state file: what it reports, preserves and asks of the file's owner."""
+
+import errno
+import json
+from pathlib import Path
+
+import pytest
+
+from rrdns.store.guard import UnreadableFileError, guard, problems_in
+from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.serials import SerialFile, Serials
+from rrdns.store.statedirectory import open_directory
+
+
+def problems(directory):
+    return [(each.file, each.problem) for each in problems_in(directory)]
+
+
+def test_a_damaged_file_is_reported_until_its_copy_is_removed(tmp_path):
+    path = tmp_path / "a.json"
+    path.write_text("damaged")
+    assert restored(path, dict) is None
+    assert problems(tmp_path) == [("a.json", "unreadable")]
+    write_json(path, {"a": 1})
+    assert problems(tmp_path) == [("a.json", "set_aside")]
+    (copy,) = tmp_path.glob("a.json.bad-*")
+    assert copy.read_text() == "damaged"
+    copy.unlink()
+    guard(path).inspect()
+    assert problems(tmp_path) == []
+
+
+def test_a_file_that_cannot_be_renamed_is_not_overwritten(tmp_path, monkeypatch):
+    def refuse(*_):
+        raise OSError(errno.EROFS, "Read-only file system")
+
+    path = tmp_path / "a.json"
+    path.write_text("damaged")
+    restored(path, dict)
+    monkeypatch.setattr(Path, "rename", refuse)
+    with pytest.raises(UnreadableFileError):
+        write_json(path, {})
+    assert path.read_text() == "damaged"
+
+
+def test_a_dangling_link_is_not_a_missing_file(tmp_path):
+    path = tmp_path / "a.json"
+    path.symlink_to(tmp_path / "unmounted/a.json")
+    guard(path).load(lambda: json.loads(path.read_text()), at_stake="all")
+    assert problems(tmp_path) == [("a.json", "unreadable")]
+
+
+@pytest.mark.parametrize(
+    ("change", "rewrites"),
+    [(Path.touch, 0), (Path.unlink, 1), (lambda path: path.write_text(""), 1)],
+    ids=["touched", "removed", "emptied"],
+)
+async def test_the_owner_rewrites_a_lost_file_once(tmp_path, change, rewrites):
+    path, calls = tmp_path / "a.json", []
+    restored(path, dict)
+    write_json(path, {})
+    guard(path).rewrite = lambda: calls.append(path)
+    change(path)
+    for _ in range(2):
+        guard(path).inspect()
+        await guard(path).follow_up()
+    assert len(calls) == rewrites
+
+
+@pytest.mark.parametrize(("tail", "is_damaged"), [(b'{"zon', False), (b"\0\0\0\n", True)])
+def test_the_serials_are_used_without_a_damaged_log(tmp_path, tail, is_damaged):
+    file = SerialFile(tmp_path)
+    file.save(Serials(catalog=(7, 1)))
+    assert file.append(Serials(catalog=(8, 1)), (), ())
+    with (tmp_path / "serials.log").open("ab") as log:
+        log.write(tail)
+    serials = SerialFile(tmp_path).load()
+    assert (serials.catalog[0], serials.is_copy) == ((7, True) if is_damaged else (8, False))
+    assert problems(tmp_path) == [("serials.log", "unreadable")] * is_damaged
+
+
+def test_the_default_directory_of_another_user_is_not_taken_for_empty(tmp_path, monkeypatch):
+    def refuse(*_):
+        raise PermissionError(errno.EACCES, "Permission denied")
+
+    (tmp_path / "overrides.json").touch()
+    monkeypatch.setattr("rrdns.store.statedirectory.DEFAULT_STATE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(Path, "write_bytes", refuse)
+    assert open_directory(str(tmp_path)) == tmp_path
