@@ -68,6 +68,8 @@ class CommandModel(Model):
 
 def switchable(value: Any, read: Read) -> Any:
     """Read a mapping, or true for its defaults, or false (as None) to turn the check off."""
+    if value is None:
+        raise ValueError("is empty: write true, false, or a mapping of keys and values")
     if isinstance(value, Scalar) and value.kind == "bool":
         return read({}) if scalars.boolean(value) else None
     return read(value)

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from rrdns.health.slowdown import next_slowdown, slowed_seconds
-from rrdns.health.state import CheckState, TargetState, new_state, with_fast_verdict
+from rrdns.health.state import CheckState, TargetState, lapse_seconds, new_state, with_fast_verdict
 from rrdns.health.transaction import PHASES
 from rrdns.model.targets import (
     Caution,
@@ -155,6 +155,16 @@ def next_slow_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettin
     if kind is CheckKind.TRANSACTION and check.verdict is state.verdict is Verdict.UP:
         return min(interval, _CONFIRM_SECONDS)
     return min(interval, settings.fast_interval_seconds)
+
+
+def noticing_seconds(settings: ProbeSettings) -> float:
+    """Return how much later than another server this one may change its verdict on a target."""
+    seconds = [0.0 if settings.check is Check.NONE else lapse_seconds(settings)]
+    for check in (settings.transaction, settings.agent, settings.command):
+        if check is not None:
+            interval = check.interval_seconds or settings.interval_seconds
+            seconds.append(interval + settings.fall * check.timeout_seconds)
+    return max(seconds)
 
 
 def failures(state: TargetState) -> list[Failure]:

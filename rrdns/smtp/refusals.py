@@ -1,4 +1,4 @@
-"""Recognizes temporary refusals that concern the checker and say nothing about the node.
+"""Recognizes refusals that concern the checker and say nothing about the node.
 
 SMTP has no reply code for them, so they are recognized by the texts of common servers.
 """
@@ -23,7 +23,7 @@ _GREYLISTING: Final = pattern(r"gr[ae]y.?list|^4\.2\.0 |not yet authorized", re.
 
 def is_rate_limit(code: int, text: str) -> bool:
     """Return whether a reply limits the rate or the connections of this client."""
-    return code // 100 == 4 and _RATE_LIMIT.search(text) is not None
+    return code >= 400 and _RATE_LIMIT.search(text) is not None
 
 
 def is_greylisting(code: int, text: str) -> bool:

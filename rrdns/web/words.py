@@ -47,6 +47,15 @@ def result_text(last: dict[str, Any]) -> str:
     return " ".join(words)
 
 
+def checks_text(node: Mapping[str, Any]) -> str:
+    """Return a node's warnings and what its slower checks tested, or "" if there is neither."""
+    words = [f"warning: {each['check']} {each['warning']}" for each in node.get("warnings", ())]
+    if node.get("tested") and node["checks"].keys() - {"fast"}:
+        steps = [step for step in node["tested"] if step not in ("tcp", "banner")]
+        words.append(f"passed: {' '.join(steps or node['tested'])}")
+    return "; ".join(words)
+
+
 def warning_text(warning: Mapping[str, str]) -> str:
     """Return a warning about a check, from its entry in the status."""
     return f"{warning['check']} check: {warning['warning']}: {warning['text']}"

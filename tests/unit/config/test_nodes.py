@@ -6,7 +6,7 @@ from pathlib import Path
 from support.worlds.configurations import BASE, load_text
 
 from rrdns.model.index import targets_of
-from rrdns.model.targets import Check, ProbeSettings
+from rrdns.model.targets import Check, ProbeSettings, TransactionSettings
 
 
 def test_health_is_overridden_key_by_key(tmp_path: Path) -> None:
@@ -27,12 +27,14 @@ nodes:
         source_ipv4="192.0.2.1",
         source_ipv6="2001:db8::1",
         helo="xn--bcher-kva.example",
+        transaction=TransactionSettings(is_implicit=True),
     )
     first, second = (node.roles["primary"][0].settings for node in config.nodes)
     assert config.probe_defaults == first == base
     assert second == dataclasses.replace(
         base,
         check=Check.NONE,
+        transaction=None,
         fall=1,
         connect_timeout_seconds=0.25,
         source_ipv6=None,

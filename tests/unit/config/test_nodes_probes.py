@@ -8,7 +8,16 @@ from support.worlds.configurations import load_text
 
 from rrdns.model.errors import ConfigError
 from rrdns.model.index import targets_of
-from rrdns.model.targets import Check, Dane, ProbeSettings, ProxyProtocol, Target
+from rrdns.model.targets import (
+    AgentSettings,
+    Check,
+    CommandSettings,
+    Dane,
+    ProbeSettings,
+    ProxyProtocol,
+    Target,
+    TransactionSettings,
+)
 from rrdns.sources.files import load
 
 # key -> what is written, the field of ProbeSettings, its value
@@ -27,6 +36,9 @@ SETTINGS = {
     "verify": ("true", "verify", True),
     "dane": ("require", "dane", Dane.REQUIRE),
     "proxy_protocol": ("v2", "proxy_protocol", ProxyProtocol.V2),
+    "transaction": ("{interval: 1m}", "transaction", TransactionSettings(interval_seconds=60)),
+    "agent": ("{port: 99}", "agent", AgentSettings(port=99)),
+    "command": ("[/bin/true]", "command", CommandSettings(("/bin/true",))),
     "source": ("{ipv4: 192.0.2.9}", "source_ipv4", "192.0.2.9"),
     "source ": ('{ipv6: "2001:db8::9"}', "source_ipv6", "2001:db8::9"),
 }
@@ -60,7 +72,7 @@ def test_every_setting_is_tried() -> None:
 @pytest.mark.parametrize("key", SETTINGS)
 def test_a_setting_at_each_place(key: str, tmp_path: Path) -> None:
     text, field, value = SETTINGS[key]
-    default = getattr(ProbeSettings(), field)
+    default = getattr(ProbeSettings(transaction=TransactionSettings(is_implicit=True)), field)
     assert value != default
     mine = f"{{{key.strip()}: {text}}}"
     node, host = written(tmp_path, health=mine)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config import schema, transferschema
+from rrdns.config import schema, slow_checks, transferschema
 from rrdns.config.alerts import AlertsModel, HookModel
 from rrdns.config.models import Model
 from rrdns.config.schema import MtaStsModel
@@ -23,6 +23,9 @@ SECTIONS: dict[str, type[Model]] = {
     "`limits`": schema.LimitsModel,
     "`health`": schema.HealthModel,
     "`health.source`": schema.SourceModel,
+    "`health.transaction`": slow_checks.TransactionModel,
+    "`health.agent`": slow_checks.AgentModel,
+    "`health.command`": slow_checks.CommandModel,
     "`nodes`": schema.NodeModel,
     "`zones`": schema.ZoneModel,
     "`soa`": schema.SoaModel,

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from support.wrong import wrong
 
-from rrdns.config import schema, transferschema
+from rrdns.config import schema, slow_checks, transferschema
 from rrdns.config.document import read_document
 from rrdns.config.models import Model, ValidationError
 from rrdns.sources.kinds import Item
@@ -20,6 +20,9 @@ MODELS: dict[str, type[Model]] = {
     "dnssec": schema.DnssecModel,
     "health": schema.HealthModel,
     "health.source": schema.SourceModel,
+    "health.transaction": slow_checks.TransactionModel,
+    "health.agent": slow_checks.AgentModel,
+    "health.command": slow_checks.CommandModel,
     "nodes": schema.NodeModel,
     "zones": schema.ZoneModel,
     "soa": schema.SoaModel,
@@ -34,6 +37,7 @@ MODELS: dict[str, type[Model]] = {
 }
 # What else a section needs.
 REST = {
+    "health.command": "run: [/bin/true]\n",
     "records": "type: A\n",
     "profiles": "nameservers: [ns1.example]\nmx: none\n",
     "transfers.keys": "secret_file: fleet.key\n",
@@ -49,6 +53,7 @@ KINDS: dict[str, tuple[list[str], list[str]]] = {
     "address or with or without a port": (["192.0.2.1", '"[::1]:53"'], ["example.com", "{}"]),
     "address with port": (['"127.0.0.1:80"', '"[::1]:80"'], ["127.0.0.1", "80", '"::1:80"']),
     "addresses with ports": (['["127.0.0.1:53"]', '"[::1]:53"'], ["[127.0.0.1]", "[53]"]),
+    "arguments": (["[/bin/true]", "{run: [/bin/true]}"], ["/bin/true", "true", "[]", "{}"]),
     "boolean": (["true", "false"], ["1", "maybe", "[]"]),
     "database": (["{url: 'sqlite:///a.db', query: select 1}"], ["{}"]),
     "duration": (["5", "5s", "2m", "1h", "1d"], ["soon", "-1s", "1 s", "[5s]"]),
@@ -75,6 +80,7 @@ KINDS: dict[str, tuple[list[str], list[str]]] = {
     "program": (["{run: [/bin/true]}"], ["{}"]),
     "records or list": (['"2 1 0 00"', '["2 0 0 00", {certificate: a.pem}]'], ["{}", "{file: x}"]),
     "record type": (["A", "TYPE65280"], ["[A]"]),
+    "sample or list": (["gtube", "[gtube, eicar]"], ["spam", "{}"]),
     "size": (["1000000", "512KiB", "1GiB"], ["1 GiB", "1GB", "-1", "[1GiB]"]),
     "text": (["ns1", "some words"], ["yes", "[a]"]),
     "user": (["rrdns"], ["a b", "[rrdns]"]),

@@ -37,7 +37,8 @@ def test_each_address_of_a_host_tells_of_its_probes_and_its_override() -> None:
     assert second["override"] is None
     lines = [line for line in found["text"] if "server" in line]
     assert lines[0].endswith(
-        "; set 5m ago, for another 2h, probes say up for 1m, the last one 2s ago: ok 250 mx ready"
+        "; set 5m ago, for another 2h, probes say up for 1m, the last one 2s ago: ok 250 mx ready,"
+        " passed: tcp banner ehlo"
     )
     assert lines[1].endswith("; probes say down for 1m, the last one 2s ago: timeout in banner")
 

@@ -65,7 +65,8 @@ def test_the_values_of_labels_are_those_of_the_code() -> None:
         "action": _counted(r'_counts\["(\w+)"\]', "rrdns/executor/ratelimit.py"),
         "state": {str(verdict) for verdict in Verdict if verdict is not Verdict.UNKNOWN},
         "vote": {"up", "down"},
-        "phase": {"connect", *PHASES.values()},
+        # Only the fast check has its durations measured.
+        "phase": {"connect", *PHASES.values()} - {"data", "message"},
     }
 
 
