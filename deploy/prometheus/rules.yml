@@ -11,17 +11,148 @@ groups:
   - name: rrdns
     rules:
       - alert: RrdnsNodeDown
+        # The other checks have alerts of their own.
         expr: >-
           rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
-          rrdns_node_override == 1
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1 unless on (instance, node, role, address,
+          port) (rrdns_check_failed{check!="fast"} unless on (instance, node, role, address, port)
+          rrdns_check_failed{check="fast"})
         for: 20s
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) takes no mail"
           description: >-
-            The health check from {{ $labels.instance }} fails. The address is out of DNS unless its
-            host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.
+            The fast health check from {{ $labels.instance }} fails. The address is out of DNS
+            unless its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP
+            dialogue.
           runbook: docs/operations.md#a-node-is-down
+
+      - alert: RrdnsNodeRefusesMail
+        expr: >-
+          rrdns_check_failed{reason="refuses_mail"} == 1 and on (instance, node, role, address,
+          port) rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
+          rrdns_check_failed{check="fast"} unless on (instance, node, role, address, port)
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1
+        for: 20s
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) refuses mail"
+          description: >-
+            The node greets, but the transaction check gets an error reply. Look for a dead filter
+            or a full disk. `rrdns probe {{ $labels.node }}` shows the reply.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsNodeStalls
+        expr: >-
+          rrdns_check_failed{reason="stalls"} == 1 and on (instance, node, role, address, port)
+          rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
+          rrdns_check_failed{check="fast"} unless on (instance, node, role, address, port)
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1
+        for: 20s
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) stalls during a mail
+            transaction
+          description: >-
+            The node greets, but the transaction check times out. Look for a filter or virus scanner
+            that hangs. `rrdns probe {{ $labels.node }}` shows the step.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsNodeNotFiltering
+        expr: >-
+          rrdns_check_failed{reason="unfiltered"} == 1 and on (instance, node, role, address, port)
+          rrdns_node_healthy == 0 unless on (instance, node, role, address, port)
+          rrdns_check_failed{check="fast"} unless on (instance, node, role, address, port)
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1
+        for: 20s
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter"
+          description: >-
+            The node accepted a spam or virus sample of the transaction check that it used to
+            refuse. It is out of DNS unless its host is failing open. Look for a dead filter that
+            the mail server bypasses.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsNodeCheckFailed
+        expr: >-
+          rrdns_check_failed{reason!="refuses_mail", reason!="stalls", reason!="unfiltered"} == 1
+          and on (instance, node, role, address, port) rrdns_node_healthy == 0 unless on (instance,
+          node, role, address, port) rrdns_check_failed{check="fast"} unless on (instance, node,
+          role, address, port) rrdns_node_override == 1 unless on (instance, node, role, address,
+          port) rrdns_check_failed{reason="agent_drain"} == 1
+        for: 20s
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) fails the {{ $labels.check
+            }} check: {{ $labels.reason }}
+          description: >-
+            The address is out of DNS unless its host is failing open. `rrdns probe {{ $labels.node
+            }}` shows the result of each check.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsUnfilteredMail
+        expr: >-
+          rrdns_check_warning{warning="unfiltered"} == 1 and on (instance, node, role, address,
+          port) rrdns_node_in_rotation == 1
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) does not filter and still
+            receives mail
+          description: >-
+            The node accepted a spam or virus sample of the transaction check that it used to
+            refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with
+            `rrdns node down {{ $labels.node }}`.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsSampleNeverRefused
+        expr: rrdns_check_warning{warning="never_refused"} == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has never refused a sample
+          description: >-
+            The transaction check cannot tell whether this node filters. Either its filter is broken
+            or exempts the check, or it filters after the queue: then remove `samples` for this node
+            and use the agent.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsCheckWarning
+        expr: >-
+          rrdns_check_warning{warning=~"rate_limited|greylisted|slow|agent_unreachable|command_warning|inconclusive"}
+          == 1 unless on (instance, node, role, address, port) rrdns_check_failed{check="fast"}
+          unless on (instance, node, role, address, port) rrdns_node_override == 1 unless on
+          (instance, node, role, address, port) rrdns_check_failed{reason="agent_drain"} == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}): the {{ $labels.check }}
+            check warns: {{ $labels.warning }}
+          description: >-
+            A warning removes no node from DNS, but {{ $labels.instance }} may miss a failure while
+            it lasts. `rrdns status` shows the details.
+          runbook: docs/alerts.md#alerts-about-nodes
+
+      - alert: RrdnsAgentDrainForgotten
+        expr: rrdns_check_failed{reason="agent_drain"} == 1
+        for: 24h
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) has been drained by its
+            agent for a day
+          description: "If the maintenance is over, remove the agent's drain file on the node."
+          runbook: docs/alerts.md#alerts-about-nodes
 
       - alert: RrdnsHostDegraded
         expr: rrdns_host_degraded == 1

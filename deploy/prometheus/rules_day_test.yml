@@ -19,3 +19,19 @@ tests:
               summary: "server1/primary has been forced down for a day"
               description: "`rrdns status` tells who said so and why; `rrdns node auto server1` lifts it. Next time say --for 2h, and it ends by itself."
               runbook: docs/operations.md#drain-a-node
+
+  - name: a drain by the agent that nobody ended
+    interval: 5m
+    input_series:
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="agent", reason="agent_drain"}
+        values: 1x300
+    alert_rule_test:
+      - {eval_time: 23h, alertname: RrdnsAgentDrainForgotten, exp_alerts: []}
+      - eval_time: 24h10m
+        alertname: RrdnsAgentDrainForgotten
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: agent, reason: agent_drain}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) has been drained by its agent for a day"
+              description: "If the maintenance is over, remove the agent's drain file on the node."
+              runbook: docs/alerts.md#alerts-about-nodes

@@ -21,7 +21,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "server1/primary (192.0.2.11) takes no mail"
-              description: "The health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
+              description: "The fast health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
               runbook: docs/operations.md#a-node-is-down
 
   - name: a host without healthy addresses
@@ -593,3 +593,140 @@ tests:
               summary: "State file serials.json on ns1:9353: unwritable"
               description: "unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged file was renamed, and its content is rebuilt. `rrdns status` gives the remedy."
               runbook: docs/state.md
+
+  - name: each failed check has its own alert
+    interval: 1m
+    input_series:
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 1 0x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="transaction", reason="refuses_mail"}
+        values: _ 1x5
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25"}
+        values: 1 0x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", check="transaction", reason="stalls"}
+        values: _ 1x5
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25"}
+        values: 1 0x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25", check="transaction", reason="unfiltered"}
+        values: _ 1x5
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server4", role="primary", address="192.0.2.41", port="25"}
+        values: 1 0x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server4", role="primary", address="192.0.2.41", port="25", check="agent", reason="agent_down"}
+        values: _ 1x5
+    alert_rule_test:
+      - {eval_time: 0m, alertname: RrdnsNodeRefusesMail, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsNodeRefusesMail
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, reason: refuses_mail}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) refuses mail"
+              description: "The node greets, but the transaction check gets an error reply. Look for a dead filter or a full disk. `rrdns probe server1` shows the reply."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 0m, alertname: RrdnsNodeStalls, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsNodeStalls
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, reason: stalls}
+            exp_annotations:
+              summary: "server2/primary (192.0.2.21) stalls during a mail transaction"
+              description: "The node greets, but the transaction check times out. Look for a filter or virus scanner that hangs. `rrdns probe server2` shows the step."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 0m, alertname: RrdnsNodeNotFiltering, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsNodeNotFiltering
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: transaction, reason: unfiltered}
+            exp_annotations:
+              summary: "server3/primary (192.0.2.31) does not filter"
+              description: "The node accepted a spam or virus sample of the transaction check that it used to refuse. It is out of DNS unless its host is failing open. Look for a dead filter that the mail server bypasses."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 0m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RrdnsNodeCheckFailed
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server4, role: primary, address: 192.0.2.41, port: "25", check: agent, reason: agent_down}
+            exp_annotations:
+              summary: "server4/primary (192.0.2.41) fails the agent check: agent_down"
+              description: "The address is out of DNS unless its host is failing open. `rrdns probe server4` shows the result of each check."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
+
+  - name: a dead node raises one alert, a drained one none
+    interval: 1m
+    input_series:
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 0x5
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25"}
+        values: 0x5
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25"}
+        values: 0x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="fast", reason="unreachable"}
+        values: 1x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="transaction", reason="refuses_mail"}
+        values: 1x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", check="transaction", reason="refuses_mail"}
+        values: 1x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25", check="agent", reason="agent_drain"}
+        values: 1x5
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25", check="fast", reason="unreachable"}
+        values: 1x5
+      - series: rrdns_node_override{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", state="down"}
+        values: 1x5
+      - series: rrdns_node_held_out{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 1x5
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RrdnsNodeDown
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) takes no mail"
+              description: "The fast health check from ns1:9353 fails. The address is out of DNS unless its host is failing open. `rrdns probe server1` shows the SMTP dialogue."
+              runbook: docs/operations.md#a-node-is-down
+      - {eval_time: 3m, alertname: RrdnsNodeRefusesMail, exp_alerts: []}
+      - {eval_time: 3m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
+
+  - name: warnings of checks
+    interval: 1m
+    input_series:
+      - series: rrdns_check_warning{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25", check="transaction", warning="unfiltered"}
+        values: 1x20
+      - series: rrdns_check_warning{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", check="transaction", warning="never_refused"}
+        values: 1x20
+      - series: rrdns_check_warning{job="rrdns", instance="ns1:9353", node="server3", role="primary", address="192.0.2.31", port="25", check="agent", warning="agent_unreachable"}
+        values: 1x20
+      - series: rrdns_check_warning{job="rrdns", instance="ns1:9353", node="server4", role="primary", address="192.0.2.41", port="25", check="agent", warning="agent_unreachable"}
+        values: 1x20
+      - series: rrdns_node_in_rotation{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 1x5 0x10
+      - series: rrdns_check_failed{job="rrdns", instance="ns1:9353", node="server4", role="primary", address="192.0.2.41", port="25", check="fast", reason="unreachable"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: RrdnsUnfilteredMail
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", check: transaction, warning: unfiltered}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) does not filter and still receives mail"
+              description: "The node accepted a spam or virus sample of the transaction check that it used to refuse, and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns node down server1`."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 8m, alertname: RrdnsUnfilteredMail, exp_alerts: []}
+      - {eval_time: 14m, alertname: RrdnsSampleNeverRefused, exp_alerts: []}
+      - eval_time: 16m
+        alertname: RrdnsSampleNeverRefused
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
+            exp_annotations:
+              summary: "server2/primary (192.0.2.21) has never refused a sample"
+              description: "The transaction check cannot tell whether this node filters. Either its filter is broken or exempts the check, or it filters after the queue: then remove `samples` for this node and use the agent."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
+      - eval_time: 16m
+        alertname: RrdnsCheckWarning
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server3, role: primary, address: 192.0.2.31, port: "25", check: agent, warning: agent_unreachable}
+            exp_annotations:
+              summary: "server3/primary (192.0.2.31): the agent check warns: agent_unreachable"
+              description: "A warning removes no node from DNS, but ns1:9353 may miss a failure while it lasts. `rrdns status` shows the details."
+              runbook: docs/alerts.md#alerts-about-nodes

@@ -24,6 +24,11 @@ class Reasons:
             for one in status["nodes"]
             if one["last"] is not None and (over or one["last"]["result"] != "ok")
         }
+        self._warnings = {
+            (one["node"], one["role"], one["address"], each["check"], each["warning"]): each["text"]
+            for one in status["nodes"]
+            for each in one.get("warnings", ())
+        }
         self._sources = {
             one["source"]: one["held_back"] or one["trouble"] for one in status.get("sources", ())
         }
@@ -35,6 +40,8 @@ class Reasons:
             return str(self._status["config"]["last_error"] or "").partition("\n")[0]
         if name in _OF_CHECKS:
             return "; ".join(self._status["troubles"])
+        if "warning" in labels:
+            return str(self._warnings.get((*place, labels["check"], labels["warning"])) or "")
         if "file" in labels:
             files = self._status.get("state_files", ())
             return "; ".join(one["message"] for one in files if one["file"] == labels["file"])

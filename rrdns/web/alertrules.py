@@ -13,6 +13,15 @@ _BY_INSTANCE: Final = "sum by (instance)"
 _AUDITED: Final = "mx-none-of-ours|mx-foreign|mx-alias|no-mx|gone|unanswered|ds-foreign|mta-sts"
 _UNCHECKED: Final = "rrdns_node_unchecked == 1"
 _ALL_UNCHECKED: Final = "min(rrdns_node_unchecked) == 1"
+_NODE: Final = "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }})"
+_EXCEPT: Final = f"unless on ({_TARGET})"
+_SELF_DRAINED: Final = 'rrdns_check_failed{reason="agent_drain"} == 1'
+_NOT_DRAINED: Final = f"{_EXCEPT} rrdns_node_override == 1 {_EXCEPT} {_SELF_DRAINED}"
+_DOWN: Final = f"rrdns_node_healthy == 0 {_NOT_DRAINED}"
+_FAST_CHECK_FAILED: Final = 'rrdns_check_failed{check="fast"}'
+# An outage whose cause changes is not over.
+_STILL_DOWN: Final = f"{_DOWN} or {_UNCHECKED}"
+_WARNINGS: Final = "rate_limited|greylisted|slow|agent_unreachable|command_warning|inconclusive"
 
 
 class Rule(NamedTuple):
@@ -35,14 +44,88 @@ class Rule(NamedTuple):
     remark: str = ""
 
 
+def _down_by(matchers: str) -> str:
+    """Return the condition for a node that passes the fast check but is out for another one."""
+    return (
+        f"rrdns_check_failed{{{matchers}}} == 1 and on ({_TARGET}) rrdns_node_healthy == 0"
+        f" {_EXCEPT} {_FAST_CHECK_FAILED} {_NOT_DRAINED}"
+    )
+
+
 RULES: Final = (
     Rule(
         "RrdnsNodeDown", "ticket", "20s",
-        f"rrdns_node_healthy == 0 unless on ({_TARGET}) rrdns_node_override == 1",
-        "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) takes no mail",
-        "The health check from {{ $labels.instance }} fails. The address is out of DNS unless its"
-        " host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
-        "operations.md#a-node-is-down", unsure=_UNCHECKED, shared=True,
+        f'{_DOWN} {_EXCEPT} (rrdns_check_failed{{check!="fast"}}'
+        f" {_EXCEPT} {_FAST_CHECK_FAILED})",
+        _NODE + " takes no mail",
+        "The fast health check from {{ $labels.instance }} fails. The address is out of DNS unless"
+        " its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
+        "operations.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
+        remark="The other checks have alerts of their own.",
+    ),
+    Rule(
+        "RrdnsNodeRefusesMail", "ticket", "20s", _down_by('reason="refuses_mail"'),
+        _NODE + " refuses mail",
+        "The node greets, but the transaction check gets an error reply. Look for a dead filter or"
+        " a full disk. `rrdns probe {{ $labels.node }}` shows the reply.",
+        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+    ),
+    Rule(
+        "RrdnsNodeStalls", "ticket", "20s", _down_by('reason="stalls"'),
+        _NODE + " stalls during a mail transaction",
+        "The node greets, but the transaction check times out. Look for a filter or virus scanner"
+        " that hangs. `rrdns probe {{ $labels.node }}` shows the step.",
+        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+    ),
+    Rule(
+        "RrdnsNodeNotFiltering", "ticket", "20s", _down_by('reason="unfiltered"'),
+        _NODE + " does not filter",
+        "The node accepted a spam or virus sample of the transaction check that it used to refuse."
+        " It is out of DNS unless its host is failing open. Look for a dead filter that the mail"
+        " server bypasses.",
+        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+    ),
+    Rule(
+        "RrdnsNodeCheckFailed", "ticket", "20s",
+        _down_by('reason!="refuses_mail", reason!="stalls", reason!="unfiltered"'),
+        _NODE + " fails the {{ $labels.check }} check: {{ $labels.reason }}",
+        "The address is out of DNS unless its host is failing open. `rrdns probe"
+        " {{ $labels.node }}` shows the result of each check.",
+        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+    ),
+    Rule(
+        "RrdnsUnfilteredMail", "page", "20s",
+        f'rrdns_check_warning{{warning="unfiltered"}} == 1 and on ({_TARGET})'
+        " rrdns_node_in_rotation == 1",
+        _NODE + " does not filter and still receives mail",
+        "The node accepted a spam or virus sample of the transaction check that it used to refuse,"
+        " and `unfiltered: alert` keeps it in DNS. Repair its filter, or take it out with `rrdns"
+        " node down {{ $labels.node }}`.",
+        "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
+    ),
+    Rule(
+        "RrdnsSampleNeverRefused", "ticket", "15m",
+        'rrdns_check_warning{warning="never_refused"} == 1',
+        _NODE + " has never refused a sample",
+        "The transaction check cannot tell whether this node filters. Either its filter is broken"
+        " or exempts the check, or it filters after the queue: then remove `samples` for this node"
+        " and use the agent.",
+        "alerts.md#alerts-about-nodes", shared=True,
+    ),
+    Rule(
+        "RrdnsCheckWarning", "ticket", "15m",
+        f'rrdns_check_warning{{warning=~"{_WARNINGS}"}} == 1'
+        f" {_EXCEPT} {_FAST_CHECK_FAILED} {_NOT_DRAINED}",
+        _NODE + ": the {{ $labels.check }} check warns: {{ $labels.warning }}",
+        "A warning removes no node from DNS, but {{ $labels.instance }} may miss a failure while it"
+        " lasts. `rrdns status` shows the details.",
+        "alerts.md#alerts-about-nodes",
+    ),
+    Rule(
+        "RrdnsAgentDrainForgotten", "ticket", "24h", _SELF_DRAINED,
+        _NODE + " has been drained by its agent for a day",
+        "If the maintenance is over, remove the agent's drain file on the node.",
+        "alerts.md#alerts-about-nodes", shared=True,
     ),
     Rule(
         "RrdnsHostDegraded", "page", "20s", "rrdns_host_degraded == 1",

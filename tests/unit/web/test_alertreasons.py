@@ -12,7 +12,13 @@ STATUS: dict[str, Any] = {
     "troubles": ["no filter can be checked", "a loop sleeps"],
     "nodes": [
         {"node": "a", "role": "primary", "address": "192.0.2.1", "last": LAST},
-        {"node": "b", "role": "primary", "address": "192.0.2.2", "last": None},
+        {
+            "node": "b",
+            "role": "primary",
+            "address": "192.0.2.2",
+            "last": None,
+            "warnings": [{"check": "agent", "warning": "agent_unreachable", "text": "refused"}],
+        },
     ],
     "sources": [{"source": "panel", "held_back": None, "trouble": "no route"}],
     "state_files": [{"file": "overrides.json", "problem": "unreadable", "message": "not JSON"}],
@@ -54,6 +60,17 @@ STATUS: dict[str, Any] = {
         ("RrdnsServersDiffer", {"server": "203.0.113.53:53", "about": "192.0.2.9"}, ""),
         ("RrdnsOtherServerSilent", {"server": "203.0.113.54:53"}, "no answer"),
         ("RrdnsStateFileProblem", {"file": "overrides.json"}, "not JSON"),
+        (
+            "RrdnsCheckWarning",
+            {
+                "node": "b",
+                "role": "primary",
+                "address": "192.0.2.2",
+                "check": "agent",
+                "warning": "agent_unreachable",
+            },
+            "refused",
+        ),
         ("RrdnsAuditOld", {}, ""),
     ],
 )

@@ -30,8 +30,8 @@ def test_a_message_is_what_alertmanager_sends() -> None:
     }  # fmt: skip
     annotations = {
         "summary": "server2/primary (192.0.2.21) takes no mail",
-        "description": "The health check from ns1 fails. The address is out of DNS unless its host"
-        " is failing open. `rrdns probe server2` shows the SMTP dialogue.",
+        "description": "The fast health check from ns1 fails. The address is out of DNS unless its"
+        " host is failing open. `rrdns probe server2` shows the SMTP dialogue.",
         "runbook": "docs/operations.md#a-node-is-down",
         "reason": "timeout in banner",
         "mail": "Mail flows, by 2 of 3 filters",
