@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from support.machines.programs import require_program
+from support.machines.programs import require_compiler
 from support.servers.victim import DEADLINE_SECONDS, udp, victim
 from support.stages.executors import require_native
 from support.waiting import wait_until
@@ -80,7 +80,7 @@ def shim(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (directory / "shim.c").write_text(SHIM)
     made = directory / "shim.so"
     source = str(directory / "shim.c")
-    command = [require_program("cc"), "-shared", "-fPIC", "-o", str(made), source, "-ldl"]
+    command = [require_compiler(), "-shared", "-fPIC", "-o", str(made), source, "-ldl"]
     subprocess.run(command, check=True)
     return made
 

@@ -12,7 +12,7 @@ from urllib.error import HTTPError
 import pytest
 from support.machines.ports import free_port
 from support.machines.processes import background
-from support.machines.programs import require_program
+from support.machines.programs import require_compiler
 from support.servers.control import Control
 from support.servers.serving import RRDNS, configuration, fetch, nodes_at, rrdns, serving
 from support.waiting import wait_until
@@ -91,7 +91,7 @@ def test_a_state_directory_that_hangs_and_a_main_thread(
     (tmp_path / "shim.c").write_text(SHIM)
     shim = tmp_path / "shim.so"
     subprocess.run(
-        [require_program("cc"), "-shared", "-fPIC", "-o", str(shim), str(tmp_path / "shim.c")],
+        [require_compiler(), "-shared", "-fPIC", "-o", str(shim), str(tmp_path / "shim.c")],
         check=True,
     )
     control, dig = Control(tmp_path / "control.sock"), Dig("127.0.0.1", port)

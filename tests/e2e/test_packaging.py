@@ -25,7 +25,7 @@ from support.machines.debian import audit_at_start, has_audited, journal, newer,
 from support.machines.netns import Namespace, namespace_of
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
-from support.machines.programs import missing, require_program
+from support.machines.programs import missing, require_compiler, require_program
 from support.machines.systemd import systemd_machine
 from support.servers.serving import configuration, fetch, nodes_at, start_node
 from support.smtp.sink import RECIPIENT, mailbox
@@ -73,7 +73,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def dist(source: Path) -> Dist:
     """The sdist, and the wheel that is built from it, with a compiler."""
-    require_program("cc")
+    require_compiler()
     build = [sys.executable, "-m", "build", "--no-isolation"]
     run(*build, "--sdist", str(source))
     (sdist,) = (source / "dist").glob("*.tar.gz")

@@ -12,7 +12,7 @@ import sys
 import time
 from pathlib import Path
 
-from support.machines.programs import missing, require_program
+from support.machines.programs import missing, require_compiler, require_program
 
 ROOT = Path(__file__).parents[2]
 _DIRECTORY = ROOT / "build" / "fuzz-native"
@@ -38,6 +38,7 @@ def build(
     names: tuple[str, ...] = ("rrdns.executor._native",),
 ) -> Path:
     """Return the directory of these extensions with sanitizers, built as far as they are not."""
+    require_compiler()
     require_program("gcc")
     if not runtime(needed).is_absolute():
         missing(f"the compiler has no {needed}: apt-get install gcc libc6-dev")

@@ -4,12 +4,11 @@ import os
 import runpy
 import subprocess
 import sys
-import sysconfig
 from importlib.metadata import version
 from pathlib import Path
 
 import pytest
-from support.machines.programs import missing
+from support.machines.programs import require_compiler
 
 ROOT = Path(__file__).parents[2]
 
@@ -34,8 +33,7 @@ def test_without_a_compiler_the_build_goes_on(tmp_path: Path) -> None:
 def test_a_failing_compiler_ends_a_build_only_where_it_is_required(
     monkeypatch: pytest.MonkeyPatch, word: str, optional: bool
 ) -> None:
-    if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        missing("Python.h is not installed here: apt-get install python3-dev")
+    require_compiler()
     # setup.py puts its own directory on the path.
     monkeypatch.setattr(sys, "path", [*sys.path])
     extensions = runpy.run_path(str(ROOT / "setup.py"))["extensions"]

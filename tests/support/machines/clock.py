@@ -5,7 +5,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from support.machines.programs import require_program
+from support.machines.programs import require_compiler
 
 # Only the time of day moves: waiting goes by the monotonic clock, and takes as long as ever.
 SHIM = """
@@ -77,7 +77,7 @@ class Clock:
         self._file, library = directory / "clock", directory / "clock.so"
         self._ahead_seconds = 0
         self.put_forward(0)
-        command = [require_program("cc"), "-shared", "-fPIC", "-O1", "-o", str(library)]
+        command = [require_compiler(), "-shared", "-fPIC", "-O1", "-o", str(library)]
         subprocess.run([*command, "-xc", "-"], input=SHIM, text=True, check=True)
         self.env = {"LD_PRELOAD": str(library), "CLOCK": str(self._file)}
 

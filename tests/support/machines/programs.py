@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import sysconfig
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
@@ -81,6 +82,14 @@ def require_program(name: str) -> str:
 def not_installed(name: str) -> str:
     """Return the reason for skipping a test that needs this program."""
     return f"{name} is not installed here: apt-get install {PACKAGES.get(name, name)}"
+
+
+def require_compiler() -> str:
+    """Return the path of the C compiler; end the test if it or the header files are missing."""
+    compiler = require_program("cc")
+    if not Path(sysconfig.get_path("include"), "Python.h").exists():
+        missing("Python.h is not installed here: apt-get install libc6-dev python3-dev")
+    return compiler
 
 
 def require_extension(module: str) -> None:
