@@ -8,8 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 
-from rrdns.health.state import lapse_seconds
-from rrdns.health.watched import is_probed
+from rrdns.health.combined import noticing_seconds
 from rrdns.model.names import to_text
 from rrdns.model.others import Kind, OtherServer, OtherState
 from rrdns.model.rrtypes import NS
@@ -204,7 +203,7 @@ class Others(Part):
         choices = () if answer is None else answer.selection.choices
         forced = {each.member.target.address for each in choices if each.override is not None}
         lapses = {
-            target.address: lapse_seconds(target.settings) if is_probed(target) else 0.0
+            target.address: noticing_seconds(target.settings)
             for target in self._publisher.index.targets
             if target.address not in forced
         }

@@ -1,0 +1,182 @@
+"""The transaction, agent and command checks in a running server, with simulated nodes."""
+
+import asyncio
+import sys
+from contextlib import asynccontextmanager
+
+import pytest
+from support.machines.ports import free_port
+from support.smtp.filter_node import FilterNode
+from support.stages.service import DEADLINE_SECONDS, set_up
+
+from rrdns.health.combined import cautions, failure
+from rrdns.model.targets import Caution, CheckKind, Reason
+
+ADDRESSES = FIRST, *OTHERS = "127.0.9.1", "127.0.9.2", "127.0.9.3"
+SAMPLES = "interval: 100ms, recipient: probe@customer.test, samples: [gtube, eicar]"
+
+
+@asynccontextmanager
+async def nodes(directory, health):
+    """Yield a stage with three filter nodes; `health` replaces the key `check`."""
+    async with set_up(directory) as stage:
+        filters = [FilterNode() for _ in ADDRESSES]
+        for address, node in zip(ADDRESSES, filters, strict=True):
+            await stage.peers.add(address, node)
+        configure(stage, health)
+        yield stage, filters
+
+
+def configure(stage, health):
+    stage.write(*ADDRESSES)
+    text = stage.path.read_text().replace("check: ehlo", health)
+    stage.path.write_text(text)
+
+
+def state(stage, address=FIRST):
+    states = stage.service.checking.checks.states
+    return next(state for key, state in states.items() if key.address == address)
+
+
+def cause(stage):
+    failed = failure(state(stage))
+    return failed and failed.result and (failed.check, failed.result.reason)
+
+
+def warnings(stage):
+    return {each.caution for each in cautions(state(stage))}
+
+
+async def until(condition):
+    async with asyncio.timeout(DEADLINE_SECONDS):
+        while not condition():
+            await asyncio.sleep(0.02)
+
+
+async def until_answered(stage, addresses):
+    async with asyncio.timeout(DEADLINE_SECONDS):
+        while await stage.addresses() != set(addresses):
+            await asyncio.sleep(0.02)
+
+
+async def test_by_default_a_dead_milter_is_out_from_the_first_answer(tmp_path):
+    async with nodes(tmp_path, "helo: ns1.test") as (stage, (first, second, _)):
+        first.replies["MAIL"] = "451 4.7.1 Service unavailable - try again later"
+        second.replies["MAIL"] = "550 no null sender"
+        async with stage.running():
+            assert await stage.addresses() == set(OTHERS)
+            assert "RCPT" not in second.steps
+
+
+async def test_a_node_leaves_and_returns_for_each_reason(tmp_path):
+    async with (
+        nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, (first, *_)),
+        stage.running(),
+    ):
+        for step, reply, reason in (
+            ("RCPT", "550 5.1.1 unknown", Reason.REFUSES_MAIL),
+            ("gtube", "451 4.7.1 scanner is gone", Reason.REFUSES_MAIL),
+            ("eicar", "250 queued", Reason.UNFILTERED),
+        ):
+            await until(lambda: len(state(stage).refused_samples) == 2)
+            first.replies = {step: reply}
+            await until_answered(stage, OTHERS)
+            assert cause(stage) == (CheckKind.TRANSACTION, reason)
+            first.replies = {}
+            await until_answered(stage, ADDRESSES)
+
+
+async def test_refused_samples_and_failures_survive_a_restart_with_another_check(tmp_path):
+    async with nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, (first, second, _)):
+        second.replies = {"gtube": "250 queued", "eicar": "250 queued"}
+        async with stage.running(state_directory=str(tmp_path)):
+            await until(lambda: len(state(stage).refused_samples) == 2)
+        first.replies = second.replies
+        async with stage.running(state_directory=str(tmp_path)):
+            await until_answered(stage, OTHERS)
+            [warning] = cautions(state(stage, OTHERS[0]))
+            assert warning.caution is Caution.NEVER_REFUSED
+        first.delays["greeting"] = 1000
+        configure(stage, f"check: banner, transaction: {{{SAMPLES}}}")
+        async with stage.running(state_directory=str(tmp_path)):
+            assert FIRST not in await stage.addresses()
+            assert cause(stage) == (CheckKind.TRANSACTION, Reason.UNFILTERED)
+
+
+async def test_one_node_that_stalls_is_removed(tmp_path):
+    async with nodes(tmp_path, f"transaction: {{{SAMPLES}, timeout: 1s}}") as (stage, (first, *_)):
+        first.delays["gtube"] = 1000
+        async with stage.running():
+            await until(lambda: cause(stage) == (CheckKind.TRANSACTION, Reason.STALLS))
+
+
+async def test_a_delay_on_all_nodes_removes_none(tmp_path):
+    health = "transaction: {interval: 100ms, timeout: 1s, recipient: probe@customer.test}"
+    async with nodes(tmp_path, health) as (stage, filters), stage.running():
+        for node in filters:
+            node.delays["RCPT"] = 1.5
+
+        def passes_slowly():
+            last = state(stage).slow[CheckKind.TRANSACTION].last
+            return warnings(stage) == {Caution.SLOW} and last.ok
+
+        await until(passes_slowly)
+        failures = stage.service.checking.checks.failures
+        assert Reason.STALLS not in {reason for _, reason in failures}
+
+
+@pytest.mark.parametrize(
+    ("step", "reply", "caution"),
+    [
+        ("greeting", "421 4.7.0 mx Error: too many connections from us", Caution.RATE_LIMITED),
+        ("MAIL", "450 4.7.1 Error: too much mail from us", Caution.RATE_LIMITED),
+        ("RCPT", "450 4.2.0 Recipient address rejected: Greylisted", Caution.GREYLISTED),
+    ],
+)
+async def test_a_refusal_of_the_checker_is_a_warning(tmp_path, step, reply, caution):
+    async with (
+        nodes(tmp_path, f"transaction: {{{SAMPLES}}}") as (stage, (first, *_)),
+        stage.running(),
+    ):
+        first.replies[step] = reply
+        first.steps.clear()
+        await until(lambda: first.steps.count(step) > 3 and caution in warnings(stage))
+        assert await stage.addresses() == set(ADDRESSES)
+
+
+@pytest.mark.parametrize("check", ["ehlo", "none"])
+async def test_an_agent_drains_its_node_until_it_says_ready(tmp_path, check):
+    port, report = free_port(FIRST), [b"drain # reboot\n"]
+
+    def answer(_reader, writer):
+        writer.write(report[0])
+        writer.close()
+
+    health = f"check: {check}, agent: {{port: {port}}}"
+    async with nodes(tmp_path, health) as (stage, _), stage.running():
+        await until(lambda: warnings(stage) == {Caution.AGENT_UNREACHABLE})
+        assert await stage.addresses() == set(ADDRESSES)
+        async with await asyncio.start_server(answer, FIRST, port):
+            await until_answered(stage, OTHERS)
+        await until(lambda: warnings(stage) == {Caution.AGENT_UNREACHABLE})
+        assert failure(state(stage)).result.text == "reboot"
+        report[0] = b"up ready\n"
+        async with await asyncio.start_server(answer, FIRST, port):
+            await until_answered(stage, ADDRESSES)
+
+
+async def test_a_command_removes_its_node_and_a_hung_one_holds_nothing_up(tmp_path):
+    plugin = tmp_path / "plugin.py"
+    plugin.write_text(
+        "import sys, time\n"
+        f"sys.exit(2) if sys.argv[1:] == ['server1', '{FIRST}'] else time.sleep(1000)\n"
+    )
+    run = f'["{sys.executable}", "{plugin}", "{{node}}", "{{address}}"]'
+    async with (
+        nodes(tmp_path, f"command: {{run: {run}, timeout: 1h}}") as (stage, filters),
+        stage.running(),
+    ):
+        await until_answered(stage, OTHERS)
+        assert cause(stage) == (CheckKind.COMMAND, Reason.COMMAND_FAILED)
+        filters[1].replies["greeting"] = "554 no"
+        await until_answered(stage, OTHERS[1:])

@@ -1,0 +1,134 @@
+"""The dialogue of the transaction check, its samples, and refusals that concern the checker."""
+
+import email
+import hashlib
+
+import pytest
+
+from rrdns.model.targets import Check, Reason, Sample
+from rrdns.smtp.dialogue import Dialogue, Handshake, Judged, Send
+from rrdns.smtp.refusals import is_greylisting, is_rate_limit
+from rrdns.smtp.samples import NONCE_BYTES, sample_message
+from rrdns.smtp.transaction import TransactionDialogue
+
+GREETING = ("220 mx", "250-mx\r\n250 STARTTLS")
+EHLO, MAIL, RCPT = "EHLO ns1", "MAIL FROM:<s@a.test>", "RCPT TO:<r@b.test>"
+
+
+def talk(dialogue, *replies):
+    """Return the commands that were sent, and the reason, phase and code of the result."""
+    commands, result = [], None
+    for reply in replies:
+        events = dialogue.receive(f"{reply}\r\n".encode())
+        if Handshake() in events:
+            events = dialogue.tls_established()
+        for event in events:
+            if isinstance(event, Send):
+                commands.append(event.data.decode().rstrip())
+            elif isinstance(event, Judged):
+                result = event.result.reason, event.result.phase, event.result.code
+    return commands, result
+
+
+def full():
+    return TransactionDialogue("ns1", "s@a.test", "r@b.test", b"Subject: x\r\n")
+
+
+def test_without_a_recipient_it_ends_after_mail_from():
+    assert talk(TransactionDialogue("ns1"), *GREETING, "250 ok") == (
+        [EHLO, "MAIL FROM:<>", "QUIT"],
+        (Reason.OK, None, 250),
+    )
+
+
+def test_without_a_message_it_ends_after_rcpt_to():
+    dialogue = TransactionDialogue("ns1", "s@a.test", "r@b.test")
+    commands, result = talk(dialogue, *GREETING, "250 ok", "250 ok", "250 ok")
+    assert (commands, result) == ([EHLO, MAIL, RCPT, "RSET", "QUIT"], (Reason.OK, None, 250))
+
+
+@pytest.mark.parametrize(
+    ("reply", "expected"),
+    [
+        ("554 5.7.1 Gtube pattern", (Reason.OK, None, 554)),
+        ("250 queued", (Reason.OK, None, 250)),
+        ("451 4.7.1 Service unavailable", (Reason.BUSY, "message", 451)),
+        ("451 4.7.1 Greylisted", (Reason.GREYLISTED, "message", 451)),
+        ('451 4.7.1 Ratelimit "to" exceeded', (Reason.RATE_LIMITED, "message", 451)),
+    ],
+)
+def test_the_reply_to_the_message(reply, expected):
+    commands, result = talk(full(), *GREETING, "250 ok", "250 ok", "354 go", reply)
+    assert commands == [EHLO, MAIL, RCPT, "DATA", "Subject: x\r\n.", "QUIT"]
+    assert result == expected
+
+
+def test_a_5xx_before_the_message_is_no_refused_sample():
+    commands, result = talk(full(), *GREETING, "250 ok", "250 ok", "554 no")
+    assert (commands[-1], result) == ("RSET", (Reason.REJECTED, "data", 554))
+
+
+def test_starttls_where_mail_from_demands_it_and_only_once():
+    demand = "530 5.7.0 Must issue a STARTTLS command first"
+    commands, result = talk(full(), *GREETING, demand, "220 go", "250 mx", demand)
+    assert commands == [EHLO, MAIL, "STARTTLS", EHLO, MAIL, "QUIT"]
+    assert result == (Reason.REJECTED, "mail", 530)
+
+
+def test_starttls_where_rcpt_to_demands_it():
+    replies = ("250 ok", "550 Encryption required", "250 reset", "220 go", "250 mx", "250 ok")
+    commands, _ = talk(full(), *GREETING, *replies)
+    assert commands == [EHLO, MAIL, RCPT, "RSET", "STARTTLS", EHLO, MAIL, RCPT]
+
+
+@pytest.mark.parametrize(("code", "reason"), [(521, Reason.REJECTED), (421, Reason.BUSY)])
+def test_a_greeting_may_end_as_a_refusal(code, reason):
+    _, result = talk(Dialogue(Check.EHLO, "ns1"), f"220-mx\r\n{code} no")
+    assert result == (reason, "banner", code)
+
+
+@pytest.mark.parametrize(
+    ("code", "text", "is_limit"),
+    [
+        (421, "4.7.0 mx Error: too many connections from 192.0.2.53", True),
+        (421, "4.7.0 Error: too many connections", True),
+        (450, "4.7.1 Error: too much mail from 192.0.2.53", True),
+        (454, "4.7.0 Error: too many new TLS sessions from 192.0.2.53", True),
+        (421, "Too many concurrent SMTP connections from this IP address; please try again", True),
+        (550, "Sender rate exceeds 10 messages per minute", True),
+        (421, "Too many concurrent SMTP connections; please try again later.", False),
+        (421, "4.3.2 All server ports are busy", False),
+        (451, "4.7.1 Service unavailable - try again later", False),
+        (220, "ratelimit.example.com ESMTP", False),
+    ],
+)
+def test_a_limit_on_the_checker_is_not_a_full_server(code, text, is_limit):
+    assert is_rate_limit(code, text) is is_limit
+
+
+def test_a_dead_greylisting_service_is_not_greylisting():
+    assert is_greylisting(450, "4.2.0 <r@b.test>: Recipient address rejected: Come back later")
+    assert not is_greylisting(451, "4.3.5 Server configuration problem")
+
+
+def parsed(sample, nonce=bytes(NONCE_BYTES)):
+    date = "Sat, 26 Dec 2026 03:00:00 -0000"
+    message = sample_message(sample, "s@a.test", "r@b.test", date, nonce)
+    assert b"\r\n." not in message
+    return email.message_from_bytes(message)
+
+
+def test_gtube_is_a_line_of_the_body():
+    line = parsed(Sample.GTUBE).get_payload().strip()
+    assert (len(line), line[:4], line[-5:]) == (68, "XJS*", "C.34X")
+
+
+def test_eicar_is_the_standard_file_with_other_blanks_each_time():
+    first, second = (
+        parsed(Sample.EICAR, bytes([byte]) * NONCE_BYTES).get_payload(1).get_payload(decode=True)
+        for byte in (1, 2)
+    )
+    assert first != second
+    assert len(first) <= 128
+    digest = "275a021bbfb6489e54d471899f7db9d1663fc695ec2fe2a2c4538aabf651fd0f"
+    assert hashlib.sha256(first.rstrip()).hexdigest() == digest
