@@ -97,7 +97,9 @@ server:
   control: control.sock
   state_directory: null
 
-health: {{interval: 2s}}
+health:
+  interval: 2s
+  transaction: {{interval: 5s, recipient: probe@customer.test, samples: [gtube]}}
 dnssec: {{keys: keys}}
 
 nodes:
@@ -139,6 +141,7 @@ def advice(path: Path, port: int, http_port: int, nodes: Sequence[NodeProcess]) 
         f"  stop: kill -USR1 {node.process.pid}   start: kill -USR2 {node.process.pid}"
         for node in nodes
     )
+    first = nodes[0]
     return f"""
 The demo is ready. Ask it:
   dig @{IPV4} -p {port} mx1.example.com A +short
@@ -149,6 +152,11 @@ The demo is ready. Ask it:
 
 Stop a node, see its addresses leave the answers within 4 seconds, and start it again:
 {stops}
+
+Break only the filter of {first.name}. The node still greets, but the transaction check removes it:
+  kill -ALRM {first.process.pid}   # the filter is dead: the node defers all mail
+  kill -URG {first.process.pid}   # the filter is bypassed: the node accepts spam
+  kill -USR2 {first.process.pid}   # repair it
 
 Ctrl-C ends the demo and everything that belongs to it.
 """

@@ -34,7 +34,7 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
     if not (ROOT / ".venv/bin/rrdns").exists():
         missing("`make run` is not set up: run `make setup`")
     # The namespace has no way to the package index: what is installed counts as up to date.
-    command = [make, "--directory", str(ROOT), "--old-file=.venv/.installed", "run"]
+    command = [make, "--directory", str(ROOT), "--old-file=.venv/.runs", "run"]
     with namespace() as inside:
         program = Background(inside.command(*command), tmp_path_factory.mktemp("demo") / "demo.log")
         try:
@@ -67,6 +67,24 @@ def test_stopping_a_demo_node_changes_the_answers(demo: Demo) -> None:
     )
     demo.inside.run("kill", "-USR2", node)
     wait_until(lambda: dig.addresses("mx1.example.com") == PRIMARIES, 6, "the node comes back")
+
+
+@pytest.mark.parametrize(("option", "reason"), [("-ALRM", "refuses_mail"), ("-URG", "unfiltered")])
+def test_breaking_a_demo_filter_changes_the_answers(demo: Demo, option: str, reason: str) -> None:
+    dig = Dig("127.0.0.1", 5300, demo.inside.command())
+    node = str(demo.nodes["server1"])
+    assert f"kill {option} {node} " in demo.program.output
+
+    def rotation() -> set[str]:
+        return dig.addresses("mx1.example.com") | dig.addresses("mx2.example.com")
+
+    everything = PRIMARIES | SECONDARIES
+    wait_until(lambda: rotation() == everything, 60, "all nodes are in rotation")
+    demo.inside.run("kill", option, node)
+    wait_until(lambda: everything - rotation() == {"127.0.1.1", "127.0.2.1"}, 60, "its removal")
+    demo.program.wait_for_output(reason)
+    demo.inside.run("kill", "-USR2", node)
+    wait_until(lambda: rotation() == everything, 60, "its return")
 
 
 def test_the_demos_configuration_serves_the_other_verbs(demo: Demo) -> None:
