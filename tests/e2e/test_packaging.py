@@ -14,7 +14,7 @@ import sysconfig
 import tarfile
 import zipfile
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from importlib.metadata import version
 from pathlib import Path
 from typing import NamedTuple
@@ -26,7 +26,7 @@ from support.machines.netns import Namespace, namespace_of
 from support.machines.ports import free_port
 from support.machines.processes import Background, background
 from support.machines.programs import missing, require_compiler, require_program
-from support.machines.systemd import systemd_machine
+from support.machines.systemd import Machine, systemd_machine
 from support.servers.serving import configuration, fetch, nodes_at, start_node
 from support.smtp.sink import RECIPIENT, mailbox
 from support.waiting import wait_until
@@ -336,25 +336,38 @@ def promql(network: Namespace, query: str, label: str) -> set[str]:
     return {sample["metric"][label] for sample in samples}
 
 
-def test_the_debian_package_fails_over_and_alerts_in_its_sandbox(
-    package: Path, tmp_path: Path
-) -> None:
+class Site(NamedTuple):
+    """A machine with the package installed, its network, and the SMTP nodes that run there."""
+
+    machine: Machine
+    network: Namespace
+    nodes: dict[str, Background]
+
+
+@pytest.fixture
+def site(package: Path, tmp_path: Path) -> Iterator[Site]:
+    """Only rrdns runs under systemd: its peers are programs of this machine in that network."""
     endpoints = {name: [f"{ip}:25" for ip in ips] for name, ips in SHIPPED_NODES.items()}
-    with ExitStack() as stack:
-        root = Path(os.environ.get(TRIED_ROOT, "/"))
-        machine = stack.enter_context(systemd_machine(tmp_path, root))
-        # Only rrdns runs under systemd. Its peers are programs of this machine in that network.
-        network = stack.enter_context(namespace_of(machine.init))
+    with (
+        systemd_machine(tmp_path, Path(os.environ.get(TRIED_ROOT, "/"))) as machine,
+        namespace_of(machine.init) as network,
+    ):
         network.add_addresses([ip for ips in SHIPPED_NODES.values() for ip in ips])
-        nodes = stack.enter_context(nodes_at(endpoints, tmp_path, network.command()))
-        postfix = stack.enter_context(mailbox(network))
-        stack.enter_context(prometheus(network, tmp_path))
         put(machine, package)
+        with nodes_at(endpoints, tmp_path, network.command()) as nodes:
+            yield Site(machine, network, nodes)
+        # pytest shows it if the test failed.
+        print(machine.run("journalctl", "--unit=rrdns.service"))  # noqa: T201
+
+
+def test_the_debian_package_fails_over_and_alerts_in_its_sandbox(
+    site: Site, tmp_path: Path
+) -> None:
+    machine, network, nodes = site
+    with mailbox(network) as postfix, prometheus(network, tmp_path):
         config = machine.path("/etc/rrdns/rrdns.yaml")
         config.write_text(f"{config.read_text()}alerts: {{mail: [{RECIPIENT}]}}\n")
         machine.run("systemctl", "enable", "--now", "rrdns.socket", "rrdns.service")
-        # Shown if the test fails.
-        stack.callback(lambda: print(machine.run("journalctl", "--unit=rrdns.service")))  # noqa: T201
 
         pid = machine.run("systemctl", "show", "--property=MainPID", "--value", "rrdns").strip()
         process_status = machine.run("cat", f"/proc/{pid}/status")
@@ -386,9 +399,44 @@ def test_the_debian_package_fails_over_and_alerts_in_its_sandbox(
             "an alert mail about the failed node",
         )
 
-        nodes["server2"] = start_node(endpoints["server2"], tmp_path / "new.log", network.command())
+        endpoints = [f"{ip}:25" for ip in SHIPPED_NODES["server2"]]
+        nodes["server2"] = start_node(endpoints, tmp_path / "restarted.log", network.command())
         wait_for_answers(ANSWERS)
         wait_for_series(firing, "address", set())
 
         assert machine.run("systemctl", "show", "--property=NRestarts", "rrdns") == "NRestarts=0\n"
         assert "Traceback" not in machine.run("journalctl", "--unit=rrdns.service")
+
+
+# It starts other programs and writes a temporary file, as many monitoring plugins do.
+QUEUE_PLUGIN = """\
+#!/bin/sh -e
+scratch=$(mktemp)
+id --user --name >"$scratch"
+user=$(cat "$scratch"; rm "$scratch")
+if [ -e "/srv/full-$1" ]; then
+  echo "QUEUE CRITICAL - checked by $user"
+  exit 2
+fi
+"""
+
+
+def test_the_debian_package_runs_a_command_check_in_its_sandbox(site: Site) -> None:
+    machine, network, _ = site
+    plugin = machine.path("/usr/local/bin/check_queue")
+    plugin.write_text(QUEUE_PLUGIN)
+    plugin.chmod(0o755)
+    config = machine.path("/etc/rrdns/rrdns.yaml")
+    health = 'health: {interval: 1s, command: [/usr/local/bin/check_queue, "{address}"]}\n'
+    config.write_text(config.read_text() + health)
+    machine.run("systemctl", "start", "rrdns.service")
+    dig = Dig("127.0.0.1", prefix=network.command())
+    assert dig.addresses("mx1.example.com") == ANSWERS
+
+    full_queue = machine.path("/srv/full-192.0.2.21")
+    full_queue.touch()
+    others = ANSWERS - {"192.0.2.21"}
+    wait_until(lambda: dig.addresses("mx1.example.com") == others, 60, "the node is removed")
+    assert "QUEUE CRITICAL - checked by rrdns" in machine.run("rrdns", "status", good=False)
+    full_queue.unlink()
+    wait_until(lambda: dig.addresses("mx1.example.com") == ANSWERS, 60, "the node returns")
