@@ -175,26 +175,30 @@ def test_stuck_mail_is_down_but_a_customers_outage_is_not(node):
         wait_until(lambda: deferred() == 5, 60, "all mail is deferred")
         code, reply = once(node.config, "--min-messages=2")
         assert (code, reply.partition(",")[0]) == (0, "up ready # 2 queued for the filter")
+        assert "2 queued" in once(node.config, f"--filter=localhost:{node.filter}")[1]
 
 
 def test_busy_filter_that_takes_mail_is_up(node):
     send(node.public)
     deferred = node.root / "spool/deferred"
     (message,) = wait_until(lambda: list(deferred.glob("*/*")), 60, "the message is deferred")
-    is_first = iter([True])
+    is_hung = threading.Event()
 
-    def takes_one_message(connection):
-        if next(is_first, False):
-            # The agent has seen the message once it replies with more than "starting".
-            seen.wait(60)
-            message.unlink()
-        hangs(connection)
+    def mail_comes_and_goes():
+        while not is_hung.wait(0.1):
+            with suppress(FileNotFoundError):
+                (deferred / "COPY").unlink()
+                continue
+            (deferred / "COPY").hardlink_to(message)
 
-    seen = threading.Event()
-    with filter_on(node.filter, takes_one_message), agent(node, "--timeout=4") as replies:
-        seen.set()
-        assert replies("(up|down).*")[1] == "up"
-        replies("down # .*no greeting within 4 s")
+    threading.Thread(target=mail_comes_and_goes).start()
+    try:
+        with filter_on(node.filter, hangs), agent(node, "--timeout=3") as replies:
+            assert replies("(up|down).*")[1] == "up"
+            is_hung.set()
+            replies("down # .*no greeting within 3 s.*")
+    finally:
+        is_hung.set()
 
 
 @pytest.mark.parametrize(
@@ -229,6 +233,13 @@ def test_unreadable_configuration_is_an_error(tmp_path):
     code, output = once(tmp_path)
     assert code == 3
     assert f"{tmp_path}/main.cf" in output
+
+
+@pytest.mark.parametrize("option", ["--filter=localhost:99999", "--interval=0", "--min-messages=0"])
+def test_bad_option_is_refused(tmp_path, option):
+    code, output = once(tmp_path, option)
+    assert code == 2
+    assert option.partition("=")[0] in output.splitlines()[-1]
 
 
 def test_exim_counts_only_mail_that_the_filter_deferred(tmp_path, monkeypatch):
