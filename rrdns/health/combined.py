@@ -26,8 +26,11 @@ from rrdns.model.targets import (
 
 # A filter that restarts within this time stays in rotation.
 _CONFIRM_SECONDS: Final = 2.0
-# An agent confirms its own findings, and a stall has lasted for a whole timeout.
-_CONFIRMED_REASONS: Final = frozenset({Reason.AGENT_DOWN, Reason.AGENT_DRAIN, Reason.STALLS})
+# No network glitch causes these: an agent confirms its own findings, a stall has lasted for a whole
+# timeout, and an accepted sample is proof.
+_CONFIRMED_REASONS: Final = frozenset(
+    {Reason.AGENT_DOWN, Reason.AGENT_DRAIN, Reason.STALLS, Reason.UNFILTERED}
+)
 _FAST_STEPS: Final = {
     Check.NONE: (),
     Check.TCP: ("tcp",),
@@ -125,7 +128,7 @@ def _counted(check: CheckState, result: ProbeResult, fall: int, rise: int) -> Ch
     is_down = check.verdict is Verdict.DOWN
     if result.reason.is_failure:
         count = check.failures + 1
-        if is_down or count >= fall or result.reason in _CONFIRMED_REASONS:
+        if is_down or count >= fall or _is_confirmed(result):
             return CheckState(Verdict.DOWN, failures=count, failure=result)
         return CheckState(check.verdict, failures=count)
     if result.ok:
@@ -136,6 +139,13 @@ def _counted(check: CheckState, result: ProbeResult, fall: int, rise: int) -> Ch
     if check.failure is not None and not _disproves(result, check.failure):
         return CheckState(Verdict.DOWN, failure=check.failure)
     return _UNCHECKED
+
+
+def _is_confirmed(result: ProbeResult) -> bool:
+    """Return whether a failure needs no second probe; a slow refusal has lasted long enough."""
+    if result.reason is Reason.REFUSES_MAIL:
+        return result.seconds.get(result.phase or "", 0.0) > _CONFIRM_SECONDS
+    return result.reason in _CONFIRMED_REASONS
 
 
 def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:

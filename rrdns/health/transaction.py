@@ -14,7 +14,8 @@ from rrdns.model.targets import (
     TransactionSettings,
 )
 
-PHASES: Final = ("mail", "rcpt", "data", "message")
+# A transaction reaches STARTTLS only if the node demanded it in its reply to MAIL FROM or RCPT TO.
+PHASES: Final = ("starttls", "mail", "rcpt", "data", "message")
 # These fast checks do not see every failure before MAIL FROM, so the transaction check counts it.
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
 # rspamd sends this both for greylisting and for a failed scanner.
@@ -66,7 +67,7 @@ def _judge_replies(
 def _counts(result: ProbeResult, settings: TransactionSettings, fast_check: Check) -> bool:
     """Return whether a transaction that did not complete is a failure of the node."""
     if settings.is_implicit:
-        return result.reason is Reason.BUSY and result.phase == "mail"
+        return result.reason is Reason.BUSY and result.phase in ("starttls", "mail")
     if result.reason is Reason.LOCAL:
         return False
     if result.phase not in PHASES:

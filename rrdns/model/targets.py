@@ -90,7 +90,7 @@ class TransactionSettings:
     """
 
     interval_seconds: float = 30.0
-    timeout_seconds: float = 20.0
+    timeout_seconds: float = 15.0
     sender: str | None = None
     recipient: str | None = None
     samples: tuple[Sample, ...] = ()

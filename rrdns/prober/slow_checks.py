@@ -32,7 +32,9 @@ from rrdns.prober.slow_probes import probe_agent, probe_command, probe_transacti
 logger = logging.getLogger("rrdns.health")
 
 MAX_COMMANDS: Final = 16
-_JITTER: Final = 0.1
+# The next probe starts between these shares of the interval, which leaves time for a slow reply.
+_EARLIEST: Final = 0.85
+_LATEST: Final = 0.95
 # A node whose fast check flaps gets no more transactions than this allows.
 _MIN_GAP_SECONDS: Final = 10.0
 # A stall is compared with this many other nodes. If they are slow too, the timeout is multiplied.
@@ -114,9 +116,10 @@ class SlowChecks:
             logger.error("event=probe_error %s kind=%s", watched.words, kind, exc_info=error)
         settings, pacer, now = watched.target.settings, self._pacers[kind], self._clock()
         pace = next_slow_seconds(watched.state, kind, settings)
-        at = run.started + pace
+        at = run.started + pace * _LATEST
         if at > now:
-            at = pacer.agenda.place(max(now, at - pace * _JITTER), at, self._random.random())
+            earliest = max(now, run.started + pace * _EARLIEST)
+            at = pacer.agenda.place(earliest, at, self._random.random())
         pacer.plan(run.key, max(at, now), urgent=pace < settings.slow_checks[kind])
 
     async def _check_agent(self, run: Run) -> None:

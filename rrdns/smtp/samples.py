@@ -58,7 +58,7 @@ def _eicar_body(nonce: bytes) -> list[str]:
         "--part",
         "Content-Type: text/plain; charset=us-ascii",
         "",
-        # One word is too little for a Bayes classifier to learn from.
+        # One word gives a Bayes classifier as little as possible to learn.
         "Test",
         "--part",
         "Content-Type: application/octet-stream",

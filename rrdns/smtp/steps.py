@@ -109,6 +109,8 @@ TO_RCPT: Final[Table] = {
     **_STARTTLS,
     **_RCPT,
     (Step.EHLO_AGAIN, 250): Step.MAIL,
+    # Postfix with a dead milter defers STARTTLS, and a sender gets no further.
+    (Step.STARTTLS, 4): Reason.BUSY,
     (Step.RSET_FOR_TLS, 250): Step.STARTTLS,
     (Step.RSET_FOR_TLS, 4): Reason.BUSY,
 }

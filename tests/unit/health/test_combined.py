@@ -61,6 +61,9 @@ for _kind in (TRANSACTION, AGENT, COMMAND):
     ("kind", "results", "verdict"),
     [
         (TRANSACTION, [REFUSES], Verdict.UP),
+        (TRANSACTION, [replace(REFUSES, seconds={"banner": 6.0})], Verdict.UP),
+        (TRANSACTION, [replace(REFUSES, seconds={"rcpt": 9.0})], Verdict.DOWN),
+        (TRANSACTION, [UNFILTERED], Verdict.DOWN),
         (TRANSACTION, [REFUSES, REFUSES], Verdict.DOWN),
         (TRANSACTION, [REFUSES, REFUSES, OK], Verdict.DOWN),
         (TRANSACTION, [REFUSES, REFUSES, OK, REFUSES, OK], Verdict.DOWN),

@@ -23,6 +23,7 @@ def judged(result, settings=FULL, refused_before=BOTH, check=Check.EHLO):
     ("settings", "reason", "phase", "expected"),
     [
         (IMPLICIT, Reason.BUSY, "mail", (Reason.REFUSES_MAIL, None)),
+        (IMPLICIT, Reason.BUSY, "starttls", (Reason.REFUSES_MAIL, None)),
         (IMPLICIT, Reason.REJECTED, "mail", (Reason.INCONCLUSIVE, None)),
         (IMPLICIT, Reason.TIMEOUT, "mail", (Reason.INCONCLUSIVE, None)),
         (IMPLICIT, Reason.BUSY, "banner", (Reason.INCONCLUSIVE, None)),

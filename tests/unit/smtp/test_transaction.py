@@ -75,6 +75,11 @@ def test_starttls_where_mail_from_demands_it_and_only_once():
     assert result == (Reason.REJECTED, "mail", 530)
 
 
+def test_a_node_that_defers_the_starttls_that_it_demands():
+    _, result = talk(full(), *GREETING, "530 5.7.0 TLS first", "454 4.3.0 Try again later")
+    assert result == (Reason.BUSY, "starttls", 454)
+
+
 def test_starttls_where_rcpt_to_demands_it():
     replies = ("250 ok", "550 Encryption required", "250 reset", "220 go", "250 mx", "250 ok")
     commands, _ = talk(full(), *GREETING, *replies)
