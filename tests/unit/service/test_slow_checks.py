@@ -43,8 +43,8 @@ def cause(stage):
     return failed and failed.result and (failed.check, failed.result.reason)
 
 
-def warnings(stage):
-    return {each.caution for each in cautions(state(stage))}
+def warnings(stage, address=FIRST):
+    return {each.caution for each in cautions(state(stage, address))}
 
 
 async def until(condition):
@@ -94,8 +94,7 @@ async def test_refused_samples_and_failures_survive_a_restart_with_another_check
         first.replies = second.replies
         async with stage.running(state_directory=str(tmp_path)):
             await until_answered(stage, OTHERS)
-            [warning] = cautions(state(stage, OTHERS[0]))
-            assert warning.caution is Caution.NEVER_REFUSED
+            await until(lambda: warnings(stage, OTHERS[0]) == {Caution.NEVER_REFUSED})
         first.delays["greeting"] = 1000
         configure(stage, f"check: banner, transaction: {{{SAMPLES}}}")
         async with stage.running(state_directory=str(tmp_path)):
