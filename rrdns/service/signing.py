@@ -145,6 +145,8 @@ class Signing(Part):
         in_file = await aside(file.load)
         self._signed_once |= in_file
         saver.note_change()
+        if self._publisher.config.signed:
+            await self.renew()
 
     def _save(self, file: SignedFile, signed: frozenset[Holder]) -> None:
         """Save the list of signed zones, and the keys in use if the state directory was emptied."""
@@ -255,10 +257,10 @@ class Signing(Part):
             _log.warning("event=key_exposed %s", text)
         self._exposed = set(directory.exposed)
         if without and self._saver is not None and guard(self._saver.path).is_blocked:
-            # A zone may have lost its key, and a new one would not match the DS record.
-            why = f"no first key is generated while {self._saver.path} cannot be read"
-            troubles |= dict.fromkeys(without, FirstKeyError(why))
-        elif without:
+            # A zone may have lost its key, and a new one would not match the DS record. Whole
+            # zones only copy the key of their profile.
+            without = [holder for holder in without if profile_of(config, holder) in keys]
+        if without:
             made, refusals = first_keys(
                 config, directory, without, now, is_start=before is None, known=keys
             )
