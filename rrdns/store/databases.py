@@ -34,7 +34,11 @@ def transaction(path: Path, tables: Sequence[str], version: int) -> Iterator["sq
     """Open a write transaction; a missing database is created. Raises OSError."""
     import sqlite3
 
-    with guard(path).writing():
+    def verify() -> None:
+        with reading(path):
+            pass
+
+    with guard(path).writing(verify):
         # A new database gets its name when it is complete, so a crash leaves no empty one.
         target = path if path.exists() else path.with_suffix(".tmp")
         if target != path:

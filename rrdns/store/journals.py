@@ -54,7 +54,7 @@ class JournalFile:
                 for part in (name, *(_packed(soa, records) for soa, records in sides)):
                     content += _LENGTH.pack(len(part)) + part
         content += _digest(content)
-        with guard(self.path).writing():
+        with guard(self.path).writing(self._read):
             replace_file(self.path, content)
 
 

@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 def write_json(path: Path, document: Mapping[str, Any]) -> None:
     """Replace a file, as a whole or not at all. Raises OSError."""
-    with guard(path).writing():
+    with guard(path).writing(lambda: read_json(path, dict)):
         replace_file(path, as_text(document))
 
 

@@ -46,7 +46,7 @@ class SealFile:
             content += len(record).to_bytes(_LENGTH_OCTETS, "big")
             content += record
         content += _digest(content)
-        with guard(self.path).writing():
+        with guard(self.path).writing(self._read):
             replace_file(self.path, content)
 
 

@@ -30,6 +30,12 @@ def test_a_damaged_file_is_reported_until_its_copy_is_removed(tmp_path):
     assert problems(tmp_path) == []
 
 
+def test_a_damaged_file_that_was_never_loaded_is_preserved(tmp_path):
+    (tmp_path / "a.json").write_text("damaged")
+    write_json(tmp_path / "a.json", {})
+    assert [copy.read_text() for copy in tmp_path.glob("a.json.bad-*")] == ["damaged"]
+
+
 def test_a_file_that_cannot_be_renamed_is_not_overwritten(tmp_path, monkeypatch):
     def refuse(*_):
         raise OSError(errno.EROFS, "Read-only file system")
