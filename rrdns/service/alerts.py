@@ -54,6 +54,7 @@ class Alerts(Part):
         self._publisher = publisher
         self._view = view
         self._open_file = open_file
+        self._has_started = False
         self._tell_others = tell_others
         self._file: AlertFile | None = None
         self._settings = AlertSettings()
@@ -65,6 +66,7 @@ class Alerts(Part):
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Begin to look, if somebody is to be told."""
+        self._has_started = True
         self._file = self._open_file()
         if self._file is not None:
             self._saver = Saver(self._file.path, self._kept, self._file.save)
@@ -74,7 +76,8 @@ class Alerts(Part):
 
     def adopt(self, config: Config) -> None:
         """Tell those whom this configuration names."""
-        if config.alerts == self._settings:
+        # A list of domains is adopted before this part has started and opened its file.
+        if not self._has_started or config.alerts == self._settings:
             return
         self._settings = config.alerts
         for task in self._tasks:
