@@ -14,6 +14,7 @@ from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import headline
 from rrdns.web.words import (
     age_text,
+    checks_text,
     last_notify,
     last_transfer,
     leads_of,
@@ -210,7 +211,7 @@ def _node(
         "ANSWER": "in" if node["in_rotation"] else Text("out", "red"),
         "SINCE": _age(node["since"], now),
         "LEADS": _share(leads.get(node["address"], (0, 0))),
-        "LAST RESULT": Text(_last(node["last"], now), no_wrap=True, overflow="ellipsis"),
+        "LAST RESULT": Text(_last(node, now), no_wrap=True, overflow="ellipsis"),
     }
 
 
@@ -228,11 +229,15 @@ def _state(node: Document) -> Text:
     return Text(node["state"], COLOURS.get(node["state"], ""))
 
 
-def _last(last: Document | None, now: float) -> str:
+def _last(node: Document, now: float) -> str:
+    last, checks = node["last"], checks_text(node)
     if last is None:
-        return "not probed yet"
+        return checks or "not probed yet"
     milliseconds = sum(last["seconds"].values()) * 1000
-    return f"{result_text(last)} ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)"
+    text = f"{result_text(last)} ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)"
+    # A narrow terminal cuts off the end, which must not be a warning.
+    parts = (checks, text) if node.get("warnings") and not node["failed"] else (text, checks)
+    return "; ".join(filter(None, parts))
 
 
 def _hosts(document: Document, most: int | None) -> Iterable[RenderableType]:

@@ -21,7 +21,7 @@ from rrdns.web.headline import Headline, headline
 from rrdns.web.hosts import breakable, card
 from rrdns.web.secondaries import table
 from rrdns.web.view import View
-from rrdns.web.words import votes_text
+from rrdns.web.words import checks_text, result_text, votes_text
 
 Document = dict[str, Any]
 
@@ -220,7 +220,7 @@ def _node(entry: Document, history: History, now: float) -> str:
         f' <span class="soft">{escape(answered)}</span></td>'
         f"<td>{age(now - entry['since'])}</td>"
         f'<td class="wide">{_strip(history.strip(place, now))}</td>'
-        f'<td class="wide">{_last(entry["last"], now)}</td></tr>\n'
+        f'<td class="wide">{_last(entry["last"], now)}{_checks(entry)}</td></tr>\n'
     )
 
 
@@ -250,16 +250,17 @@ def _strip(states: Sequence[Health | None]) -> str:
     )
 
 
+def _checks(entry: Document) -> str:
+    text = checks_text(entry)
+    return f'<br><span class="phases">{escape(text)}</span>' if text else ""
+
+
 def _last(last: Document | None, now: float) -> str:
     if last is None:
         return '<span class="soft">not probed yet</span>'
-    words = [last["result"]]
-    words += [f"in {last['phase']}"] if last["phase"] else []
-    words += [str(last["code"])] if last["code"] is not None else []
-    words += [last["text"]] if last["text"] else []
     phases = " · ".join(f"{phase} {1000 * took:.0f} ms" for phase, took in last["seconds"].items())
     return (
-        f'{escape(" ".join(words))} <span class="soft">{age(now - last["at"])} ago</span>'
+        f'{escape(result_text(last))} <span class="soft">{age(now - last["at"])} ago</span>'
         f'<br><span class="phases">{escape(phases)}</span>'
     )
 

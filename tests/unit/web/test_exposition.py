@@ -148,7 +148,7 @@ def test_large_families_come_in_slices_and_whole() -> None:
     view = large_view(SLICE * 2)
     families = {family.name: family for family in parse_text(page(view))}
     assert len(families["rrdns_node_healthy"].samples) == SLICE * 2
-    assert len(families["rrdns_probe_failures"].samples) == SLICE * 2 * (len(Reason) - 1)
+    assert len(families["rrdns_probe_failures"].samples) == SLICE * 2 * 7
     assert page(view).count("# TYPE rrdns_probe_failures_total counter\n") == 1
 
 

@@ -21,6 +21,14 @@ from rrdns.web.status import status
 
 def test_the_status_of_a_cluster_is_the_designs_json() -> None:
     found = json.loads(json.dumps(status(cluster())))
+    up, down = found["nodes"][:2]
+    assert (up["failed"], up["tested"], up["warnings"]) == ([], ["tcp", "banner", "ehlo"], [])
+    assert (down["failed"], down["tested"], down["last"]["check"]) == (["fast"], [], "fast")
+    assert down["checks"] == {"fast": {"state": "down", "last": down["last"]}}
+    for node in found["nodes"]:
+        for key in ("checks", "failed", "tested", "refused_samples", "warnings"):
+            del node[key]
+        (node["last"] or {}).pop("check", None)
     assert found == {
         "name": "",
         "version": __version__,
