@@ -126,7 +126,7 @@ def _hooks(document: Document) -> Iterable[Text]:
     """Yield the ways on which nobody can be told."""
     for hook in document.get("alerts", {}).get("hooks", ()):
         if hook["trouble"]:
-            yield Text(f"nobody is told by {hook['hook']}: {hook['trouble']}", "red")
+            yield Text(f"notification by {hook['hook']} failed: {hook['trouble']}", "red")
 
 
 def _sources(document: Document) -> Iterable[Text]:

@@ -25,30 +25,14 @@ Row = tuple[Sequence[str], float]
 Rows = Iterable[Row]
 
 # What is told of one use: the value of the label that a family has beside TARGET ("" if it has
-# none; one that needs no escaping), and the sample's value.
+# none), and the sample's value.
 Samples = Collection[tuple[str, float]]
 Told = Callable[[Use], Samples]
 
 
-class Zeros(tuple[tuple[str, float], ...]):
-    """Samples that are 0, one for each of `words`: written together."""
-
-    words: tuple[str, ...]
-
-    @classmethod
-    def of(cls, words: Iterable[str]) -> "Zeros":
-        """Return the samples."""
-        made = cls((word, 0) for word in words)
-        made.words = tuple(word for word, _ in made)
-        return made
-
-
 @dataclass(frozen=True)
 class EachUse:
-    """The rows of a family about checked addresses.
-
-    They are most of a page, which is written in a third of the time by what `tell` returns.
-    """
+    """The rows of a family about checked addresses, made from the samples of each."""
 
     tell: Callable[[Scrape], Told]
 

@@ -97,7 +97,8 @@ def others(document: Document) -> Iterator[Concern]:
             yield Concern(Level.WARNING, text)
     for hook in document.get("alerts", {}).get("hooks", ()):
         if hook["trouble"]:
-            yield Concern(Level.WARNING, f"nobody is told by {hook['hook']}: {hook['trouble']}")
+            text = f"notification by {hook['hook']} failed: {hook['trouble']}"
+            yield Concern(Level.WARNING, text)
 
 
 def _of_server(document: Document) -> Iterator[str]:

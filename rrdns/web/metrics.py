@@ -12,7 +12,7 @@ from rrdns.model.targets import Check, Health, ProbeResult, Reason
 from rrdns.web import audit, cluster, others
 from rrdns.web.certificates import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
-from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, Zeros, single
+from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, single
 from rrdns.web.secondaries import FAMILIES as SECONDARIES
 from rrdns.web.signedzones import SIGNED_FAMILIES
 from rrdns.web.sourcemetrics import SOURCE_FAMILIES
@@ -30,7 +30,7 @@ _FAILURES = (
     Reason.TLS,
     Reason.LOCAL,
 )
-_NO_FAILURES = Zeros.of(map(str, _FAILURES))
+_NO_FAILURES = tuple((str(reason), 0) for reason in _FAILURES)
 
 
 def _build_info(scrape: Scrape) -> Rows:
@@ -239,8 +239,3 @@ FAMILIES: tuple[Family, ...] = (
     *SIGNED_FAMILIES,
     *TLSA_FAMILIES,
 )  # fmt: skip
-# Families that say the same until the configuration, a verdict or an override changes.
-BY_VERDICT = frozenset({
-    "rrdns_node_healthy", "rrdns_node_in_rotation", "rrdns_node_override", "rrdns_node_unchecked",
-    "rrdns_host_failopen", "rrdns_host_degraded",
-})  # fmt: skip

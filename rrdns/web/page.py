@@ -192,7 +192,7 @@ def _banners(summary: Document) -> Iterator[str]:
         yield _banner("degraded", "Cluster", trouble)
     for hook in summary.get("alerts", {}).get("hooks", ()):
         if hook["trouble"]:
-            yield _banner("degraded", f"Nobody is told by {hook['hook']}", hook["trouble"])
+            yield _banner("degraded", f"Notification by {hook['hook']} failed", hook["trouble"])
     for override in summary["overrides"]:
         whom = override["node"] + (f"/{override['role']}" if override["role"] else "")
         words = [override["reason"] or "no reason given"]

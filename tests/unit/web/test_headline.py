@@ -290,7 +290,7 @@ def test_what_else_a_status_tells_of() -> None:
         (WARNING, "the secondary 192.0.2.4 is behind in 3 zones"),
         (CRITICAL, "the name server 203.0.113.54 does not answer"),
         (WARNING, "the name server 203.0.113.55 answers otherwise: mx1.example.com."),
-        (WARNING, "nobody is told by url: away"),
+        (WARNING, "notification by url failed: away"),
     ]
 
 

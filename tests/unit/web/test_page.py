@@ -118,7 +118,7 @@ def test_trouble_has_a_banner() -> None:
     assert "not ready yet" in read(replace(view, ready=False)).text
     assert "a loop sleeps" in read(replace(view, troubles=("a loop sleeps",))).text
     told = Told((), (HookState("mail", 2, "no such program", UNIX_NOW),))
-    assert "Nobody is told by mail : no such program" in read(replace(view, told=told)).text
+    assert "Notification by mail failed : no such program" in read(replace(view, told=told)).text
 
 
 def test_a_family_without_an_answer_says_so() -> None:
