@@ -34,6 +34,7 @@ cdef struct body_t:
     # The octets after the question, for one step of a rotation.
     const uint8_t *octets
     uint32_t size
+    uint16_t answers         # ANCOUNT, if the bodies of an entry differ in it; else 0
 
 cdef struct move_t:
     # A pointer in a body that moves with the QNAME: its place, and its target's, in the body.

@@ -123,10 +123,13 @@ class PythonExecutor:
         entry = node.entries.get(packet[name_end:end])
         if entry is None:
             return self._no_data(packet, slot, plan, node, name, end)
+        head = entry.heads[plan.head]
         if entry.rotor >= 0:
             turn = self._turns[entry.rotor]
             self._turns[entry.rotor] = turn + 1
             body = entry.bodies[turn % len(entry.bodies)]
+            if entry.answer_counts:
+                head = entry.head_of(plan.head, turn % len(entry.bodies))
         elif entry.bodies:
             body = entry.bodies[0]
         else:
@@ -134,7 +137,7 @@ class PythonExecutor:
             if found is None:
                 return None
             body = found
-        reply = packet[:2] + entry.heads[plan.head] + packet[12:end] + body + plan.opt
+        reply = packet[:2] + head + packet[12:end] + body + plan.opt
         if len(reply) > plan.limit:
             return self._large(packet, slot, plan, entry, end)
         if is_common and packet[HEADER_OCTETS:name_end] == name:
@@ -152,11 +155,17 @@ class PythonExecutor:
         bodies = entry.bodies if entry.rotor >= 0 else (body,)
         if len(bodies) * len(body) > _MAX_KEPT_OCTETS:
             return
+        question = packet[HEADER_OCTETS:end]
+        tails = tuple(
+            entry.head_of(plan.head, number) + question + variant + plan.opt
+            for number, variant in enumerate(bodies)
+        )
+        # Another variant may be longer than the one that was just sent, and need truncation.
+        if entry.answer_counts and 2 + max(map(len, tails)) > plan.limit:
+            return
         known = self._known[slot]
         if len(known) >= _MAX_KEPT:
             known.clear()
-        start = entry.heads[plan.head] + packet[HEADER_OCTETS:end]
-        tails = tuple(start + variant + plan.opt for variant in bodies)
         known[packet[2:]] = (tails, entry.rotor, entry.tally)
 
     def _no_data(

@@ -32,7 +32,7 @@ from rrdns.table.templates import (
     type_and_class,
     types_at,
 )
-from rrdns.table.variants import bodies_of, turned_entry
+from rrdns.table.variants import answer_counts, bodies_of, turned_entry
 
 # How many of a host's orders the responder is asked for: at first, and when something changes.
 _SAMPLES = 3
@@ -312,4 +312,5 @@ def _entry(
     bodies = bodies_of(variants, say, samples) if variants else (say(0),)
     wire = wires[0]
     rotates = rotor if variants else -1
-    return Entry(tally(rrtype, wire[3]), heads_of(wire), bodies, rotates)
+    counts = answer_counts(variants)
+    return Entry(tally(rrtype, wire[3]), heads_of(wire), bodies, rotates, answer_counts=counts)

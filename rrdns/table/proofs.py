@@ -11,7 +11,7 @@ from rrdns.model.zones import RRset, Zone
 from rrdns.table.denial import denial_of
 from rrdns.table.table import Branch, Entry, Node, tally
 from rrdns.table.templates import absent_type, ask, heads_of, proved_absence, type_and_class
-from rrdns.table.variants import signed_bodies
+from rrdns.table.variants import answer_counts, signed_bodies
 
 # The twin of an answer that only queries with DO get from a table.
 _ALONE = Entry(0, (b"", b"", b"", b""))
@@ -59,6 +59,7 @@ def signed_entry(alone: Snapshot, zone: Zone, name: Name, rrtype: int, plain: En
         return signer.sign(zone.apex, name, RRset(rrtype, ttl_seconds, variant))
 
     bodies: tuple[bytes, ...]
+    counts: tuple[int, ...] = ()
     if plain.rotor < 0:
         bodies = (say(0),)
     else:
@@ -66,5 +67,7 @@ def signed_entry(alone: Snapshot, zone: Zone, name: Name, rrtype: int, plain: En
         ttl_seconds = zone.contents.hosts[name[: len(name) - len(zone.apex)]].ttl_of(rrtype)
         variants = alone.answers[name, rrtype].variants
         bodies = signed_bodies(variants, plain.bodies, say, sign)
+        counts = answer_counts(variants, signatures=len(sign(variants[0])))
     counters = tally(rrtype, wires[0][3])
-    return replace(plain, tally=counters, heads=heads_of(wires[0]), bodies=bodies)
+    heads = heads_of(wires[0])
+    return replace(plain, tally=counters, heads=heads, bodies=bodies, answer_counts=counts)

@@ -71,7 +71,8 @@ class Entry:
     `tally` is where the counters of its own QTYPE begin; see `tally_of` for answers to several.
     `heads` are the reply's octets 2 to 11, `bodies` the octets after the question, a variant
     each. `rotor` numbers the counter that steps through them, -1 where nothing rotates. With a
-    `template` or with `sealed`, that has the octets, and `bodies` is empty.
+    `template` or with `sealed`, that has the octets, and `bodies` is empty. `answer_counts` has the
+    ANCOUNT of each body if they differ in it; it replaces the one in `heads`.
     """
 
     tally: int
@@ -80,6 +81,14 @@ class Entry:
     rotor: int = -1
     template: Template | None = None
     sealed: Sealed | None = None
+    answer_counts: tuple[int, ...] = ()
+
+    def head_of(self, head: int, variant: int) -> bytes:
+        """Return `heads[head]` for one of the bodies."""
+        octets = self.heads[head]
+        if not self.answer_counts:
+            return octets
+        return octets[:4] + self.answer_counts[variant].to_bytes(2, "big") + octets[6:]
 
     def tally_of(self, rrtype: bytes) -> int:
         """Return where the counters of this answer to a QTYPE (2 octets) begin."""

@@ -29,7 +29,7 @@ def bodies_of(
         for step in ((2 * sample + 1) * count // (2 * samples) for sample in range(samples)):
             asked[variants[step]] = say(step)
         start = _start_of_each(asked)
-        if start is not None and len(set(map(len, steps))) == 1:
+        if start is not None:
             made = {variant: start + start.join(variant) for variant in steps}
             return tuple(map(made.__getitem__, variants))
     made = {variant: asked.get(variant) or say(step) for variant, step in steps.items()}
@@ -49,7 +49,14 @@ def turned_entry(entry: Entry | None, had: HostAnswer | None, has: HostAnswer) -
     made = {variant: start + start.join(variant) for variant in has.variants}
     head, count = entry.heads[0], len(has.variants[0])
     heads = heads_of(b"\0\0" + head[:4] + count.to_bytes(2, "big") + head[6:])
-    return replace(entry, heads=heads, bodies=tuple(map(made.__getitem__, has.variants)))
+    bodies = tuple(map(made.__getitem__, has.variants))
+    return replace(entry, heads=heads, bodies=bodies, answer_counts=answer_counts(has.variants))
+
+
+def answer_counts(variants: Sequence[Variant], signatures: int = 0) -> tuple[int, ...]:
+    """Return the ANCOUNT of each variant, or nothing if it is the same for all."""
+    counts = tuple(len(variant) + signatures for variant in variants)
+    return counts if len(set(counts)) > 1 else ()
 
 
 def _start_of_each(asked: Mapping[Variant, bytes]) -> bytes | None:

@@ -19,6 +19,7 @@ cdef void fill_entry(entry_t *to, Arena arena, object entry, int rrtype) except 
     for index, body in enumerate(bodies):
         made[index].octets = copied(arena, body)
         made[index].size = len(body)
+        made[index].answers = entry.answer_counts[index] if entry.answer_counts else 0
     to.rrtype = rrtype
     to.rcode_tally = entry.tally % (len(SLOTS) * len(RCODE_MNEMONICS))
     to.rotor = entry.rotor

@@ -28,6 +28,7 @@ cdef bint has_made(
         head[9] = index >> 1
     found.body.octets = found.octets
     found.body.size = size
+    found.body.answers = 0
     found.made.rrtype = asked.rrtype
     found.made.rcode_tally = nxdomain_tally if is_missing else 0
     found.made.rotor = -1

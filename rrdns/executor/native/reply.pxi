@@ -69,6 +69,8 @@ cdef inline int32_t write_reply(
     if entry.rotor >= 0:
         step(&state.edition.rotors[entry.rotor])
     memcpy(buffer + 2, entry.heads[(buffer[2] & 1) + 2 * asked.has_opt], 10)
+    if body.answers:
+        store16(buffer + 6, body.answers)
     rest = asked.end
     if rare(is_truncated):
         count(&state.truncated, 1)
