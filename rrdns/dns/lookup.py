@@ -170,8 +170,11 @@ def _in_zone(snapshot: Snapshot, place: Place, name: Name, rrtype: int, rotation
         return Step(place, Outcome(Kind.NXDOMAIN, place.apex, authority=(negative_soa(place),)))
     found = _at_owner(snapshot, place, owner, rrtype, rotation)
     if found is None:
-        outcome = Outcome(Kind.NODATA, place.apex, authority=(negative_soa(place),))
-        return Step(place, outcome, owner)
+        soa = negative_soa(place)
+        if rrtype in (A, AAAA) and (empty_host := contents.hosts.get(owner)) is not None:
+            # A health check can end this absence, so it must expire as soon as addresses would.
+            soa = replace(soa, ttl_seconds=min(soa.ttl_seconds, empty_host.ttl_of(rrtype)))
+        return Step(place, Outcome(Kind.NODATA, place.apex, authority=(soa,)), owner)
     rrset, host = found
     answer = tuple(records_of(place, name, rrset))
     return Step(place, Outcome(Kind.ANSWER, place.apex, answer, host=host), owner)

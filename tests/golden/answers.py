@@ -111,7 +111,8 @@ def _host(
     if ipv6:
         yield Row(host, "AAAA", _addresses(host, "AAAA", ipv6_ttl or ttl, ipv6))
     else:
-        yield Row(host, "AAAA", soa=zone)
+        # An empty address answer expires with the host's TTL.
+        yield Row(host, "AAAA", authority=NEGATIVE[zone].replace(" 60 SOA", f" {ttl} SOA"))
     for rrtype in ("MX", "TXT", "CNAME", "TYPE65282"):
         yield Row(host, rrtype, soa=zone)
     yield Row(f"x.{host}", "A", soa=zone, rcode="NXDOMAIN")

@@ -123,7 +123,6 @@ def test_answers(world: Snapshot, name: str, rrtype: str, records: list[str]) ->
         ("www", "MX", Kind.NODATA),
         ("www", "SOA", Kind.NODATA),
         ("mx1", "MX", Kind.NODATA),
-        ("v6", "A", Kind.NODATA),
         ("er.most", "A", Kind.NODATA),
         ("most", "ANY", Kind.NODATA),
         ("a.wild", "MX", Kind.NODATA),
@@ -148,6 +147,11 @@ def test_negative_answers(world: Snapshot, name: str, rrtype: str, kind: Kind) -
     assert (outcome.kind, outcome.zone) == (kind, from_text("zone.test."))
     assert outcome.answer == ()
     assert said(outcome) == [NEGATIVE]
+
+
+def test_an_empty_address_answer_has_the_hosts_ttl_if_that_is_shorter(world: Snapshot) -> None:
+    assert said(ask(world, "v6.zone.test.", "A")) == [NEGATIVE.replace(" 60 SOA", " 30 SOA")]
+    assert said(ask(world, "v6.zone.test.", "MX")) == [NEGATIVE]
 
 
 def test_the_end_of_a_chain_decides(world: Snapshot) -> None:
