@@ -226,6 +226,8 @@ def _is_well(node: Document) -> bool:
 def _state(node: Document) -> Text:
     if node["override"]:
         return Text(f"{node['state']} (override)", "magenta")
+    if node.get("held_out") or node.get("full"):
+        return Text("held out" if node["held_out"] else "full", "yellow")
     return Text(node["state"], COLOURS.get(node["state"], ""))
 
 

@@ -3,17 +3,17 @@
 from collections.abc import Iterable, Mapping
 
 from rrdns.cluster.etcd import Etcd
-from rrdns.cluster.keys import Keys
+from rrdns.cluster.keys import Keys, target_text
 from rrdns.model.targets import TargetKey, Verdict
 
-_MOST_TOLD = 10_000
+_MOST_TOLD = _MOST_DAMPED = 10_000
 
 
 class Ballot:
     """A server's votes, the targets that the others should check, and which overrides it has seen.
 
     `seen` is the revision of etcd up to which it follows all overrides, `told` has the common names
-    of the alerts that it told for all.
+    of the alerts that it told for all. `damped` are the targets that its flap damping wants out.
     """
 
     def __init__(self, keys: Keys, name: str) -> None:
@@ -21,6 +21,7 @@ class Ballot:
         self.wakes: set[TargetKey] = set()
         self.seen = 0
         self.told: frozenset[str] = frozenset()
+        self.damped: frozenset[TargetKey] = frozenset()
         self._keys = keys
         self._name = name
         self._written: Mapping[TargetKey, Verdict] = {}
@@ -37,6 +38,9 @@ class Ballot:
         notes = {
             self._keys.seen(self._name): str(self.seen).encode(),
             self._keys.told(self._name): " ".join(sorted(self.told)[:_MOST_TOLD]).encode(),
+            self._keys.damped(self._name): " ".join(
+                map(target_text, sorted(self.damped)[:_MOST_DAMPED])
+            ).encode(),
         }
         changes: dict[str, bytes | None] = {
             self._keys.vote(self._name, target): str(verdict).encode()

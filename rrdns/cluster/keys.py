@@ -58,6 +58,10 @@ class Keys(NamedTuple):
         """Return the key that has the alerts which a member told for all."""
         return f"{self.root}told/{name}"
 
+    def damped(self, name: str) -> str:
+        """Return the key that has the targets which a member's flap damping wants out."""
+        return f"{self.root}damped/{name}"
+
     def override(self, place: str) -> str:
         """Return the key of the last override for a place."""
         return f"{self.root}orders/{place}"

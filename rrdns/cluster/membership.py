@@ -86,12 +86,23 @@ class Membership:
         """The votes by member; this member's own count before etcd has them."""
         return {**self.pool.ballots, self.name: self._ballot.votes}
 
+    @property
+    def damped(self) -> Mapping[str, frozenset[TargetKey]]:
+        """The targets that each member's flap damping wants out."""
+        return {**self.pool.damped, self.name: self._ballot.damped}
+
     # --- what the server says -----------------------------------------------------------------
 
     def cast(self, votes: Votes) -> None:
         """Vote so from now on; a target that is missing gets no vote."""
         if votes != self._ballot.votes:
             self._ballot.votes = dict(votes)
+            self._to_write.set()
+
+    def damp(self, targets: frozenset[TargetKey]) -> None:
+        """Have the others know which targets this member's flap damping wants out."""
+        if targets != self._ballot.damped:
+            self._ballot.damped = targets
             self._to_write.set()
 
     def wake(self, target: TargetKey) -> None:

@@ -14,8 +14,8 @@ class Pool:
     """Members and votes as etcd has them, by the member's name.
 
     `seen` has up to which revision each follows all overrides, `told` the common names of the
-    alerts that it told, `left` those that were members before, and since when they are not, in unix
-    seconds.
+    alerts that it told, `damped` the targets that its flap damping wants out, and `left` those that
+    were members before, and since when they are not, in unix seconds.
     """
 
     def __init__(self) -> None:
@@ -23,6 +23,7 @@ class Pool:
         self.votes: dict[str, dict[TargetKey, Verdict]] = {}
         self.seen: dict[str, int] = {}
         self.told: dict[str, frozenset[str]] = {}
+        self.damped: dict[str, frozenset[TargetKey]] = {}
         self.left: dict[str, float] = {}
 
     def anew(self) -> "Pool":
@@ -58,6 +59,9 @@ class Pool:
         elif kind == "told":
             names = b"" if item is None else item.value
             self.told[rest] = frozenset(names.decode("ascii", "replace").split())
+        elif kind == "damped":
+            texts = (b"" if item is None else item.value).decode("ascii", "replace").split()
+            self.damped[rest] = frozenset(filter(None, map(read_target, texts)))
         elif kind == "votes":
             name, _, text = rest.partition("/")
             target = read_target(text)

@@ -10,6 +10,7 @@ from rrdns.config.report import Report
 from rrdns.config.scalars import duration_text
 from rrdns.config.schema import RootModel
 from rrdns.config.usage import check_usage
+from rrdns.config.weights import check_weights
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem
 from rrdns.model.exampleaddresses import is_example
@@ -28,11 +29,28 @@ def advise(
     """Return warnings about a configuration without errors."""
     report = Report(document)
     check_usage(report, nodes, root.zones, hosts)
+    check_weights(report, nodes, hosts)
+    _check_negative_ttls(report, root)
     _check_durations(report)
     _check_examples(report, root)
     _check_spf(report)
     check_handwriting(report)
     return tuple(report.sorted())
+
+
+def _check_negative_ttls(report: Report, root: RootModel) -> None:
+    """Warn if secondaries would let resolvers cache an empty AAAA answer for too long."""
+    if root.transfers is None:
+        return
+    for name, zone in root.zones.items():
+        shortest = min((host.ipv6_ttl or host.ttl for host in zone.hosts.values()), default=None)
+        is_written = "minimum" in zone.soa.model_fields_set
+        if is_written and shortest is not None and zone.soa.minimum > shortest:
+            message = (
+                "secondaries use this as the TTL of an empty AAAA answer, so senders would miss a"
+                f" host's IPv6 addresses for that long after an outage: set it to {shortest}s"
+            )
+            report.warning(report.at("zones", name, "soa", "minimum"), message)
 
 
 def _check_durations(report: Report) -> None:

@@ -8,7 +8,7 @@ from rrdns.config.nodes import Targets
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import HostModel
 from rrdns.config.tlsa import TlsaReader
-from rrdns.model.hosts import Host, Member, Node
+from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Node
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.nearnames import near_names
 from rrdns.model.targets import Check, Dane
@@ -103,7 +103,7 @@ class HostMaker:
                 self.report.warning(self.report.at_key(*path, "tiers"), message)
             shown_name = to_text(name).removesuffix(".")
             own = self.targets.own(path, model)
-            members = tuple(Member(shown_name, "address", target) for target in own)
+            members = tuple(Member(shown_name, OWN_ADDRESS, target) for target in own)
         else:
             if model.health is not None:
                 message = "health belongs to the nodes here: set it at a node instead"

@@ -117,6 +117,7 @@ class ProbeModel(Model):
     fast_interval: Timeout = _PROBE.fast_interval_seconds
     fall: Threshold = _PROBE.fall
     rise: Threshold = _PROBE.rise
+    damping: Flag = _PROBE.damping
     connect_timeout: Timeout = _PROBE.connect_timeout_seconds
     banner_timeout: Timeout = _PROBE.banner_timeout_seconds
     command_timeout: Timeout = _PROBE.command_timeout_seconds

@@ -15,6 +15,8 @@ from rrdns.model.rrtypes import RCODE_MNEMONICS, type_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Family
 
+_POLICIES_WITH_WEIGHTS = (Policy.WEIGHTED, Policy.PROPORTIONAL)
+
 
 @dataclass(frozen=True, slots=True)
 class AddressReason:
@@ -187,7 +189,7 @@ def _reason(selection: Selection) -> HostReason:
         to_text(host.name),
         selection.family,
         host.policy,
-        host.max_answers,
+        selection.max_answers,
         selection.failopen,
         selection.degraded,
         selection.by_fallback,
@@ -229,7 +231,7 @@ def _host_lines(host: HostReason) -> list[str]:
         mark = "in " if entry.answered else "out"
         whose = f"{entry.node}/{entry.role}"
         whose += f", tier {entry.tier}" if has_tiers else ""
-        whose += f", weight {entry.weight}" if host.policy == Policy.WEIGHTED else ""
+        whose += f", weight {entry.weight}" if host.policy in _POLICIES_WITH_WEIGHTS else ""
         lines.append(f"  {mark} {entry.address}  {whose}: {entry.why}")
     return lines
 

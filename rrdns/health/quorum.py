@@ -3,10 +3,11 @@
 Rules of this room: pure functions. How votes travel is the business of `cluster/`.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from rrdns.health.state import TargetState
+from rrdns.model.conditions import ORDINARY, Conditions
 from rrdns.model.targets import ALL, ANY, Health, Quorum, Reason, TargetKey, Verdict
 
 Votes = Mapping[TargetKey, Verdict]
@@ -70,6 +71,28 @@ def pooled(
         cast = [votes[key] for votes in every if key in votes]
         found[key] = Health(decide(cast, quorum).value) if cast else health
     return found
+
+
+def pooled_damping(
+    own: Conditions,
+    votes: Mapping[str, Votes],
+    damped: Mapping[str, Collection[TargetKey]],
+    quorum: Quorum,
+) -> Conditions:
+    """Return a server's conditions, with flap damping as the quorum of all servers wants it.
+
+    `votes` and `damped` are by server. One with a bad link to a node cannot hold it out alone.
+    """
+    conditions = dict(own)
+    for key in {key for name in votes for key in damped.get(name, ())}:
+        wishes = (
+            _DOWN if key in damped.get(name, ()) else Verdict.UP
+            for name, cast in votes.items()
+            if key in cast
+        )
+        is_damped = decide(wishes, quorum) is _DOWN
+        conditions[key] = own.get(key, ORDINARY)._replace(is_damped=is_damped)
+    return conditions
 
 
 def disagreement(key: TargetKey, ballots: Iterable[Votes]) -> bool:

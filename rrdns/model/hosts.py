@@ -12,6 +12,9 @@ from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA
 from rrdns.model.targets import Family, Health, Override, Target
 
+# The role of the addresses that a host lists itself, instead of taking those of nodes.
+OWN_ADDRESS = "address"
+
 
 @dataclass(frozen=True, slots=True)
 class Node:
@@ -40,11 +43,12 @@ class Member:
 
 
 class Policy(StrEnum):
-    """In which order a host answers its addresses."""
+    """How a host spreads its answers over its addresses."""
 
     ROUND_ROBIN = "round-robin"
     RANDOM = "random"
     WEIGHTED = "weighted"
+    PROPORTIONAL = "proportional"
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +108,9 @@ def tlsa_text(rdata: bytes) -> str:
 class Choice:
     """One member of a host, whether the host answers with it, and the reason in words.
 
-    `health` is the effective state, in which an `override` is already considered.
+    `health` is the effective state, in which an `override` is already considered. `is_full`: the
+    address is down with 421, but counts as usable because its host is under load. `is_held_out`: it
+    is up, but flap damping removed it.
     """
 
     member: Member
@@ -112,15 +118,18 @@ class Choice:
     selected: bool
     why: str
     override: Override | None = None
+    is_full: bool = False
+    is_held_out: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Selection:
     """Which addresses of one family a host answers with, and why.
 
-    `failopen`: every address is answered because too few are healthy. `degraded`: none of the
-    host's own targets in this family is healthy. `stand_ins` are the members of the host's
-    fallback, if too few of its own are healthy. Without a selected address the answer is NODATA.
+    `failopen`: too few addresses are healthy, so failing ones are returned, too. `degraded`: none
+    of the host's own targets in this family is healthy. `stand_ins` are the members of the host's
+    fallback, if too few of its own are healthy. With `one_at_a_time` each answer has a single one
+    of the selected addresses. Without a selected address the answer is NODATA.
     """
 
     host: Host
@@ -129,6 +138,18 @@ class Selection:
     failopen: bool
     degraded: bool
     stand_ins: tuple[Choice, ...] = ()
+    one_at_a_time: bool = False
+
+    @property
+    def max_answers(self) -> int:
+        """The most addresses in one answer."""
+        return 1 if self.one_at_a_time else self.host.max_answers
+
+    @property
+    def for_secondaries(self) -> tuple[Member, ...]:
+        """The members in a zone transfer. A secondary returns all of them in each answer."""
+        selected = self.selected
+        return (selected[self.host.rank % len(selected)],) if self.one_at_a_time else selected
 
     @property
     def selected(self) -> tuple[Member, ...]:

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import field
 from types import MappingProxyType
 
+from rrdns.model.conditions import Conditions
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Selection
 from rrdns.model.names import Name
@@ -51,8 +52,9 @@ class Snapshot:
     `identity` and `version` are answered in class CH and as NSID, unless they are None. The first
     cookie secret (16 octets) signs and all verify; without secrets, cookies are ignored.
     `apex_ancestors` are the names between an apex and the next apex above it. The answers were
-    selected by `healths`, `overrides` and `unfit`. `tells_states` allows loopback clients to ask
-    for the states of the nodes.
+    selected by `healths`, `conditions`, `overrides` and `unfit`. `healthy_hosts` names up to two
+    hosts with a healthy address: enough to tell each host whether another one has any.
+    `tells_states` allows loopback clients to ask for the states of the nodes.
 
     `signed` has an entry for each signed zone, by its apex, and for the domains of each signed
     profile, by its name. A domain with another NSEC chain than its profile's has its own entry.
@@ -91,6 +93,8 @@ class Snapshot:
         default_factory=dict, compare=False
     )
     unfit: Unfit = field(default_factory=dict, compare=False)
+    conditions: Conditions = field(default_factory=dict, compare=False)
+    healthy_hosts: frozenset[Name] = field(default=frozenset(), compare=False)
 
     @property
     def catalog_name(self) -> Name | None:

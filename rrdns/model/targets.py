@@ -126,6 +126,7 @@ class ProbeSettings:
     fast_interval_seconds: float = 0.5
     fall: int = 2
     rise: int = 3
+    damping: bool = True
     connect_timeout_seconds: float = 2.0
     # Not 10 s: that is how long a node's greeting takes when its resolver is silent.
     banner_timeout_seconds: float = 9.5

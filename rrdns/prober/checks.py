@@ -36,6 +36,9 @@ _SILENT_LOOKS = 6
 _STARTING_LOOKS = 60
 _AGAIN_SECONDS = 1.0
 
+# Gets new states and the checks that failed; returns whether that changes what is to be answered.
+Observer = Callable[[Mapping[TargetKey, TargetState], Iterable[tuple[TargetKey, Reason]]], bool]
+
 
 class Checks:
     """Has targets checked by another process, and keeps their states.
@@ -54,6 +57,7 @@ class Checks:
         self.voided = 0
         self.blind: Blindness | None = None
         self.on_states: Callable[[Mapping[TargetKey, TargetState]], None] = lambda _: None
+        self.observe: Observer = lambda _states, _failures: False
         self.on_late: Callable[[], None] = lambda: None
         self._hire = hire
         self._hired: Hired
@@ -220,12 +224,16 @@ class Checks:
             if place[0] in self.states:
                 self.failures[place] = self.failures.get(place, 0) + count
         # The answers follow first.
-        self._enter(report.states)
+        self._enter(report.states, report.failures)
         for line in report.log:
             _tell(line)
 
-    def _enter(self, states: Mapping[TargetKey, TargetState]) -> None:
-        changed = refitted = False
+    def _enter(
+        self,
+        states: Mapping[TargetKey, TargetState],
+        failures: Iterable[tuple[TargetKey, Reason]] = (),
+    ) -> None:
+        changed, refitted = self.observe(states, failures), False
         for key, state in states.items():
             # A report may be older than the last request.
             if key in self.states:

@@ -22,6 +22,8 @@ _SHUFFLED = 64
 # A place within a round is a time (48 bits) and, between equals, the address's number (16 bits).
 _NUMBER_BITS = 16
 _TIME_BITS = 48
+# Postfix tries so many addresses for a message.
+_SENDER_ATTEMPTS = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,19 +40,22 @@ def round_robin(
     """Return the list rotated by one for each order, with at most `max_answers` addresses each.
 
     `ring` has the distinct addresses of a host, and those in `selected` are answered. Each of them
-    leads once in a round; if the orders are shortened, each also has the same number of places.
+    leads once in a round; if the orders are shortened, each also has the same number of places,
+    and an order is spread evenly over the ring, because neighbours may share a rack.
     The first order begins with the address number `start` (modulo their number), so that hosts
     with the same nodes can start at different ones. With more than 256 addresses a step is larger
     than one, so that 256 orders make a round.
     """
     places = [place for place, address in enumerate(ring) if address in selected]
     count = len(places)
-    leads = [(start + turn) % count for turn in range(0, count, _stride(count))]
+    stride = _stride(count)
+    leads = [(start + turn) % count for turn in range(0, count, stride)]
+    size = min(count, max_answers)
+    # Where a step skips addresses, as many neighbours stay together, so that each gets a place.
+    offsets = [(n - n % stride) * count // size + n % stride for n in range(size)]
+    twice = [ring[place] for place in places] * 2
     return Orders(
-        tuple(
-            tuple(ring[place] for place in (places[lead:] + places[:lead])[:max_answers])
-            for lead in leads
-        ),
+        tuple(tuple([twice[lead + offset] for offset in offsets]) for lead in leads),
         tuple(places[lead] for lead in leads),
     )
 
@@ -175,7 +180,8 @@ def _fill(
 ) -> Iterator[tuple[bytes, ...]]:
     """Yield an order for each lead: the lead, and then the addresses with the fewest places so far.
 
-    Among equals, the next after the lead in the ring comes first.
+    An order that could use up all attempts of a sender is spread over the ring, because neighbours
+    may share a rack. That makes the shares of the places a little less equal.
     """
     others = {
         address: (*around[number + 1 :], *around[:number]) for number, address in enumerate(around)
@@ -190,7 +196,22 @@ def _fill(
         rest = others[lead]
         for address in rest:
             due[address] += places
-        rest = tuple(sorted(rest, key=due.__getitem__, reverse=True)[:places])
+        if places + 1 < _SENDER_ATTEMPTS:
+            rest = tuple(sorted(rest, key=due.__getitem__, reverse=True)[:places])
+        else:
+            rest = tuple(_spread(rest, due, places))
         for address in rest:
             due[address] -= len(around) - 1
         yield (lead, *rest)
+
+
+def _spread(ring: Sequence[bytes], due: Mapping[bytes, int], count: int) -> Iterator[bytes]:
+    """Yield the address that is most due in each of `count` sections of a ring.
+
+    The sections begin at the address that is most due of all, so that none falls far behind.
+    """
+    first = max(range(len(ring)), key=lambda number: due[ring[number]])
+    ring = (*ring[first:], *ring[:first])
+    for number in range(count):
+        section = ring[number * len(ring) // count : (number + 1) * len(ring) // count]
+        yield max(section, key=due.__getitem__)

@@ -3,47 +3,63 @@
 Pure functions from a host and the states of its targets to selections.
 """
 
-from collections.abc import Mapping, Sequence
-from types import MappingProxyType
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from rrdns.model.hosts import Choice, Host, Member, MinHealthy, Selection
+from rrdns.model.conditions import NO_CONDITIONS, ORDINARY, Conditions
+from rrdns.model.hosts import Choice, Host, MinHealthy, Policy, Selection
 from rrdns.model.names import to_text
-from rrdns.model.targets import Family, Health, Override, TargetKey
+from rrdns.model.targets import Family, Health, TargetKey
+from rrdns.selection.candidates import (
+    NO_OVERRIDES,
+    Candidate,
+    Overrides,
+    Standing,
+    candidate,
+    keep_full,
+    nodes_amid_load,
+    nodes_to_hold_out,
+)
+from rrdns.selection.failopen import dead_nodes, most_promising
 
-# By (node, role); the role None is for all roles of the node without an override of their own.
-Overrides = Mapping[tuple[str, str | None], Override]
-NO_OVERRIDES: Overrides = MappingProxyType({})
+__all__ = ["NO_OVERRIDES", "Overrides", "select"]
 
 _FAMILIES = tuple(Family)
-_OTHER = {Family.IPV4: Family.IPV6, Family.IPV6: Family.IPV4}
-_HEALTHY = (Health.UP, Health.UNKNOWN)
+_USABLE = (Standing.HEALTHY, Standing.UNVERIFIED, Standing.FULL)
 _HEALTH_TEXT = {
     Health.UP: "healthy",
     Health.UNKNOWN: "unknown, counts as healthy",
     Health.PENDING: "new, without a verdict yet",
     Health.DOWN: "down",
-    Health.UNFIT: "its certificate fits no TLSA record of this host",
+    Health.UNFIT: "its certificate is not valid for this host",
 }
 
 
-class _Candidates(NamedTuple):
-    """A host's members of one family; other values refer to them by their position in `members`.
+class _Pool(NamedTuple):
+    """The candidates of one host in one family.
 
-    `considered` leaves out pending members while another one is healthy. So a reload that adds dead
-    nodes changes neither the number that is needed nor a fail-open answer. `reaching` is what
-    steps 1 and 2 select, empty if neither reaches the need.
+    `usable` count as healthy. `enough` is the result of steps 1 and 2: empty if too few are usable.
+    `held_out` are healthy, but removed by flap damping.
     """
 
-    members: tuple[Member, ...]
-    overrides: Sequence[Override | None]
-    healths: Sequence[Health]
-    considered: Sequence[int]
-    healthy: Sequence[int]
-    reaching: Sequence[int]
+    candidates: Sequence[Candidate] = ()
+    usable: Sequence[Candidate] = ()
+    enough: Sequence[Candidate] = ()
+    held_out: Sequence[Candidate] = ()
+
+    def of(self, standing: Standing) -> list[Candidate]:
+        return [each for each in self.candidates if each.standing is standing]
 
 
-_NOBODY = _Candidates((), (), (), (), (), ())
+_NO_POOLS = dict.fromkeys(_FAMILIES, _Pool())
+
+
+class _Answer(NamedTuple):
+    """The addresses of one family that a host returns."""
+
+    chosen: Sequence[Candidate] = ()
+    failopen: bool = False
+    one_at_a_time: bool = False
 
 
 def select(
@@ -51,145 +67,230 @@ def select(
     healths: Mapping[TargetKey, Health],
     overrides: Overrides = NO_OVERRIDES,
     fallback: Host | None = None,
+    conditions: Conditions = NO_CONDITIONS,
+    *,
+    has_alternative: bool = False,
 ) -> Mapping[Family, Selection]:
     """Return a host's selection in both families; a target that `healths` lacks is unknown.
 
-    An override takes precedence over the health of its node's targets, and the override of a role
-    over that of its node. `fallback` is the host that `host.fallback` names.
+    `fallback` is the host that `host.fallback` names. `has_alternative` says that another host has
+    a healthy address, which senders must be able to reach.
 
-    With need = min(number considered, `min_healthy`), the selection is: (1) the healthy addresses
+    With need = min(number of addresses, `min_healthy`), the selection is: (1) the healthy addresses
     of the lowest-numbered tier that has some and reaches the need; (2) else the healthy ones of all
     tiers, if they reach it; (3) else the fallback's selection by steps 1 and 2, in families that
-    the host itself has; (4) else none, if the other family has an answer by steps 1 to 3; (5) else
-    all addresses of the lowest tier and all healthy ones. So a host with members always answers in
-    at least one family, also with a `min_healthy` of 0.
+    the host itself has; (4) else the host fails open. A host with IPv4 addresses always returns
+    some, and so does a host that has IPv6 addresses only.
     """
-    own = {family: _candidates(host, family, healths, overrides) for family in _FAMILIES}
-    asked = {
-        family: _candidates(fallback, family, healths, overrides)
-        for family in _FAMILIES
-        if fallback is not None and own[family].members and not own[family].reaching
-    }
-    answers = {
-        family
-        for family in _FAMILIES
-        if own[family].reaching or (family in asked and asked[family].reaching)
-    }
+    uses_weights = host.policy == Policy.PROPORTIONAL
+    own = _pools(host, healths, overrides, conditions, uses_weights=uses_weights)
+    lacking = [family for family in _FAMILIES if own[family].candidates and not own[family].enough]
+    spare = _NO_POOLS
+    if fallback is not None and lacking:
+        pools = _pools(fallback, healths, overrides, conditions, uses_weights=uses_weights)
+        spare = {**spare, **{family: pools[family] for family in lacking}}
+    ipv4, ipv6 = (
+        _answer(host, own, spare, family, has_alternative=has_alternative) for family in _FAMILIES
+    )
+    if ipv4.chosen and _is_ipv6_dispensable(ipv4, ipv6, has_alternative=has_alternative):
+        ipv6 = _Answer()
     return {
-        family: _selection(host, family, own[family], asked.get(family), answers)
-        for family in _FAMILIES
+        family: _selection(host, family, own[family], spare[family], answer)
+        for family, answer in zip(_FAMILIES, (ipv4, ipv6), strict=True)
     }
 
 
-def _candidates(
-    host: Host, family: Family, healths: Mapping[TargetKey, Health], overrides: Overrides
-) -> _Candidates:
-    members = host.considered(family)
-    if not members:
-        return _NOBODY
-    overridden: list[Override | None] = []
-    states: list[Health] = []
-    healthy: list[int] = []
-    pending: list[int] = []
-    settled: list[int] = []
-    for position, member in enumerate(members):
-        override = overrides.get((member.node, member.role)) or overrides.get((member.node, None))
-        state = healths.get(member.target.key, Health.UNKNOWN)
-        if override is not None:
-            state = Health(override.state.value)
-        overridden.append(override)
-        states.append(state)
-        (pending if state is Health.PENDING else settled).append(position)
-        if state in _HEALTHY:
-            healthy.append(position)
-    considered = settled if healthy else range(len(members))
-    healthy = healthy or pending
-    reaching = _reaching(members, healthy, _need(host.min_healthy, considered))
-    return _Candidates(members, overridden, states, considered, healthy, reaching)
+# --- steps 1 and 2 ----------------------------------------------------------------------------
 
 
-def _need(min_healthy: MinHealthy, considered: Sequence[int]) -> int:
-    count = len(considered)
+def _pools(
+    host: Host,
+    healths: Mapping[TargetKey, Health],
+    overrides: Overrides,
+    conditions: Conditions,
+    *,
+    uses_weights: bool,
+) -> dict[Family, _Pool]:
+    families = {
+        family: [candidate(one, healths, overrides, conditions) for one in host.considered(family)]
+        for family in _FAMILIES
+    }
+    everyone = [each for candidates in families.values() for each in candidates]
+    flapping: set[str] = set()
+    if conditions and any(each.condition is not ORDINARY for each in everyone):
+        amid_load = nodes_amid_load(everyone)
+        flapping = nodes_to_hold_out(everyone, amid_load)
+        families = {family: keep_full(each, amid_load) for family, each in families.items()}
+    return {
+        family: _pool(candidates, host.min_healthy, flapping, uses_weights=uses_weights)
+        for family, candidates in families.items()
+    }
+
+
+def _pool(
+    candidates: Sequence[Candidate],
+    min_healthy: MinHealthy,
+    flapping: Collection[str],
+    *,
+    uses_weights: bool,
+) -> _Pool:
+    # Pending addresses count only while no other is usable. So a reload that adds dead nodes
+    # changes neither the number that is needed nor a fail-open answer.
+    considered = [each for each in candidates if each.standing is not Standing.PENDING]
+    usable = [each for each in considered if each.standing in _USABLE]
+    if not usable:
+        considered = list(candidates)
+        usable = [each for each in candidates if each.standing is Standing.PENDING]
+    if uses_weights and any(each.member.weight for each in usable):
+        considered = [each for each in considered if each.member.weight]
+        usable = [each for each in usable if each.member.weight]
+    need = _need(min_healthy, len(considered))
+    if flapping:
+        held_out = [each for each in usable if each.node in flapping and each.condition.is_damped]
+        steady = [each for each in usable if each not in held_out]
+        enough = _enough(steady, need)
+        if any(each.is_working for each in enough):
+            return _Pool(candidates, steady, enough, held_out)
+    return _Pool(candidates, usable, _enough(usable, need))
+
+
+def _need(min_healthy: MinHealthy, count: int) -> int:
     wanted = -(-count * min_healthy.value // 100) if min_healthy.percent else min_healthy.value
     return min(count, wanted)
 
 
-def _reaching(members: Sequence[Member], healthy: Sequence[int], need: int) -> Sequence[int]:
-    for tier in sorted({members[position].tier for position in healthy}):
-        in_tier = _of_tier(members, healthy, tier)
+def _enough(usable: Sequence[Candidate], need: int) -> Sequence[Candidate]:
+    for tier in sorted({each.member.tier for each in usable}):
+        in_tier = [each for each in usable if each.member.tier == tier]
         if len(in_tier) >= need:
             return in_tier
-    return healthy if len(healthy) >= need else ()
+    return usable if len(usable) >= need else ()
 
 
-def _of_tier(members: Sequence[Member], positions: Sequence[int], tier: int) -> list[int]:
-    return [position for position in positions if members[position].tier == tier]
+# --- steps 3 and 4 ----------------------------------------------------------------------------
 
 
-def _selection(
+def _answer(
     host: Host,
+    own: Mapping[Family, _Pool],
+    spare: Mapping[Family, _Pool],
     family: Family,
-    own: _Candidates,
-    asked: _Candidates | None,
-    answers: set[Family],
-) -> Selection:
-    if not own.members:
-        return Selection(host, family, (), False, False)
-    failopen = not answers
-    selected = set(own.reaching)
+    *,
+    has_alternative: bool,
+) -> _Answer:
+    pool = own[family]
+    enough = pool.enough or spare[family].enough
+    if not pool.candidates or not all(map(_cannot_be_checked, enough)):
+        return _Answer(enough)
+    # Addresses that cannot be checked are returned, but they displace none that fails its checks.
+    failing = pool.of(Standing.FAILED)
+    usable = enough or pool.usable
+    if not usable and not failing:
+        # All own addresses are drained. They are the last resort, after those of the fallback.
+        usable, failing = spare[family].usable, spare[family].of(Standing.FAILED)
+        if not usable and not failing:
+            failing = pool.of(Standing.DRAINED)
+    dead = dead_nodes(own[Family.IPV6 if family is Family.IPV4 else Family.IPV4].candidates)
+    failing = most_promising(failing, dead, uses_weights=host.policy == Policy.PROPORTIONAL)
+    if usable and failing and failing[0].member.tier > min(each.member.tier for each in usable):
+        failing = []
+    if enough and not failing:
+        return _Answer(enough)
+    if not has_alternative or len(failing) < 2:
+        return _Answer([*usable, *failing], failopen=True)
+    # Postfix tries five addresses of all MX hosts together, and two that get past the greeting.
+    if usable:
+        return _Answer([*usable, failing[host.rank % len(failing)]], failopen=True)
+    return _Answer(failing, failopen=True, one_at_a_time=True)
+
+
+def _cannot_be_checked(one: Candidate) -> bool:
+    return one.condition.is_unchecked and not one.is_working
+
+
+def _is_ipv6_dispensable(ipv4: _Answer, ipv6: _Answer, *, has_alternative: bool) -> bool:
+    """Return whether a host with an IPv4 answer should return no AAAA record.
+
+    The reverse never happens: a sender without IPv6 bounces mail for a host without an A record.
+    """
+    if all(each.standing is Standing.DRAINED for each in ipv6.chosen):
+        return True
+    if ipv4.failopen:
+        # Each further address that does not work uses up one of the sender's attempts.
+        return has_alternative and not any(each.is_working for each in ipv6.chosen)
+    return ipv6.failopen and (has_alternative or any(each.is_working for each in ipv4.chosen))
+
+
+# --- the reasons ------------------------------------------------------------------------------
+
+
+def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _Answer) -> Selection:
+    chosen = _identities(answer.chosen)
+    by_fallback = not chosen.isdisjoint(_identities(spare.candidates))
     instead = ""
-    if failopen:
-        lowest = min(own.members[position].tier for position in own.considered)
-        selected = {*_of_tier(own.members, own.considered, lowest), *own.healthy}
-    elif not selected and family in answers and host.fallback is not None:
+    if by_fallback and host.fallback is not None:
         instead = f"{to_text(host.fallback)} stands in"
-    elif not selected:
-        instead = f"{_OTHER[family].text} answers alone"
+    elif not chosen:
+        instead = "IPv4 answers alone"
     return Selection(
         host=host,
         family=family,
-        choices=_choices(own, selected, instead),
-        failopen=failopen,
-        degraded=not own.healthy,
-        stand_ins=() if asked is None else _stand_ins(asked),
+        choices=_choices(own, chosen, instead),
+        failopen=answer.failopen,
+        degraded=bool(own.candidates) and not own.usable,
+        stand_ins=_choices(spare, chosen, "" if by_fallback else "it does not stand in"),
+        one_at_a_time=answer.one_at_a_time,
     )
 
 
-def _stand_ins(asked: _Candidates) -> tuple[Choice, ...]:
-    selected = set(asked.reaching)
-    return _choices(asked, selected, "" if selected else "it does not stand in")
+def _identities(candidates: Iterable[Candidate]) -> set[int]:
+    # A host and its fallback may have equal members, and hashing a member is slow.
+    return set(map(id, candidates))
 
 
-def _choices(found: _Candidates, selected: set[int], instead: str) -> tuple[Choice, ...]:
-    return tuple(
-        Choice(
-            found.members[position],
-            found.healths[position],
-            position in selected,
-            _why(position, found, position in selected, instead),
-            found.overrides[position],
+def _choices(pool: _Pool, chosen: Collection[int], instead: str) -> tuple[Choice, ...]:
+    usable, held_out = _identities(pool.usable), _identities(pool.held_out)
+    choices = []
+    for each in pool.candidates:
+        is_selected, is_held_out = id(each) in chosen, id(each) in held_out
+        why = _state_text(each)
+        if is_held_out:
+            why += ", but held out because it is flapping"
+        elif is_selected:
+            why += _why_selected(each, is_usable=id(each) in usable)
+        else:
+            why += _why_left_out(each, instead, is_usable=id(each) in usable)
+        is_full = each.standing is Standing.FULL
+        choices.append(
+            Choice(each.member, each.health, is_selected, why, each.override, is_full, is_held_out)
         )
-        for position in range(len(found.members))
-    )
+    return tuple(choices)
 
 
-def _why(position: int, found: _Candidates, selected: bool, instead: str) -> str:
-    state, override = found.healths[position], found.overrides[position]
-    text = _HEALTH_TEXT[state] if override is None else _override_text(override)
-    healthy = position in found.healthy
-    if selected and not healthy:
-        return f"{text}, answered because too few are healthy (fail open)"
-    if selected and state is Health.PENDING:
-        return f"{text}, answered because no other is healthy"
-    if not selected and state is Health.PENDING and not healthy:
-        return f"{text}, stays out until the first probes are through"
-    if not selected and healthy and instead:
-        return f"{text}, but too few are: {instead}"
-    if not selected and healthy:
-        return f"{text}, kept in reserve: a lower tier has enough"
-    return text
+def _state_text(one: Candidate) -> str:
+    if (override := one.override) is not None:
+        reason = f" ({override.reason})" if override.reason else ""
+        return f"{override.state} by an operator's override{reason}"
+    if one.standing is Standing.DRAINED:
+        return "drained by its agent"
+    return "full (421)" if one.standing is Standing.FULL else _HEALTH_TEXT[one.checked]
 
 
-def _override_text(override: Override) -> str:
-    reason = f" ({override.reason})" if override.reason else ""
-    return f"{override.state} by an operator's override{reason}"
+def _why_selected(one: Candidate, *, is_usable: bool) -> str:
+    if one.standing is Standing.DRAINED:
+        return ", returned because the host has no other address"
+    if not is_usable:
+        return ", returned because too few are healthy (fail open)"
+    if one.standing is Standing.FULL:
+        return ", returned because the other nodes are under load, too"
+    return ", returned because no other is healthy" if one.standing is Standing.PENDING else ""
+
+
+def _why_left_out(one: Candidate, instead: str, *, is_usable: bool) -> str:
+    if is_usable and instead:
+        return f", but too few are: {instead}"
+    if is_usable:
+        return ", kept in reserve: a lower tier has enough"
+    if one.standing is Standing.PENDING:
+        return ", stays out until its first check has a result"
+    return ", kept in reserve: its weight is 0" if one.standing in _USABLE else ""

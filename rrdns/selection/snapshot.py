@@ -1,10 +1,14 @@
 """Makes snapshots from the configuration and the states of the targets."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from fractions import Fraction
+from itertools import chain, islice
 from typing import TypeVar
 
-from rrdns.model.hosts import Host, Policy, Selection
+from rrdns.model.conditions import NO_CONDITIONS, Conditions
+from rrdns.model.hosts import Host, Member, Policy, Selection
 from rrdns.model.index import Index, index_of
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.rrtypes import A
@@ -14,7 +18,9 @@ from rrdns.model.snapshot import NOTHING_UNFIT, HostAnswer, HostKey, Snapshot, U
 from rrdns.model.targets import Dane, Family, Health, TargetKey
 from rrdns.model.zonemap import own_zones
 from rrdns.model.zones import Zone
+from rrdns.selection.candidates import candidate
 from rrdns.selection.policies import Orders, round_robin, shuffled, weighted
+from rrdns.selection.proportional import proportional
 from rrdns.selection.select import NO_OVERRIDES, Overrides, select
 
 K = TypeVar("K")
@@ -30,6 +36,7 @@ def make_snapshot(
     previous: Snapshot | None = None,
     index: Index | None = None,
     unfit: Unfit = NOTHING_UNFIT,
+    conditions: Conditions = NO_CONDITIONS,
 ) -> Snapshot:
     """Return the snapshot of a configuration; a target that `healths` lacks is unknown.
 
@@ -44,14 +51,28 @@ def make_snapshot(
     before = _answers({} if previous is None else previous.answers)
     zones = [] if previous is None else _changed_own(previous, config)
     hosts: Iterable[Host] = index.hosts_by_name.values()
+    healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
     if previous is not None:
-        changed = _changed_hosts(previous, config, index, healths, zones, unfit, overrides)
+        targets = (
+            *differing(previous.healths, healths),
+            *_turned(previous.unfit, unfit),
+            *_turned(previous.conditions, conditions),
+        )
+        changed = _changed_hosts(previous, config, index, targets, zones, overrides)
+        if healthy_hosts != previous.healthy_hosts and (
+            len(healthy_hosts) < 2 or len(previous.healthy_hosts) < 2
+        ):
+            changed = chain(changed, _hosts_in_trouble(previous, index))
         hosts = {host.name: host for host in changed}.values()
     found: dict[HostKey, HostAnswer] = {}
     for host in hosts:
         fallback = None if host.fallback is None else index.hosts_by_name[host.fallback]
         known = _healths_for(host, fallback, healths, unfit)
-        for family, selection in select(host, known, overrides, fallback).items():
+        has_alternative = bool(healthy_hosts - {host.name})
+        selections = select(
+            host, known, overrides, fallback, conditions, has_alternative=has_alternative
+        )
+        for family, selection in selections.items():
             key = host.name, family.rrtype
             old = before.get(key)
             # No verdict changes the answer of a family without members.
@@ -84,7 +105,33 @@ def make_snapshot(
         healths=healths,
         overrides=overrides,
         unfit=unfit,
+        conditions=conditions,
+        healthy_hosts=healthy_hosts,
     )
+
+
+def _healthy_hosts(
+    hosts: Iterable[Host], healths: Mapping[TargetKey, Health], overrides: Overrides, unfit: Unfit
+) -> frozenset[Name]:
+    """Return the first two hosts that have a healthy address of their own."""
+
+    def is_healthy(host: Host) -> bool:
+        states = _healths_for(host, None, healths, unfit)
+        return any(
+            candidate(member, states, overrides, NO_CONDITIONS).is_working
+            for member in host.members
+        )
+
+    return frozenset(host.name for host in islice(filter(is_healthy, hosts), 2))
+
+
+def _hosts_in_trouble(previous: Snapshot, index: Index) -> Iterator[Host]:
+    """Yield the hosts whose selection depends on whether another host is healthy."""
+    for (name, _), answer in previous.answers.items():
+        selection = answer.selection
+        is_withheld = bool(selection.choices) and not answer.variants
+        if (selection.failopen or is_withheld) and name in index.hosts_by_name:
+            yield index.hosts_by_name[name]
 
 
 def _answers(found: Mapping[HostKey, HostAnswer]) -> OrderedShards[HostKey, HostAnswer]:
@@ -123,20 +170,19 @@ def _changed_hosts(
     previous: Snapshot,
     config: Config,
     index: Index,
-    healths: Mapping[TargetKey, Health],
+    targets: Iterable[TargetKey],
     zones: Collection[Name],
-    unfit: Unfit,
     overrides: Overrides,
 ) -> Iterator[Host]:
-    """Yield the hosts whose selection may have changed; `zones` are the zones that changed."""
+    """Yield the hosts whose selection may have changed, given the targets and zones that did."""
     overridden = {node for node, _ in _turned(previous.overrides, overrides)}
-    targets = {
+    overridden_targets = {
         member.target.key
         for host in (index.hosts_by_name.values() if overridden else ())
         for member in host.members
         if member.node in overridden
     }
-    for key in (*differing(previous.healths, healths), *_turned(previous.unfit, unfit), *targets):
+    for key in (*targets, *overridden_targets):
         yield from index.hosts_by_target.get(key, ())
     changed = set()
     for apex in zones:
@@ -170,28 +216,40 @@ def _hosts(zones: Mapping[Name, Zone], apex: Name) -> Mapping[Prefix, Host]:
 
 
 def _host_answer(selection: Selection, seed: bytes, before: HostAnswer | None) -> HostAnswer:
-    members, by_fallback = selection.selected, selection.by_fallback
     if before is not None:
         had = before.selection
-        if had.host is selection.host and (had.selected, had.by_fallback) == (members, by_fallback):
+        if had.host is selection.host and _content(had) == _content(selection):
             return replace(before, selection=selection)
-    found = selection.stand_ins if by_fallback else selection.choices
-    # Two nodes may have the same address; an RRset holds it once (RFC 2181, section 5).
-    weights: dict[bytes, int] = {}
-    for choice in found:
-        weights.setdefault(choice.member.target.packed, choice.member.weight)
-    selected = {member.target.packed for member in members}
-    orders = _orders(selection.host, weights, selected, seed)
+    orders = _orders(selection, seed)
     return HostAnswer(selection, orders.variants, orders.marks)
 
 
-def _orders(
-    host: Host, weights: Mapping[bytes, int], selected: Collection[bytes], seed: bytes
-) -> Orders:
+def _content(selection: Selection) -> tuple[tuple[Member, ...], bool, bool]:
+    return selection.selected, selection.by_fallback, selection.one_at_a_time
+
+
+def _orders(selection: Selection, seed: bytes) -> Orders:
+    host, max_answers, members = selection.host, selection.max_answers, selection.selected
+    if host.policy == Policy.PROPORTIONAL:
+        return proportional(_address_weights(members), start=host.rank, max_answers=max_answers)
+    choices = selection.choices
+    if selection.by_fallback:
+        choices = (*selection.stand_ins, *(each for each in choices if each.selected))
+    # Two nodes may have the same address; an RRset holds it once (RFC 2181, section 5).
+    weights: dict[bytes, int] = {}
+    for choice in choices:
+        weights.setdefault(choice.member.target.packed, choice.member.weight)
+    selected = {member.target.packed for member in members}
     if host.policy == Policy.RANDOM:
-        return shuffled(
-            tuple(weights), selected, seed=seed + host.name, max_answers=host.max_answers
-        )
+        return shuffled(tuple(weights), selected, seed=seed + host.name, max_answers=max_answers)
     if host.policy == Policy.WEIGHTED:
-        return weighted(weights, selected, start=host.rank, max_answers=host.max_answers)
-    return round_robin(tuple(weights), selected, start=host.rank, max_answers=host.max_answers)
+        return weighted(weights, selected, start=host.rank, max_answers=max_answers)
+    return round_robin(tuple(weights), selected, start=host.rank, max_answers=max_answers)
+
+
+def _address_weights(members: Sequence[Member]) -> dict[bytes, Fraction]:
+    """Return the weight of each address: those of one node share its weight."""
+    addresses = Counter(member.node for member in members)
+    return {
+        member.target.packed: Fraction(member.weight, addresses[member.node]) for member in members
+    }

@@ -12,14 +12,16 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from rrdns import __version__
-from rrdns.health.quorum import is_doubted, pooled, vote
+from rrdns.health.quorum import is_doubted, pooled, pooled_damping, vote
 from rrdns.health.sight import Light, Sight, look
 from rrdns.health.state import TargetState
+from rrdns.model.conditions import Conditions
 from rrdns.model.settings import ClusterSettings, Config
 from rrdns.model.targets import Health, Quorum, TargetKey
 from rrdns.selection.overrides import Change, Place
 from rrdns.selection.sharedoverrides import Record, implied, record, refreshed
 from rrdns.service.checks import NodeChecks
+from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
@@ -48,11 +50,13 @@ class ClusterMember(Part):
         self,
         publisher: Publisher,
         checking: NodeChecks,
+        conditions: TargetConditions,
         operator_overrides: OperatorOverrides,
         open_file: Callable[[], SharedOverridesFile | None],
     ) -> None:
         self._publisher = publisher
         self._checks = checking.checks
+        self._tracker = conditions.tracker
         self._operator_overrides = operator_overrides
         self._open_file = open_file
         self._file: SharedOverridesFile | None = None
@@ -69,6 +73,7 @@ class ClusterMember(Part):
         self._sight = Sight(Light.DARK, 0.0)
         self._others_quorums: dict[str, Quorum] = {}
         checking.checks.on_states = self._on_states
+        conditions.on_change = self._cast_damping
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Begin to look for the others; the start waits for nobody."""
@@ -114,6 +119,7 @@ class ClusterMember(Part):
         self._shared = membership.overrides
         self._operator_overrides.share = self._share
         self._cast()
+        self._cast_damping()
         # Those of a cluster that was left before are ending.
         self._tasks = [
             *(task for task in self._tasks if not task.done()),
@@ -140,6 +146,18 @@ class ClusterMember(Part):
         if membership.alone and self._sees(own):
             return own
         return pooled(own, membership.votes.values(), membership.settings.quorum)
+
+    def conditions(self) -> Conditions:
+        """Return this server's conditions of the targets; a cluster votes on flap damping."""
+        own, membership = self._tracker.conditions, self._membership
+        if membership is None or membership.alone:
+            return own
+        return pooled_damping(own, membership.votes, membership.damped, membership.settings.quorum)
+
+    def _cast_damping(self) -> None:
+        if self._membership is not None:
+            conditions = self._tracker.conditions
+            self._membership.damp(frozenset(key for key in conditions if conditions[key].is_damped))
 
     def _on_states(self, states: Mapping[TargetKey, TargetState]) -> None:
         """Vote by the new states, and have the others look at what fails for the first time."""
@@ -187,6 +205,8 @@ class ClusterMember(Part):
                 if self._decided.get(key) is not health:
                     self._since[key] = now
             self._decided = found
+            self._publisher.note_change()
+        elif self.conditions() != self._publisher.table.snapshot.conditions:
             self._publisher.note_change()
 
     def _compare_quorums(self) -> None:

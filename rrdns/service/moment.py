@@ -18,6 +18,7 @@ def view_of(service: "Service") -> View:
         config=publisher.config,
         snapshot=publisher.table.snapshot,
         states=checks.states.copy(),
+        flaps=service.conditions.tracker.flaps,
         generation=publisher.table.generation,
         ready=service.is_answering,
         troubles=service.troubles(),

@@ -17,6 +17,7 @@ from typing import Protocol, TypeVar
 
 from rrdns.dns.cookie import SECRET_OCTETS
 from rrdns.health.history import History
+from rrdns.model.conditions import NO_CONDITIONS, Conditions
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
@@ -56,13 +57,14 @@ class Outlet(Protocol):
 class Inputs:
     """What a publisher asks the parts that decide about answers.
 
-    Every snapshot asks `healths`, `unfit` and `overrides`. `settle` gives a new configuration its
-    serials, in a thread, and `number` each snapshot that is to be served; both also get what is
-    served now. `sign` does the same for signatures: in a thread for a new configuration, which it
-    may refuse; `signed` only adds those that there are.
+    Every snapshot asks `healths`, `conditions`, `unfit` and `overrides`. `settle` gives a new
+    configuration its serials, in a thread, and `number` each snapshot that is to be served; both
+    also get what is served now. `sign` does the same for signatures: in a thread for a new
+    configuration, which it may refuse; `signed` only adds those that there are.
     """
 
     healths: Callable[[], Mapping[TargetKey, Health]] = dict
+    conditions: Callable[[], Conditions] = lambda: NO_CONDITIONS
     unfit: Callable[[], Unfit] = lambda: NOTHING_UNFIT
     overrides: Callable[[], Overrides] = lambda: NO_OVERRIDES
     settle: Callable[[Config, Snapshot], Config] = lambda config, _: config
@@ -202,6 +204,7 @@ class Publisher:
             previous=before.snapshot,
             index=index,
             unfit=self._inputs.unfit(),
+            conditions=self._inputs.conditions(),
         )
         if is_quick:
             return config, index, compile_table(self._inputs.signed(snapshot), 0, before)
@@ -217,8 +220,15 @@ class Publisher:
         healths = self._ask("the checks", self._inputs.healths, lambda: last.healths)
         overrides = self._ask("the overrides", self._inputs.overrides, lambda: last.overrides)
         unfit = self._ask("the certificates", self._inputs.unfit, lambda: last.unfit)
+        conditions = self._ask("flap damping", self._inputs.conditions, lambda: last.conditions)
         snapshot = self._snapshot(
-            self.config, healths, overrides=overrides, previous=like, index=self.index, unfit=unfit
+            self.config,
+            healths,
+            overrides=overrides,
+            previous=like,
+            index=self.index,
+            unfit=unfit,
+            conditions=conditions,
         )
         known = last if like is None else like
         return self._ask(

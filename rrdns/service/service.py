@@ -31,6 +31,7 @@ from rrdns.service.answers import Answers
 from rrdns.service.audit import Audits
 from rrdns.service.checks import NodeChecks
 from rrdns.service.cluster import ClusterMember
+from rrdns.service.conditions import TargetConditions
 from rrdns.service.descriptors import Descriptors
 from rrdns.service.digest import SharedDigest
 from rrdns.service.domains import Domains
@@ -125,6 +126,7 @@ class Service:
         # The parts that it asks are made below: they need the publisher themselves.
         inputs = Inputs(
             healths=lambda: self.cluster_member.healths(),
+            conditions=lambda: self.cluster_member.conditions(),
             unfit=lambda: self.checking.checks.unfit(),
             overrides=lambda: self.operator_overrides.current,
             settle=lambda config, served: zone_serials.settled(config, served),
@@ -150,6 +152,8 @@ class Service:
         self.checking = NodeChecks(
             publisher, lambda: state_directory.file(VerdictFile), self.stopping, hire
         )
+        self.conditions = TargetConditions(publisher)
+        self.checking.checks.observe = self.conditions.observe
         self.answers = Answers(publisher, on_progress=lambda: self._tell("WATCHDOG=1"))
         self.secondaries = Secondaries(publisher, zone_serials.note_held)
         self.answers.tell_transfers(self.secondaries.note_transfer)
@@ -166,6 +170,7 @@ class Service:
         self.cluster_member = ClusterMember(
             publisher,
             self.checking,
+            self.conditions,
             self.operator_overrides,
             lambda: state_directory.file(SharedOverridesFile),
         )
@@ -197,6 +202,7 @@ class Service:
             self.signed_zones,
             self.tlsa_ages,
             ControlSocket(publisher, self),
+            self.conditions,
             self.cluster_member,
             self.checking,
             self.domain_lists.first,

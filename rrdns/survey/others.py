@@ -18,6 +18,7 @@ from rrdns.dns.rdata import rdata_text
 from rrdns.dns.responder import respond
 from rrdns.dnssec.keys import tag_of
 from rrdns.model.domains import DomainMap
+from rrdns.model.hosts import Policy
 from rrdns.model.names import ROOT, Name
 from rrdns.model.others import Kind
 from rrdns.model.rrtypes import (
@@ -181,7 +182,11 @@ def parts_of(snapshot: Snapshot, question: Question) -> int:
     answer = snapshot.answers.get((question.name, question.rrtype))
     if question.kind is not Kind.HOST or answer is None:
         return 1
-    count, most = len(answer.selection.selected), answer.selection.host.max_answers
+    selection = answer.selection
+    count, most = len(selection.selected), selection.max_answers
+    if selection.one_at_a_time or selection.host.policy == Policy.PROPORTIONAL:
+        # Some addresses are rare in these answers, and a secondary has only one that fails open.
+        return _MOST_PARTS
     return 1 if count < most else min(_MOST_PARTS, -(-_TURNS * count // most))
 
 

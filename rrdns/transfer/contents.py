@@ -55,7 +55,7 @@ def records(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
 def _addresses(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
     for owner, host in place.contents.hosts.items():
         for rrtype in (A, AAAA):
-            selected = snapshot.answers[host.name, rrtype].selection.selected
+            selected = snapshot.answers[host.name, rrtype].selection.for_secondaries
             rdatas = tuple(dict.fromkeys(member.target.packed for member in selected))
             if rdatas:
                 yield owner, RRset(rrtype, host.ttl_of(rrtype), rdatas)

@@ -203,7 +203,7 @@ def addresses(contents: Contents, answers: Answers) -> str:
 
 def _selected(answers: Answers, host: Host, rrtype: int) -> frozenset[bytes]:
     selection = answers[host.name, rrtype].selection
-    return frozenset(member.target.packed for member in selection.selected)
+    return frozenset(member.target.packed for member in selection.for_secondaries)
 
 
 def caught_up(zones: Mapping[Name, Zone], served: Mapping[Name, Zone]) -> Mapping[Name, Zone]:

@@ -19,6 +19,7 @@ from rrdns.web.alertrules import RULES, Rule
 from rrdns.web.alertterms import Condition, History, Moment, Selector, seconds_of
 from rrdns.web.alerttexts import written
 from rrdns.web.family import Scrape
+from rrdns.web.flow import is_alarming
 from rrdns.web.headline import headline
 from rrdns.web.metrics import FAMILIES
 from rrdns.web.status import status
@@ -243,7 +244,7 @@ def mail(message: Mapping[str, Any]) -> tuple[str, str]:
         summary += f", and {count - 1} more"
     # A telephone shows the first words.
     words = [f"over: {summary}" if over else summary, flow]
-    subject = ". ".join(words if over or flow.startswith("Mail flows") else reversed(words))
+    subject = ". ".join(words if over or not is_alarming(flow) else reversed(words))
     lines = [one_line(f"{flow}."), ""]
     shown = alerts[:_MOST_PARAGRAPHS]
     for advice, alike in groupby(shown, _advice):

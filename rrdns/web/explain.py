@@ -9,8 +9,8 @@ from rrdns.model.rrtypes import type_number
 from rrdns.model.settings import Config
 from rrdns.model.targets import Check
 from rrdns.web.status import node_entry
-from rrdns.web.view import Use, View
-from rrdns.web.words import age_text, left_text, result_text, warning_text
+from rrdns.web.view import Use, View, exceptions, held_until
+from rrdns.web.words import age_text, hold_text, left_text, result_text, warning_text
 
 _NODE_KEYS = (
     "state",
@@ -37,12 +37,17 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
         return {**found.as_dict(), "text": found.lines()}
     uses = _uses(view.config, {_place(one) for one in found.host.addresses})
     document = found.as_dict()
-    told = []
+    told, held_out = [], exceptions(view).held_out
     for reason, shown in zip(found.host.addresses, document["host"]["addresses"], strict=True):
         use = uses[_place(reason)]
         entry = node_entry(view, use)
         shown |= {key: entry[key] for key in _NODE_KEYS}
-        told.append(replace(reason, why=f"{reason.why}; {_live(use, entry, view.unix_now)}"))
+        why = f"{reason.why}; {_live(use, entry, view.unix_now)}"
+        shown["held_out"] = None
+        if use in held_out and not reason.answered:
+            shown["held_out"] = {"until": held_until(view, use.target)}
+            why += f"; {hold_text(shown['held_out'], view.unix_now)}"
+        told.append(replace(reason, why=why))
     found = replace(found, host=replace(found.host, addresses=tuple(told)))
     return {**document, "text": found.lines()}
 

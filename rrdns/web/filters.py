@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from rrdns.model.abridged import abridged
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.words import result_text, since_text, votes_text
+from rrdns.web.words import hold_text, result_text, since_text, votes_text
 
 Document = Mapping[str, Any]
 
@@ -63,7 +63,7 @@ def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
 
 def _is_out(entry: Document) -> bool:
     """Return whether an address takes no mail."""
-    return entry["state"] == "down" or _is_kept_out(entry)
+    return (entry["state"] == "down" and not entry.get("full")) or _is_kept_out(entry)
 
 
 def _is_kept_out(entry: Document) -> bool:
@@ -81,6 +81,30 @@ def forced(nodes: Iterable[Document]) -> Iterator[Concern]:
         yield Concern(Level.WARNING, f"answered by an operator's word, though checks fail: {names}")
 
 
+def full(nodes: Iterable[Document]) -> Iterator[Concern]:
+    """Yield the nodes that reply 421 and stay in the answers, because the others are busy, too."""
+    if names := list(dict.fromkeys(one["node"] for one in nodes if one.get("full"))):
+        text = (
+            f"the nodes are under load; full (421) but kept in rotation: {abridged(names, SHOWN)}"
+        )
+        yield Concern(Level.WARNING, text)
+
+
+def flapping(nodes: Iterable[Document], now: float) -> Iterator[Concern]:
+    """Yield the nodes that fail again and again, and until when flap damping holds them out."""
+    entries: dict[str, Document] = {}
+    for entry in nodes:
+        if entry.get("held_out") or (entry.get("flapping") and entry["node"] not in entries):
+            entries[entry["node"]] = entry
+    for name, entry in islice(entries.items(), SHOWN):
+        text = f"{name} is flapping"
+        if entry["held_out"]:
+            text += f", and {hold_text(entry['held_out'], now)}; `rrdns node up {name}` ends that"
+        yield Concern(Level.WARNING, text)
+    if len(entries) > SHOWN:
+        yield Concern(Level.WARNING, f"{len(entries)} nodes are flapping in all")
+
+
 def _since(of: Filter) -> float:
     return max(float(entry["since"]) for entry in of.entries)
 
@@ -91,7 +115,7 @@ def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
         entry
         for each in known
         for entry in each.entries
-        if entry["state"] == "down" and not entry["override"]
+        if entry["state"] == "down" and not entry["override"] and not entry.get("full")
     ]
     if found:
         places = abridged([f"{one['node']}/{one['role']} {one['address']}" for one in found], SHOWN)

@@ -10,6 +10,7 @@ from rrdns.model.abridged import abridged
 from rrdns.web import filters
 from rrdns.web.concerns import Concern, Level
 from rrdns.web.filters import SHOWN
+from rrdns.web.flow import flow_text
 from rrdns.web.words import standing
 
 Document = Mapping[str, Any]
@@ -46,25 +47,22 @@ def headline(document: Document, now: float) -> Headline:
         concerns += [] if is_blind and concerns else filters.unchecked(nodes)
         concerns += filters.blocked(nodes)
     concerns += filters.forced(nodes)
+    concerns += filters.full(nodes)
+    concerns += filters.flapping(nodes, now)
     concerns += filters.seen_elsewhere(document)
     concerns += _hosts_in_trouble(document["hosts"])
     concerns += _invalid_certificates(nodes)
     concerns += _signed_zones(document)
     concerns += _state_files(document)
-    count = f"all {len(known)} filters" if len(known) > 1 else "the only filter"
     if document["hosts"] and all(host.get("withheld") for host in document["hosts"]):
         flow = "Mail does not flow: the names in the MX records are not answered"
     elif not known:
-        flow = "No filter is checked here"
+        flow = "No node is checked here"
     elif is_blind or refusal:
-        none = f"none of its {len(known)} filters" if len(known) > 1 else "no filter"
+        none = f"none of its {len(known)} nodes" if len(known) > 1 else "no node"
         flow = f"Nobody can tell whether mail flows: this server can check {none}"
-    elif len(down) == len(known):
-        flow = f"Mail does not flow: {count} {'are' if len(known) > 1 else 'is'} down"
-    elif down:
-        flow = f"Mail flows, by {len(known) - len(down)} of {len(known)} filters"
     else:
-        flow = f"Mail flows, by {count}"
+        flow = flow_text(nodes)
     beside = max((each.level for each in others(document)), default=Level.OK)
     return Headline(flow, tuple(sorted(concerns, key=lambda each: -each.level)), beside)
 
@@ -137,7 +135,7 @@ def _hosts_in_trouble(hosts: Sequence[Document]) -> Iterator[Concern]:
     failing = [host for host in hosts if host["failopen"]]
     degraded = [host for host in hosts if host["degraded"] and not host["failopen"]]
     if failing:
-        text = f"{_names(failing)}: too few are healthy, so that all addresses are answered"
+        text = f"{_names(failing)}: failing open, because too few addresses are healthy"
         yield Concern(Level.CRITICAL, text)
     if degraded:
         text = f"{_names(degraded)}: no healthy address of its own: senders go to the next MX"

@@ -31,7 +31,7 @@ def card(host: Document, down: Container[str]) -> str:
             f"{_share(answered, total, out, down)}</details>"
         )
     if host["failopen"]:
-        body += '<p class="soft">too few are healthy: all are answered</p>'
+        body += '<p class="soft">failing open: too few addresses are healthy</p>'
     if not host["addresses"]:
         body += '<p class="soft">NODATA: the other family answers</p>'
     words = f"{total:,} answer{'' if total == 1 else 's'}"

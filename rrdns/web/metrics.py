@@ -18,7 +18,7 @@ from rrdns.web.signedzones import SIGNED_FAMILIES
 from rrdns.web.sourcemetrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
 from rrdns.web.tlsa import TLSA_FAMILIES
-from rrdns.web.view import Use, selections
+from rrdns.web.view import Use, exceptions, is_flapping, selections
 
 # These series start at 0. Those of the rarer reasons appear with their first failure.
 _FAILURES = (
@@ -88,6 +88,17 @@ def _node_unchecked(scrape: Scrape) -> Told:
         return (("", unknown and use.override(view) is None),)
 
     return samples
+
+
+@EachUse
+def _node_flapping(scrape: Scrape) -> Told:
+    return lambda use: (("", is_flapping(scrape.view, use.target)),)
+
+
+@EachUse
+def _node_held_out(scrape: Scrape) -> Told:
+    held_out = exceptions(scrape.view).held_out
+    return lambda use: (("", use in held_out),)
 
 
 def _host_failopen(scrape: Scrape) -> Rows:
@@ -188,6 +199,11 @@ FAMILIES: tuple[Family, ...] = (
     Family("rrdns_node_unchecked", "gauge",
            "1 while an address counts as healthy only because no check tells how it is.",
            TARGET, _node_unchecked),
+    Family("rrdns_node_flapping", "gauge", "1 while an address fails again and again.",
+           TARGET, _node_flapping),
+    Family("rrdns_node_held_out", "gauge",
+           "1 while flap damping keeps an address that passes its checks out of the answers.",
+           TARGET, _node_held_out),
     Family("rrdns_host_failopen", "gauge",
            "1 while a host answers with all addresses because too few are healthy.",
            ("host", "family"), _host_failopen),

@@ -21,7 +21,7 @@ from rrdns.web.headline import Headline, headline
 from rrdns.web.hosts import breakable, card
 from rrdns.web.secondaries import table
 from rrdns.web.view import View
-from rrdns.web.words import checks_text, result_text, votes_text
+from rrdns.web.words import checks_text, hold_text, result_text, votes_text
 
 Document = dict[str, Any]
 
@@ -211,6 +211,10 @@ def _node(entry: Document, history: History, now: float) -> str:
     forced = entry["override"] is not None
     state = entry["state"] + (" (forced)" if forced else "")
     answered = "answered" if entry["in_rotation"] else "not answered"
+    if entry["held_out"]:
+        answered = f"flapping, {hold_text(entry['held_out'], now)}"
+    elif entry["full"]:
+        answered += ": full, and the other nodes are busy"
     if "votes" in entry:
         answered += f"; {votes_text(entry['votes'])}"
     return (

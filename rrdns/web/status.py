@@ -13,7 +13,18 @@ from rrdns.web import cluster as cluster_module
 from rrdns.web import others, signedzones, tlsa
 from rrdns.web.check_results import check_entries
 from rrdns.web.secondaries import secondaries
-from rrdns.web.view import Cluster, Told, Use, View, in_rotation, selections, uses
+from rrdns.web.view import (
+    Cluster,
+    Told,
+    Use,
+    View,
+    exceptions,
+    held_until,
+    in_rotation,
+    is_flapping,
+    selections,
+    uses,
+)
 
 
 def status(view: View) -> dict[str, Any]:
@@ -123,9 +134,15 @@ def override_entry(place: Place, override: Override) -> dict[str, Any]:
 
 def nodes(view: View) -> Iterator[dict[str, Any]]:
     """Yield an entry for each address that a host uses, with its node and role."""
-    answered = in_rotation(view)
+    answered, (full, held_out) = in_rotation(view), exceptions(view)
     for use in uses(view.config):
-        yield {**node_entry(view, use), "in_rotation": use in answered}
+        yield {
+            **node_entry(view, use),
+            "in_rotation": use in answered,
+            "full": use in full,
+            "flapping": is_flapping(view, use.target),
+            "held_out": {"until": held_until(view, use.target)} if use in held_out else None,
+        }
 
 
 def node_entry(view: View, use: Use) -> dict[str, Any]:

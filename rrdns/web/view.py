@@ -10,6 +10,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rrdns.health.alerts import Alert
+from rrdns.health.damping import Flaps
 from rrdns.health.history import History
 from rrdns.health.state import TargetState, health
 from rrdns.model.dataclasses import dataclass
@@ -218,6 +219,7 @@ class View:
     name: str = ""
     leads_before: Mapping[tuple[str, str], int] = field(default_factory=dict)
     blind: bool = False
+    flaps: Mapping[TargetKey, Flaps] = field(default_factory=dict)
     told: Told | None = None
     others: tuple[OtherServer, ...] = ()
     digest: Callable[[], str] = str
@@ -282,6 +284,42 @@ def selections(view: View) -> Iterator[tuple[Host, Selection]]:
             answer = view.snapshot.answers.get((host.name, family.rrtype))
             if family in families and answer is not None:
                 yield host, answer.selection
+
+
+class Exceptions(NamedTuple):
+    """The addresses whose place in the answers differs from their verdict, in some host.
+
+    `full` are down with 421 but count as usable. `held_out` are up but removed by flap damping.
+    """
+
+    full: frozenset[Use]
+    held_out: frozenset[Use]
+
+
+def exceptions(view: View) -> Exceptions:
+    """Return the addresses that are kept because of load, and those that are held out."""
+    full, held_out = set(), set()
+    # Usually there are none, and a large configuration takes long to search.
+    for _, selection in selections(view) if view.snapshot.conditions else ():
+        for choice in selection.choices:
+            member = choice.member
+            if choice.is_full:
+                full.add(Use(member.node, member.role, member.target))
+            elif choice.is_held_out:
+                held_out.add(Use(member.node, member.role, member.target))
+    return Exceptions(frozenset(full), frozenset(held_out))
+
+
+def held_until(view: View, target: Target) -> float | None:
+    """Return when a hold ends if no check fails (unix seconds); None if only other servers know."""
+    flaps = view.flaps.get(target.key)
+    return None if flaps is None or flaps.held_until is None else view.unix(flaps.held_until)
+
+
+def is_flapping(view: View, target: Target) -> bool:
+    """Return whether a target fails again and again, with or without flap damping."""
+    flaps, condition = view.flaps.get(target.key), view.snapshot.conditions.get(target.key)
+    return (flaps is not None and flaps.is_flapping) or bool(condition and condition.is_damped)
 
 
 def in_rotation(view: View) -> frozenset[Use]:

@@ -33,6 +33,14 @@ def left_text(seconds: float) -> str:
     return "".join(words[:2]) or "0s"
 
 
+def hold_text(held_out: Mapping[str, Any], now: float) -> str:
+    """Return until when flap damping holds an address out, from its entry in the status."""
+    if (until := held_out["until"]) is None:
+        return "held out until the other name servers see it stable"
+    clock = time.strftime("%H:%M:%S UTC", time.gmtime(until))
+    return f"held out until {clock} ({left_text(until - now)}) if no check fails"
+
+
 def result_text(last: dict[str, Any]) -> str:
     """Return the result of a probe, from its entry in the status: ``timeout in banner``."""
     # Servers of earlier releases name no check.

@@ -45,6 +45,7 @@ add table inet outgoing
 add chain inet outgoing output { type filter hook output priority 0; policy accept; }
 add rule inet outgoing output tcp dport 25 ip daddr 10.25.0.0/24 drop
 """
+FLOW = "Mail flows: 2 of 3 nodes up, tested up to MAIL FROM; filtering is not tested"
 
 
 def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> None:
@@ -86,12 +87,10 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
             filters["filter2"].kill()
             mail = told(1)
             assert mail["To"] == RECIPIENT
-            assert mail["Subject"] == (
-                "ns1: filter2/primary (10.25.0.2) takes no mail. Mail flows, by 2 of 3 filters"
-            )
+            assert mail["Subject"] == (f"ns1: filter2/primary (10.25.0.2) takes no mail. {FLOW}")
             assert "why: unreachable in connect" in mail.get_content()
             code, line = check()
-            assert (code, "Mail flows, by 2 of 3 filters; filter2 is down since" in line) == (
+            assert (code, f"{FLOW}; filter2 is down since" in line) == (
                 1,
                 True,
             )

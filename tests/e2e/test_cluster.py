@@ -24,7 +24,8 @@ from support.wire.answers_seen import AnswersSeen, watching
 
 # 0 in an ordinary run of the tests.
 SECONDS = float(os.environ.get("RRDNS_CUTS_SECONDS", "0"))
-HEALTH = "interval: 1s, fast_interval: 300ms, connect_timeout: 500ms"
+# The tests share a cluster, and each lets nodes fail again.
+HEALTH = "damping: false, interval: 1s, fast_interval: 300ms, connect_timeout: 500ms"
 HOST = "mx1.example.com"
 BUSY_NODE = str(Path(__file__).parents[1] / "support/smtp/busy.py")
 
@@ -32,7 +33,9 @@ BUSY_NODE = str(Path(__file__).parents[1] / "support/smtp/busy.py")
 @pytest.fixture(scope="module")
 def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     # The long run has the settings that operators have.
-    with cluster(tmp_path_factory.mktemp("cluster"), "" if SECONDS else HEALTH) as running:
+    with cluster(
+        tmp_path_factory.mktemp("cluster"), "damping: false" if SECONDS else HEALTH
+    ) as running:
         yield running
 
 
@@ -245,3 +248,31 @@ def _tell(made: Cluster, what: str, seen: Mapping[str, AnswersSeen]) -> None:
         f"{what}: so far {sum(map(_outs, seen.values()))} wrong outs, {len(took)} answers,"
         f" p99 {p99:.1f} ms, longest {took[-1]:.1f} ms\n"
     )
+
+
+def test_a_flapping_node_is_held_out_everywhere_but_not_by_one_member(tmp_path: Path) -> None:
+    def entries(node: str) -> list[Mapping[str, Any]]:
+        statuses = (control.status() for control in damping.members.values())
+        return [one for status in statuses for one in status["nodes"] if one["node"] == node]
+
+    def verdicts_are(state: str) -> None:
+        for node in ("server1", "server2"):
+            wanted = [state] * 3 if node == "server1" else [state, "up", "up"]
+            wait_until(
+                lambda: [one["probed"]["state"] for one in entries(node)] == wanted,  # noqa: B023
+                60,
+                f"{node} is {wanted}",
+            )
+
+    with cluster(tmp_path, "interval: 3s, connect_timeout: 500ms, check: ehlo") as damping:
+        for _ in range(2):
+            damping.cut([NODES["server1"]], MEMBERS.values())
+            damping.cut([NODES["server2"]], [MEMBERS["ns1"]])
+            verdicts_are("down")
+            damping.mend()
+            verdicts_are("up")
+        wait_until(lambda: all(one["held_out"] for one in entries("server1")), 30, "held out")
+        assert rrdns("-c", str(damping.path("ns2")), "node", "up", "server1").returncode == 0
+        assert rrdns("-c", str(damping.path("ns2")), "node", "auto", "server1").returncode == 0
+        damping.wait_until_all()
+        assert [one["flapping"] for one in entries("server2")] == [True, False, False]

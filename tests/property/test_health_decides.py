@@ -116,7 +116,7 @@ def _addresses(members_of: list[Member]) -> set[str]:
 
 
 class Written:
-    """The five steps of docs/health.md, written again as simply as possible."""
+    """The first three steps of docs/health.md, written again as simply as possible."""
 
     def __init__(self, found: Mapping[TargetKey, Health], said: Overrides) -> None:
         self.found, self.said = found, said
@@ -157,24 +157,21 @@ class Written:
             return own
         return self.by_steps_1_and_2(fallback, family)
 
-    def answer(self, host: Host, fallback: Host | None, family: Family) -> set[str]:
-        reached = {one: self.by_steps_1_to_3(host, fallback, one) for one in Family}
-        if any(reached.values()) or not host.considered(family):
-            return reached[family]
-        lowest = min(m.tier for m in self.considered(host, family))
-        of_lowest = [m for m in self.considered(host, family) if m.tier == lowest]
-        return _addresses(of_lowest) | _addresses(self.healthy(host, family))
-
 
 @MANY
 @given(worlds())
 def test_a_selection_is_what_the_design_says(
     world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides],
 ) -> None:
+    """test_mail_arrives.py has the rules for the step that is left, failing open."""
     host, fallback, found, said = world
     written = Written(found, said)
     for family, selection in select(host, found, said, fallback).items():
-        assert _addresses(list(selection.selected)) == written.answer(host, fallback, family)
+        if reached := written.by_steps_1_to_3(host, fallback, family):
+            assert _addresses(list(selection.selected)) == reached
+            assert not selection.failopen
+        else:
+            assert selection.failopen == bool(selection.selected)
         assert selection.degraded == (
             bool(host.considered(family)) and not written.healthy(host, family)
         )
@@ -189,7 +186,6 @@ def _check_promises(selection: Selection, need: int) -> None:
             # Only a host that fails open answers with what is down, and never while enough are up.
             assert selection.failopen
             assert len(up) < need
-    assert not (selection.failopen and selection.by_fallback)
     assert selection.failopen <= bool(selection.selected)
     if selection.by_fallback:
         assert not any(choice.selected for choice in selection.choices)

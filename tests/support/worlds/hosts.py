@@ -1,5 +1,8 @@
 """Hosts and their healths in a few letters, for tests of selection."""
 
+import re
+
+from rrdns.model.conditions import ORDINARY, Condition, Response
 from rrdns.model.hosts import Host, Member, MinHealthy, Selection
 from rrdns.model.names import from_text
 from rrdns.model.targets import Health, ProbeSettings, Target, TargetKey
@@ -34,3 +37,31 @@ def count(value: int) -> MinHealthy:
 
 def percent(value: int) -> MinHealthy:
     return MinHealthy(value, percent=True)
+
+
+_DEFERS = Condition(Response.DEFERS)
+# The letters of `situation`, beside those of LETTERS.
+CONDITIONS = {
+    "t": (Health.DOWN, _DEFERS),  # talks
+    "r": (Health.DOWN, Condition(Response.REJECTS)),
+    "a": (Health.DOWN, Condition(Response.ACCEPTS, is_draining=True)),  # drained by its agent
+    "x": (Health.UNFIT, ORDINARY),
+    "l": (Health.UNKNOWN, Condition(is_unchecked=True)),  # a local error
+    "b": (Health.UP, Condition(was_busy=True)),
+    "f": (Health.DOWN, _DEFERS._replace(is_full=True)),
+    "F": (Health.DOWN, _DEFERS._replace(is_full=True, was_busy=True)),
+    "h": (Health.UP, Condition(is_damped=True)),
+    "B": (Health.UP, Condition(is_damped=True, was_busy=True)),
+    "H": (Health.DOWN, Condition(is_damped=True)),
+}
+
+
+def situation(v4, v6="", min_healthy=ONE):
+    """Return a host, its healths and its conditions from words such as ``u t 2h``."""
+    plain = (re.sub("[^0-9 ]", "u", words) for words in (v4, v6))
+    host, healths = make_host(*plain, min_healthy)
+    conditions = {}
+    for member, word in zip(host.members, f"{v4} {v6}".split(), strict=True):
+        key = member.target.key
+        healths[key], conditions[key] = CONDITIONS.get(word[-1]) or (LETTERS[word[-1]], ORDINARY)
+    return host, healths, conditions

@@ -32,7 +32,7 @@ ADDRESSES = tuple(f"192.0.2.{number}" for number in range(1, 6)) + tuple(
 
 NODES = ("server1", "server2", "server3")
 ROLES = ("primary", "secondary")
-POLICIES = ("round-robin", "random", "weighted")
+POLICIES = ("round-robin", "random", "weighted", "proportional")
 
 CLIENTS = (bytes([192, 0, 2, 1]), bytes([127, 0, 0, 1]), bytes(15) + b"\1", b"\x20\x01" + bytes(14))
 SECRETS = (bytes(range(16)), bytes(16))

@@ -6,6 +6,7 @@ import pytest
 from support.worlds.views import cluster, host, make_view, member
 
 from rrdns.cli.check import check
+from rrdns.health.state import unprobed_state
 from rrdns.model.errors import ControlError, NotRunningError
 from rrdns.web.status import status
 
@@ -18,10 +19,12 @@ def raises(error: Exception) -> Any:
 
 
 def test_all_is_well() -> None:
-    view = make_view(host("mx1.example.com.", member("filter1", "primary", "192.0.2.11")))
+    only = host("mx1.example.com.", member("filter1", "primary", "192.0.2.11"))
+    states = {only.members[0].target.key: unprobed_state(0.0)}
+    view = make_view(only, states=states)
     assert check(lambda: status(view)) == (
         0,
-        "RRDNS OK - Mail flows, by the only filter"
+        "RRDNS OK - 1 of 1 node up; no SMTP check confirms that"
         " | filters=1;1:;1:;0;1 addresses=1;;;0;1 domains=1;;;0",
     )
 

@@ -30,7 +30,7 @@ def stub(stub: ControlStub) -> ControlStub:
 def test_status_prints_tables_without_colours(rrdns: Rrdns, stub: ControlStub) -> None:
     result = rrdns("status")
     assert (result.exit_code, result.stderr) == (0, "")
-    assert result.stdout.startswith("No filter is checked here (all is well)\nready, generation 1,")
+    assert result.stdout.startswith("No node is checked here (all is well)\nready, generation 1,")
     assert "\x1b" not in result.stdout
 
 

@@ -28,6 +28,7 @@ SETTINGS = {
     "fast_interval": ("100ms", "fast_interval_seconds", 0.1),
     "fall": ("5", "fall", 5),
     "rise": ("6", "rise", 6),
+    "damping": ("false", "damping", False),
     "connect_timeout": ("1m", "connect_timeout_seconds", 60.0),
     "banner_timeout": ("1s", "banner_timeout_seconds", 1.0),
     "command_timeout": ("0.5", "command_timeout_seconds", 0.5),

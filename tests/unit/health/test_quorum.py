@@ -2,8 +2,17 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.health.quorum import decide, disagreement, is_doubted, is_news, pooled, vote
+from rrdns.health.quorum import (
+    decide,
+    disagreement,
+    is_doubted,
+    is_news,
+    pooled,
+    pooled_damping,
+    vote,
+)
 from rrdns.health.state import TargetState, new_state, unprobed_state
+from rrdns.model.conditions import Condition
 from rrdns.model.targets import (
     ALL,
     ANY,
@@ -89,3 +98,16 @@ def test_a_first_failure_and_another_vote_are_news() -> None:
     assert is_news(well, doubted)
     assert not is_news(doubted, twice)
     assert is_news(twice, dead)
+
+
+@pytest.mark.parametrize(
+    ("wanting", "quorum", "is_damped"),
+    [("a", "majority", False), ("ab", "majority", True), ("bc", "majority", True),
+     ("b", "any", True), ("ad", "majority", False)],
+)  # fmt: skip
+def test_the_quorum_decides_about_flap_damping(wanting, quorum, is_damped):
+    key = TargetKey("192.0.2.1", 25, Check.EHLO)
+    own = {key: Condition(was_busy=True, is_damped="a" in wanting)}
+    votes = {name: {key: Verdict.UP} for name in "abc"}
+    found = pooled_damping(own, votes, {name: {key} for name in wanting}, quorum)
+    assert found == {key: Condition(was_busy=True, is_damped=is_damped)}

@@ -218,7 +218,9 @@ def test_any_weights(weights: list[int], max_answers: int, start: int) -> None:
         # What is left of the places is shared equally by those that do not lead.
         others = len(weights) - 1
         share = (count - leads[address]) * (min(max_answers, len(weights)) - 1) / (others or 1)
-        assert abs(places[address] - leads[address] - share) < 1
+        # From five addresses on, spreading them over the racks comes first.
+        tolerance = 1 if max_answers < 5 else 2 + 0.02 * count
+        assert abs(places[address] - leads[address] - share) < tolerance
 
 
 @given(st.lists(st.integers(1, 100), min_size=1, max_size=6))

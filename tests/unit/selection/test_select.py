@@ -1,4 +1,4 @@
-"""Selection: a table for the five steps of docs/health.md, and rules that hold for every host."""
+"""Selection: a table for the steps of docs/health.md, and rules that hold for every host."""
 
 from collections.abc import Mapping
 
@@ -88,11 +88,15 @@ def test_one_family(
         ("u u", "u u", count(1), ("12", "12")),
         ("u u", "d u", count(1), ("12", "2")),
         ("u u", "d d", count(1), ("12", "")),
-        ("d d", "d u", count(1), ("", "2")),
+        ("d d", "d u", count(1), ("2", "2")),
         ("d d", "d d", count(1), ("12", "12")),
         ("u u", "u d", count(2), ("12", "")),
         ("u d", "u d", count(2), ("12", "12")),
-        ("d d", "p", count(1), ("", "1")),
+        ("d d", "p", count(1), ("12", "1")),
+        # IPv6 is withheld only for IPv4 addresses that passed a check
+        ("? ?", "d d", count(1), ("12", "12")),
+        ("d d", "? ?", count(1), ("12", "12")),
+        ("u d", "u u", count(2), ("12", "12")),
         ("u", "p", count(1), ("1", "1")),
         ("d", "", count(1), ("1", "")),
     ],
@@ -100,6 +104,11 @@ def test_one_family(
 def test_two_families(v4: str, v6: str, min_healthy: MinHealthy, selected: tuple[str, str]) -> None:
     found = select(*make_host(v4, v6, min_healthy))
     assert (numbers(found[Family.IPV4]), numbers(found[Family.IPV6])) == selected
+
+
+def test_why_ipv6_is_withheld() -> None:
+    found = select(*make_host("u u", "u d", count(2)))[Family.IPV6]
+    assert found.choices[0].why == "healthy, but too few are: IPv4 answers alone"
 
 
 def test_a_family_left_to_the_other_is_degraded_and_not_failopen() -> None:
@@ -131,27 +140,26 @@ def test_a_host_without_members_answers_nothing() -> None:
             "u d",
             "",
             count(2),
-            ["healthy", "down, answered because too few are healthy (fail open)"],
+            ["healthy", "down, returned because too few are healthy (fail open)"],
         ),
         (
             "u p",
             "",
             count(1),
-            ["healthy", "new, without a verdict yet, stays out until the first probes are through"],
+            ["healthy", "new, without a verdict yet, stays out until its first check has a result"],
         ),
         (
             "d p",
             "",
             count(1),
-            ["down", "new, without a verdict yet, answered because no other is healthy"],
+            ["down", "new, without a verdict yet, returned because no other is healthy"],
         ),
         ("u 2u", "", count(1), ["healthy", "healthy, kept in reserve: a lower tier has enough"]),
-        ("u d", "u u", count(2), ["healthy, but too few are: IPv6 answers alone", "down"]),
         (
             "d d 2d",
             "",
             count(1),
-            ["down, answered because too few are healthy (fail open)"] * 2 + ["down"],
+            ["down, returned because too few are healthy (fail open)"] * 2 + ["down"],
         ),
     ],
 )

@@ -34,11 +34,11 @@ def make_fallback(
         (("d", ""), ("? p", ""), ("5", ""), False),
         (("d", ""), ("d d", "u"), ("1", ""), True),
         (("d", "d"), ("u", ""), ("5", ""), False),
-        (("d", "d"), ("d", "u"), ("", "5"), False),
+        (("d", "d"), ("d", "u"), ("1", "5"), True),
         (("d", "d"), ("u", "u"), ("5", "5"), False),
         (("d", "d"), ("d", "d"), ("1", "1"), True),
         (("d", "u"), ("u", "u"), ("5", "1"), False),
-        (("d", "u"), ("d", "u"), ("", "1"), False),
+        (("d", "u"), ("d", "u"), ("1", "1"), True),
         # what a reload added comes before the fallback
         (("p", ""), ("u", ""), ("1", ""), False),
     ],
@@ -53,7 +53,7 @@ def test_the_fallback_stands_in(
     assert tuple(map(numbers, found.values())) == selected
     for one, text, states in zip(found.values(), selected, own, strict=True):
         assert one.by_fallback == ("5" in text or "6" in text)
-        assert one.failopen == (failopen and bool(states))
+        assert one.failopen == (failopen and states == "d" and not one.by_fallback)
         assert one.degraded == (states == "d")
 
 
@@ -95,7 +95,7 @@ def test_why_the_fallback_stands_in_or_does_not() -> None:
     found = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
     assert [(choice.selected, choice.why) for choice in (*found.choices, *found.stand_ins)] == [
         (True, "healthy"),
-        (True, "down, answered because too few are healthy (fail open)"),
+        (True, "down, returned because too few are healthy (fail open)"),
         (False, "healthy, but too few are: it does not stand in"),
         (False, "down"),
         (False, "healthy, but too few are: it does not stand in"),
@@ -112,7 +112,7 @@ UP, DOWN = Override(Verdict.UP, 1.0), Override(Verdict.DOWN, 2.0, 3.0, "new disk
     ("overrides", "selected"),
     [
         ({}, "1"),
-        ({("server1", None): DOWN}, "12"),
+        ({("server1", None): DOWN}, "2"),
         ({("server2", None): UP}, "12"),
         ({("server1", "primary"): DOWN, ("server2", "primary"): UP}, "2"),
         ({("server1", "primary"): UP, ("server1", None): DOWN}, "1"),
@@ -147,6 +147,5 @@ def test_all_down_by_override_fails_open() -> None:
     found = select(host, healths, overrides)[Family.IPV4]
     assert (numbers(found), found.failopen, found.degraded) == ("12", True, True)
     assert found.choices[0].why == (
-        "down by an operator's override (new disks),"
-        " answered because too few are healthy (fail open)"
+        "down by an operator's override (new disks), returned because the host has no other address"
     )

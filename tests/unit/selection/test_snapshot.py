@@ -242,7 +242,7 @@ def test_an_address_leaves_the_host_whose_records_its_certificate_does_not_fit()
             found = snapshot.answers[from_text(name), A]
             assert found.variants == before.answers[from_text(name), A].variants
         why = {choice.why for choice in answer.selection.choices}
-        assert ("its certificate fits no TLSA record of this host" in why) == (dane == "require")
+        assert ("its certificate is not valid for this host" in why) == (dane == "require")
         again = make_snapshot(config, {}, previous=snapshot)
         assert len(again.answers[MX1, A].variants[0]) == 3
     down = make_snapshot(config, {key: Health.DOWN}, unfit=unfit)

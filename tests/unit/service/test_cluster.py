@@ -21,6 +21,7 @@ from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, Targ
 from rrdns.prober.messages import Report
 from rrdns.service.checks import NodeChecks
 from rrdns.service.cluster import ClusterMember
+from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 from rrdns.sources.files import load
@@ -49,12 +50,16 @@ class StandIn:
         self.trouble = None
         self.own: Votes = {}
         self.others: dict[str, Votes] = {}
+        self.damped = {}
         self.woken: list[TargetKey] = []
         StandIn.made = self
 
     @property
     def votes(self) -> Mapping[str, Votes]:
         return {**self.others, self.name: self.own}
+
+    def damp(self, targets) -> None:
+        self.damped[self.name] = targets
 
     def cast(self, votes: Votes) -> None:
         self.own = votes
@@ -75,7 +80,9 @@ class Server:
         self.publisher = publisher
         self.checks = checking.checks
         checking._watch(added_by_reload=False)
-        self.part = ClusterMember(publisher, checking, operator_overrides, lambda: None)
+        self.part = ClusterMember(
+            publisher, checking, TargetConditions(publisher), operator_overrides, lambda: None
+        )
         self.one, self.two = self.checks.states
 
     def see(self, key: TargetKey, result: ProbeResult) -> TargetState:

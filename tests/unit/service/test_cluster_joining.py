@@ -19,6 +19,7 @@ from rrdns.selection.overrides import OverrideRequest
 from rrdns.selection.sharedoverrides import Record
 from rrdns.service.checks import NodeChecks
 from rrdns.service.cluster import ClusterMember
+from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
 from rrdns.store.sharedoverrides import SharedOverridesFile
@@ -44,7 +45,11 @@ class Stage:
         self.operator_overrides = OperatorOverrides(self.publisher, lambda: None)
         self.file = SharedOverridesFile(directory)
         self.cluster_member = ClusterMember(
-            self.publisher, checking, self.operator_overrides, lambda: self.file
+            self.publisher,
+            checking,
+            TargetConditions(self.publisher),
+            self.operator_overrides,
+            lambda: self.file,
         )
         checking.adopt(config)
 

@@ -34,7 +34,7 @@ def test_a_message_is_what_alertmanager_sends() -> None:
         " host is failing open. `rrdns probe server2` shows the SMTP dialogue.",
         "runbook": "docs/operations.md#a-node-is-down",
         "reason": "timeout in banner",
-        "mail": "Mail flows, by 2 of 3 filters",
+        "mail": "2 of 3 nodes up, tested up to EHLO; whether they accept mail is not tested",
     }
     assert message == {
         "version": "4",
@@ -63,7 +63,7 @@ def test_a_mail_says_when_which_why_and_whether_mail_flows() -> None:
     view = replace(cluster(), name="ns1")
     one = down(conditions)
     subject, text = mail(conditions.message(view, [one], "1"))
-    flow = "Mail flows, by 2 of 3 filters"
+    flow = "2 of 3 nodes up, tested up to EHLO; whether they accept mail is not tested"
     assert subject == f"ns1: server2/primary (192.0.2.21) takes no mail. {flow}"
     assert text.startswith(f"{flow}.\n\nserver2/primary (192.0.2.21) takes no mail\n")
     assert "  since 2025-11-24 15:59:00 UTC\n  why: timeout in banner\n" in text

@@ -42,17 +42,17 @@ def order(reason: str = "") -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("nodes", "flow", "concerns"),
     [
-        ([], "No filter is checked here", []),
-        ([node(1)], "Mail flows, by the only filter", []),
-        ([node(1), node(2)], "Mail flows, by all 2 filters", []),
+        ([], "No node is checked here", []),
+        ([node(1)], "Mail flows: 1 of 1 node up", []),
+        ([node(1), node(2)], "Mail flows: 2 of 2 nodes up", []),
         (
             [node(1), node(2, "down", last=FULL), node(3)],
-            "Mail flows, by 2 of 3 filters",
+            "Mail flows: 2 of 3 nodes up",
             [(WARNING, "filter2 is down since 15:50 UTC (10m): busy in banner 421 4.3.2 full")],
         ),
         (
             [node(1), node(2, "down", since=NOW - 2 * 86400), node(3, "down")],
-            "Mail flows, by 1 of 3 filters",
+            "Mail flows: 1 of 3 nodes up",
             [
                 (WARNING, "filter3 is down since 15:50 UTC (10m)"),
                 (WARNING, "filter2 is down since 2025-11-22 16:00 UTC (2d)"),
@@ -60,12 +60,12 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1), node(2, override=order("it works"), last=SILENT)],
-            "Mail flows, by all 2 filters",
+            "Mail flows: 2 of 2 nodes up",
             [(WARNING, "answered by an operator's word, though checks fail: filter2")],
         ),
         (
             [node(1), node(2, last=UNFIT, in_rotation=False)],
-            "Mail flows, by 1 of 2 filters",
+            "Mail flows: 1 of 2 nodes up",
             [(WARNING, "filter2 is in no answer: tls in tls fits no TLSA record of mx1")],
         ),
         (
@@ -73,7 +73,7 @@ def order(reason: str = "") -> dict[str, Any]:
                 *(node(each, "down", last=SILENT) for each in (1, 2)),
                 *(node(each, address=f"fd00::{each}") for each in (1, 2)),
             ],
-            "Mail flows, by all 2 filters",
+            "Only senders with IPv6 can deliver mail: every IPv4 address fails its checks",
             [
                 (
                     WARNING,
@@ -88,7 +88,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1, "down", last=SILENT)],
-            "Mail does not flow: the only filter is down",
+            "Nobody can tell whether mail flows: no node answers the checks from this server",
             [
                 (CRITICAL, "filter1 is down since 15:50 UTC (10m): timeout in connect"),
                 (
@@ -100,7 +100,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(n, "down", last=FULL) for n in range(1, 31)],
-            "Mail does not flow: all 30 filters are down",
+            "Mail does not flow: all 30 nodes are down",
             [
                 (
                     CRITICAL,
@@ -111,7 +111,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(0), *(node(n, "down", since=NOW - 60 * n) for n in range(1, 6))],
-            "Mail flows, by 1 of 6 filters",
+            "Mail flows: 1 of 6 nodes up",
             [
                 (WARNING, "filter1 is down since 15:59 UTC (1m)"),
                 (WARNING, "filter2 is down since 15:58 UTC (2m)"),
@@ -122,18 +122,18 @@ def order(reason: str = "") -> dict[str, Any]:
         # A filter that an operator took out is no trouble, unless nothing is left.
         (
             [node(1), node(2, "down", override=order("new disks"))],
-            "Mail flows, by 1 of 2 filters",
+            "Mail flows: 1 of 2 nodes up",
             [(OK, "filter2 is taken out by an operator since 15:50 UTC (10m): new disks")],
         ),
         (
             [node(1, "down", override=order())],
-            "Mail does not flow: the only filter is down",
+            "Mail does not flow: the only node is down",
             [(CRITICAL, "filter1 is taken out by an operator since 15:50 UTC (10m)")],
         ),
         # One of a filter's addresses is not the filter.
         (
             [node(1), node(1, "down", role="secondary", address="192.0.2.9")],
-            "Mail flows, by the only filter",
+            "Mail flows: 1 of 1 node up",
             [
                 (
                     WARNING,
@@ -143,7 +143,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1, last=BLOCKED), node(2, last=SILENT)],
-            "Mail flows, by all 2 filters",
+            "Mail flows: 2 of 2 nodes up",
             [
                 (
                     WARNING,
@@ -154,7 +154,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1, "unknown", last=BLOCKED), node(2, last=BLOCKED)],
-            "Nobody can tell whether mail flows: this server can check none of its 2 filters",
+            "Nobody can tell whether mail flows: this server can check none of its 2 nodes",
             [
                 (
                     CRITICAL,
@@ -165,7 +165,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(n, "down", last=REFUSED) for n in (1, 2)],
-            "Nobody can tell whether mail flows: this server can check none of its 2 filters",
+            "Nobody can tell whether mail flows: this server can check none of its 2 nodes",
             [
                 (
                     CRITICAL,
@@ -184,6 +184,27 @@ def test_whether_mail_flows_and_what_is_wrong(
     assert found.level is max((level for level, _ in concerns), default=OK)
 
 
+def test_full_and_flapping_nodes_are_named():
+    held = {"flapping": True, "held_out": {"until": NOW + 90}, "in_rotation": False}
+    nodes = [
+        node(1, "down", last=FULL, full=True),
+        node(2, **held),
+        node(3, **{**held, "held_out": {"until": None}}),
+        *(node(number, flapping=True, held_out=None) for number in (4, 5)),
+    ]
+    found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
+    assert found.flow == "Mail flows: 3 of 5 nodes up"
+    assert [each.text for each in found.concerns] == [
+        "the nodes are under load; full (421) but in rotation: filter1",
+        "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails;"
+        " `rrdns node up filter2` ends that",
+        "filter3 is flapping, and held out until the other name servers see it stable;"
+        " `rrdns node up filter3` ends that",
+        "filter4 is flapping",
+        "4 nodes are flapping in all",
+    ]
+
+
 def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
     why = "no filter can be checked since 15:50 UTC (10m): Network is unreachable"
     document = {
@@ -194,11 +215,11 @@ def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
         **WELL,
     }
     found = headline(document, NOW)
-    assert found.flow == "Nobody can tell whether mail flows: this server can check no filter"
+    assert found.flow == "Nobody can tell whether mail flows: this server can check no node"
     assert [each.text for each in found.concerns] == ["not ready yet: no query is answered", why]
     # In a cluster the others still see the filters.
     found = headline({**document, "cluster": {}}, NOW)
-    assert found.flow == "Mail flows, by the only filter"
+    assert found.flow == "Mail flows: 1 of 1 node up"
 
 
 def test_what_others_see_of_nodes_that_cannot_be_checked_here() -> None:
@@ -227,7 +248,7 @@ def test_what_others_see_of_nodes_that_cannot_be_checked_here() -> None:
     # In a cluster the votes of the others count.
     voted = [node(1, "down", last=BLOCKED, votes={"ns2": "down"}), node(2, last=BLOCKED)]
     found = headline({"nodes": voted, "hosts": [], **WELL, "blind": True, "cluster": {}}, NOW)
-    assert found.flow == "Mail flows, by 1 of 2 filters"
+    assert found.flow == "Mail flows: 1 of 2 nodes up"
     assert found.concerns[-1].text == "filter1 is down since 15:50 UTC (10m): ns2 down"
 
 
@@ -239,7 +260,7 @@ def test_hosts_without_healthy_addresses() -> None:
     ]
     found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert [each.text for each in found.concerns] == [
-        "mx1.example.com (ipv4, ipv6): too few are healthy, so that all addresses are answered",
+        "mx1.example.com (ipv4, ipv6): failing open, because too few addresses are healthy",
         "mx2.example.com (ipv4): no healthy address of its own: senders go to the next MX",
     ]
 
@@ -250,7 +271,7 @@ def test_mail_does_not_flow_where_no_name_of_the_mx_is_answered() -> None:
     found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert found.flow == "Mail does not flow: the names in the MX records are not answered"
     found = headline({"nodes": [node(1)], "hosts": [*hosts, host(3)], **WELL}, NOW)
-    assert found.flow == "Mail flows, by the only filter"
+    assert found.flow == "Mail flows: 1 of 1 node up"
 
 
 def test_what_else_a_status_tells_of() -> None:

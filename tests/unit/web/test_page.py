@@ -10,6 +10,7 @@ from support.stages.web import FakeBackend, tcp_client
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
 
 from rrdns.health.history import History
+from rrdns.health.state import unprobed_state
 from rrdns.model.targets import Check, Health, Override, ProbeResult, Reason, TargetKey, Verdict
 from rrdns.selection.select import Overrides
 from rrdns.web import page, status
@@ -96,10 +97,11 @@ def test_the_strip_shows_the_last_hour_in_runs() -> None:
 
 def test_trouble_has_a_banner() -> None:
     one = host("mx1.example.com.", member("server1", "primary", "192.0.2.11"))
-    calm = read(make_view(one)).text
+    states = {one.members[0].target.key: unprobed_state(0.0)}
+    calm = read(make_view(one, states=states)).text
     for word in ("healthy", "forced", "refused"):
         assert word not in calm
-    assert "Mail flows, by the only filter. all is well" in calm
+    assert "1 of 1 node up; no SMTP check confirms that. all is well" in calm
     down = {"192.0.2.11": Health.DOWN}
     open_to_all = read(make_view(one, out=down, failopen=True)).text
     assert "mx1.example.com (ipv4): too few are healthy, so that all" in open_to_all
@@ -169,7 +171,8 @@ def test_of_very_many_nodes_those_in_trouble_are_shown() -> None:
     assert f"{last.address}:25 down" in reader.text
     assert "20 more: /api/v1/status has all of them" in reader.text
     assert reader.text.startswith(
-        "(can wait until morning) rrdns rrdns Mail flows, by 519 of 520 filters. can wait until"
+        "(can wait until morning) rrdns rrdns 519 of 520 nodes up; no SMTP check confirms that."
+        " can wait until"
         " morning server519 is down since 15:59 UTC (1m)"
     )
 

@@ -48,7 +48,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             {
                 "node": "server1", "role": "primary", "address": "192.0.2.11", "port": 25,
                 "state": "up", "override": None, "in_rotation": True, "since": UNIX_NOW - 60,
-                "certificate_invalid_for": [],
+                "certificate_invalid_for": [], "full": False, "flapping": False, "held_out": None,
                 "probed": {"state": "up", "since": UNIX_NOW - 60},
                 "last": {
                     "result": "ok", "phase": None, "code": 250, "text": "mx ready",
@@ -59,7 +59,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             {
                 "node": "server2", "role": "primary", "address": "192.0.2.21", "port": 25,
                 "state": "down", "override": None, "in_rotation": False, "since": UNIX_NOW - 60,
-                "certificate_invalid_for": [],
+                "certificate_invalid_for": [], "full": False, "flapping": False, "held_out": None,
                 "probed": {"state": "down", "since": UNIX_NOW - 60},
                 "last": {
                     "result": "timeout", "phase": "banner", "code": None, "text": None,
@@ -70,7 +70,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             {
                 "node": "server2", "role": "primary", "address": "2001:db8::21", "port": 25,
                 "state": "down", "override": None, "in_rotation": True, "since": UNIX_NOW - 60,
-                "certificate_invalid_for": [],
+                "certificate_invalid_for": [], "full": False, "flapping": False, "held_out": None,
                 "probed": {"state": "down", "since": UNIX_NOW - 60},
                 "last": {
                     "result": "timeout", "phase": "banner", "code": None, "text": None,
@@ -81,7 +81,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             {
                 "node": "mx4.example.com", "role": "address", "address": "192.0.2.11", "port": 25,
                 "state": "up", "override": None, "in_rotation": True, "since": UNIX_NOW - 60,
-                "certificate_invalid_for": [],
+                "certificate_invalid_for": [], "full": False, "flapping": False, "held_out": None,
                 "probed": {"state": "up", "since": UNIX_NOW - 60},
                 "last": {
                     "result": "ok", "phase": None, "code": 250, "text": "mx ready",
@@ -92,7 +92,7 @@ def test_the_status_of_a_cluster_is_the_designs_json() -> None:
             {
                 "node": "mx4.example.com", "role": "address", "address": "203.0.113.10",
                 "port": 2525, "state": "unknown", "override": None, "in_rotation": True,
-                "certificate_invalid_for": [],
+                "certificate_invalid_for": [], "full": False, "flapping": False, "held_out": None,
                 "since": UNIX_NOW - 60, "last": None,
                 "probed": {"state": "unknown", "since": UNIX_NOW - 60},
             },

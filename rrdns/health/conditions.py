@@ -1,0 +1,137 @@
+"""The conditions of all targets, made from the stream of their results.
+
+Times are arguments, in seconds of one monotonic clock.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Final, TypeVar
+
+from rrdns.health import combined, damping, load
+from rrdns.health.damping import STEADY, Flaps, Observation
+from rrdns.health.load import IDLE, Load
+from rrdns.health.state import TargetState
+from rrdns.model.conditions import ORDINARY, Condition, Response
+from rrdns.model.targets import CheckKind, ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
+
+T = TypeVar("T")
+
+# The failures of the fast check that count for flap damping. A certificate is wrong or right.
+FLAP_REASONS: Final = frozenset(
+    {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL}
+)
+_SILENT: Final = frozenset(
+    {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.PROTOCOL, Reason.STALLS, Reason.LOCAL}
+)
+_FIRST_PERMANENT_CODE: Final = 500
+
+
+class ConditionTracker:
+    """Follows the results of all targets; most are ordinary, and take no memory here.
+
+    `conditions` and `flaps` are replaced, never changed, so that other threads may read them.
+    """
+
+    def __init__(self) -> None:
+        self.conditions: Mapping[TargetKey, Condition] = {}
+        self.flaps: Mapping[TargetKey, Flaps] = {}
+        self._loads: dict[TargetKey, Load] = {}
+
+    def observe(
+        self,
+        states: Mapping[TargetKey, TargetState],
+        failed: Collection[TargetKey],
+        settings: Mapping[TargetKey, ProbeSettings],
+        now: float,
+    ) -> None:
+        """Take new states into account; `failed` had a failed check since their last state."""
+        flaps: dict[TargetKey, Flaps] = {}
+        conditions: dict[TargetKey, Condition] = {}
+        for key, state in states.items():
+            is_tracked = key in self.flaps or key in self._loads or key in self.conditions
+            if key in settings and (is_tracked or key in failed or not _is_fine(state)):
+                flaps[key] = self._flaps(key, state, settings[key], now, has_failed=key in failed)
+                is_damped = settings[key].damping and flaps[key].held_until is not None
+                conditions[key] = self._condition(key, state, now)._replace(is_damped=is_damped)
+        self.flaps = _updated(self.flaps, flaps, STEADY)
+        self.conditions = _updated(self.conditions, conditions, ORDINARY)
+
+    def forget_flaps(self, keys: Iterable[TargetKey]) -> None:
+        """End the holds of some targets, and forget their failures."""
+        steady = dict.fromkeys(keys, STEADY)
+        released = {
+            key: self.conditions[key]._replace(is_damped=False)
+            for key in steady.keys() & self.conditions.keys()
+        }
+        self.flaps = _updated(self.flaps, steady, STEADY)
+        self.conditions = _updated(self.conditions, released, ORDINARY)
+
+    def keep_only(self, keys: Collection[TargetKey]) -> None:
+        """Forget the targets that a reload removed."""
+        self.flaps = {key: each for key, each in self.flaps.items() if key in keys}
+        self.conditions = {key: each for key, each in self.conditions.items() if key in keys}
+        self._loads = {key: each for key, each in self._loads.items() if key in keys}
+
+    def _flaps(
+        self,
+        key: TargetKey,
+        state: TargetState,
+        settings: ProbeSettings,
+        now: float,
+        *,
+        has_failed: bool,
+    ) -> Flaps:
+        if any(map(_is_drain, combined.failures(state))):
+            # Reboots during maintenance are no flapping.
+            return STEADY
+        seen = Observation(state.verdict is Verdict.DOWN, has_failed, state.failures > 0)
+        return damping.observe(self.flaps.get(key, STEADY), seen, now, settings)
+
+    def _condition(self, key: TargetKey, state: TargetState, now: float) -> Condition:
+        signs = self._loads.pop(key, IDLE)
+        if state.last is not None:
+            signs = load.observe(signs, state.last, now, was_up=state.verdict is Verdict.UP)
+        if signs != IDLE:
+            self._loads[key] = signs
+        faults = _faults(state)
+        response = ORDINARY.response
+        if state.verdict is Verdict.DOWN:
+            response = max((_response(each.result) for each in faults), default=Response.ACCEPTS)
+        is_local = state.last is not None and state.last.reason is Reason.LOCAL
+        return Condition(
+            response=response,
+            is_unchecked=is_local and state.verdict is Verdict.UNKNOWN,
+            is_draining=any(map(_is_drain, combined.failures(state))),
+            is_full=signs.is_full(now) and all(each.check is CheckKind.FAST for each in faults),
+            was_busy=signs.was_busy,
+        )
+
+
+def _is_fine(state: TargetState) -> bool:
+    return state.verdict is Verdict.UP and not state.failures
+
+
+def _is_drain(failure: combined.Failure) -> bool:
+    return failure.result is not None and failure.result.reason is Reason.AGENT_DRAIN
+
+
+def _faults(state: TargetState) -> list[combined.Failure]:
+    """Return the checks that are down; a drain is no fault."""
+    return [each for each in combined.failures(state) if not _is_drain(each)]
+
+
+def _response(result: ProbeResult | None) -> Response:
+    if result is None or result.reason in _SILENT:
+        return Response.SILENT
+    # A node whose agent says down accepts mail and leaves it stuck, and no sender tries again.
+    if result.reason is Reason.AGENT_DOWN or (result.code or 0) >= _FIRST_PERMANENT_CODE:
+        return Response.REJECTS
+    return Response.DEFERS
+
+
+def _updated(
+    old: Mapping[TargetKey, T], changes: Mapping[TargetKey, T], blank: T
+) -> Mapping[TargetKey, T]:
+    """Return `old` itself if nothing changes; `blank` values are left out."""
+    if all(old.get(key, blank) == value for key, value in changes.items()):
+        return old
+    return {key: value for key, value in {**old, **changes}.items() if value != blank}

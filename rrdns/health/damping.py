@@ -1,0 +1,106 @@
+"""Flap damping: a target that fails again and again must pass its checks for a while to return.
+
+Pure functions over a frozen value; docs/health.md states the rules. Times are arguments, in seconds
+of one monotonic clock. `selection/` decides whether a host can do without a damped target.
+"""
+
+from typing import Final, NamedTuple
+
+from rrdns.model.targets import ProbeSettings
+
+# The first hold lasts for so many intervals, but no longer than the default TTL.
+_HOLD_INTERVALS: Final = 20
+_FIRST_HOLD_SECONDS: Final = 60.0
+_MOST_DOUBLINGS: Final = 3
+# A failure is "soon after a return" for this many times the first hold.
+_SOON_HOLDS: Final = 10
+# Failures between passing checks add up for so many intervals.
+_WINDOW_INTERVALS: Final = 25
+# For the alert: this many falls within this time. An outage that lasts as long is no flapping.
+_ALERT_FALLS: Final = 3
+_ALERT_SECONDS: Final = 300.0
+
+
+class Flaps(NamedTuple):
+    """The recent failures of one target.
+
+    `down_since` is set while it is down, `is_failing` while its last check failed. `falls` are the
+    times at which it went down, `lapses` those at which checks began to fail while it was up.
+    `returned_at` is when it last came up or a hold ended. `holds` counts the holds that followed
+    each other, and `held_until` is the end of the present one if no further check fails.
+    """
+
+    down_since: float | None = None
+    is_failing: bool = False
+    falls: tuple[float, ...] = ()
+    lapses: tuple[float, ...] = ()
+    returned_at: float | None = None
+    holds: int = 0
+    held_until: float | None = None
+
+    @property
+    def is_flapping(self) -> bool:
+        """Whether an operator should look at the target."""
+        return self.held_until is not None or len(self.falls) >= _ALERT_FALLS
+
+
+class Observation(NamedTuple):
+    """The news about a target since the last observation.
+
+    `has_failed`: some check failed in the meantime. `is_failing`: the last one did.
+    """
+
+    is_down: bool
+    has_failed: bool
+    is_failing: bool
+
+
+STEADY: Final = Flaps()
+
+
+def observe(flaps: Flaps, seen: Observation, now: float, settings: ProbeSettings) -> Flaps:
+    """Return the record after one more observation; it is STEADY again when all is forgotten."""
+    flaps = _aged(flaps, now, settings)
+    was_down = flaps.down_since is not None
+    if seen.is_down and not was_down:
+        is_relapse = flaps.returned_at is not None or len(flaps.lapses) >= max(2, settings.fall)
+        flaps = flaps._replace(down_since=now, falls=(*flaps.falls[1 - _ALERT_FALLS :], now))
+        flaps = _hold(flaps, now, settings) if is_relapse else flaps
+    elif was_down and not seen.is_down:
+        flaps = flaps._replace(down_since=None, returned_at=now, lapses=())
+    elif seen.has_failed and not (was_down or flaps.is_failing):
+        flaps = flaps._replace(lapses=(*flaps.lapses[-settings.fall :], now))
+        flaps = _hold(flaps, now, settings) if len(flaps.lapses) > settings.fall else flaps
+    if flaps.held_until is not None and (was_down or seen.has_failed):
+        flaps = _hold(flaps, now, settings)
+    return flaps._replace(is_failing=seen.is_failing)
+
+
+def _first_hold_seconds(settings: ProbeSettings) -> float:
+    return min(_FIRST_HOLD_SECONDS, _HOLD_INTERVALS * settings.interval_seconds)
+
+
+def _hold(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
+    """Begin a hold that is twice as long as the last one, or begin the present one again."""
+    holds = flaps.holds + (flaps.held_until is None)
+    seconds = _first_hold_seconds(settings) * 2 ** min(holds - 1, _MOST_DOUBLINGS)
+    return flaps._replace(holds=holds, held_until=now + seconds)
+
+
+def _aged(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
+    if flaps.down_since is not None:
+        is_outage = now - flaps.down_since > _ALERT_SECONDS
+        return Flaps(flaps.down_since, flaps.is_failing) if is_outage else flaps
+    if flaps.held_until is not None:
+        if now >= flaps.held_until:
+            flaps = flaps._replace(held_until=None, returned_at=now)
+    elif (
+        flaps.returned_at is not None
+        and now - flaps.returned_at > _SOON_HOLDS * _first_hold_seconds(settings)
+    ):
+        flaps = flaps._replace(returned_at=None, holds=0)
+    window = _WINDOW_INTERVALS * settings.interval_seconds
+    return flaps._replace(
+        falls=tuple(at for at in flaps.falls if now - at <= _ALERT_SECONDS),
+        lapses=tuple(at for at in flaps.lapses if now - at <= window),
+    )

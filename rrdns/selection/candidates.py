@@ -1,0 +1,134 @@
+"""The addresses that a host could answer with, and which of them are usable; see docs/health.md."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from enum import Enum, auto
+from types import MappingProxyType
+from typing import NamedTuple
+
+from rrdns.model.conditions import ORDINARY, Condition, Conditions
+from rrdns.model.hosts import OWN_ADDRESS, Member
+from rrdns.model.targets import Health, Override, TargetKey, Verdict
+
+# By (node, role); the role None is for all roles of the node without an override of their own.
+Overrides = Mapping[tuple[str, str | None], Override]
+NO_OVERRIDES: Overrides = MappingProxyType({})
+
+
+class Standing(Enum):
+    """What an address counts as.
+
+    UNVERIFIED has no verdict and counts as healthy. PENDING was added by a reload and has no
+    verdict yet. FULL fails with 421 while its host is under load. DRAINED was taken out by an
+    operator or by its agent.
+    """
+
+    HEALTHY = auto()
+    UNVERIFIED = auto()
+    PENDING = auto()
+    FULL = auto()
+    FAILED = auto()
+    DRAINED = auto()
+
+
+_STANDINGS = {
+    Health.UP: Standing.HEALTHY,
+    Health.UNKNOWN: Standing.UNVERIFIED,
+    Health.PENDING: Standing.PENDING,
+    Health.DOWN: Standing.FAILED,
+    Health.UNFIT: Standing.FAILED,
+}
+
+
+class Candidate(NamedTuple):
+    """One member of a host. `checked` is the result of its checks, without the override."""
+
+    member: Member
+    standing: Standing
+    checked: Health
+    override: Override | None
+    condition: Condition
+
+    @property
+    def health(self) -> Health:
+        """The effective state: an override takes precedence over the checks."""
+        return self.checked if self.override is None else Health(self.override.state.value)
+
+    @property
+    def node(self) -> str:
+        """The machine behind the address; each of a host's own addresses counts as one."""
+        member = self.member
+        return member.target.address if member.role == OWN_ADDRESS else member.node
+
+    @property
+    def is_working(self) -> bool:
+        """Whether the address is known to accept mail, at least some of the time."""
+        return self.standing is Standing.HEALTHY or self.standing is Standing.FULL
+
+
+def candidate(
+    member: Member,
+    healths: Mapping[TargetKey, Health],
+    overrides: Overrides,
+    conditions: Conditions,
+) -> Candidate:
+    """Return the standing of a member by itself; a target that `healths` lacks is unknown.
+
+    The override of a role takes precedence over that of its node.
+    """
+    key = member.target.key
+    checked, condition = healths.get(key, Health.UNKNOWN), conditions.get(key, ORDINARY)
+    override = overrides.get((member.node, member.role)) or overrides.get((member.node, None))
+    if override is not None:
+        standing = Standing.HEALTHY if override.state is Verdict.UP else Standing.DRAINED
+    elif checked is Health.DOWN and condition.is_draining:
+        standing = Standing.DRAINED
+    else:
+        standing = _STANDINGS[checked]
+    return Candidate(member, standing, checked, override, condition)
+
+
+def nodes_amid_load(candidates: Iterable[Candidate]) -> set[str]:
+    """Return the nodes for which more than half of the other responding nodes are busy.
+
+    Removing such a node would only move its mail to nodes that are full, too.
+    """
+    responding, busy = set(), set()
+    for each in candidates:
+        if each.is_working or _is_full(each):
+            responding.add(each.node)
+            if each.condition.was_busy:
+                busy.add(each.node)
+    return {node for node in responding if 2 * (len(busy) - (node in busy)) > len(responding) - 1}
+
+
+def keep_full(candidates: Sequence[Candidate], amid_load: set[str]) -> list[Candidate]:
+    """Return the candidates, with those that only fail because of the load counted as usable."""
+    return [
+        each._replace(standing=Standing.FULL) if each.node in amid_load and _is_full(each) else each
+        for each in candidates
+    ]
+
+
+def _is_full(one: Candidate) -> bool:
+    return one.standing is Standing.FAILED and one.checked is Health.DOWN and one.condition.is_full
+
+
+def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> set[str]:
+    """Return the flapping nodes that damping may remove: a third of all, or one of two.
+
+    A flapping node keeps its place in that quota while it is down. Otherwise a second one would
+    leave and return in its rhythm. Under load the host needs all nodes that work at times, and 421
+    replies from two nodes are a sign of load rather than of a fault.
+    """
+    busy = {each.node for each in candidates if each.condition.was_busy}
+    needed = amid_load | (busy if len(busy) > 1 else set())
+    nodes = {each.node for each in candidates if each.standing is not Standing.DRAINED}
+    flapping = dict.fromkeys(
+        each.node
+        for each in candidates
+        if each.condition.is_damped
+        and each.override is None
+        and each.node in nodes
+        and each.node not in needed
+    )
+    return set(list(flapping)[: max(1, len(nodes) // 3)])

@@ -1,0 +1,96 @@
+"""Full nodes stay while the others are busy; flapping nodes are held out, within limits."""
+
+from dataclasses import replace
+
+import pytest
+from support.worlds.hosts import count, numbers, situation
+
+from rrdns.model.hosts import OWN_ADDRESS
+from rrdns.model.targets import Family, Override, Verdict
+from rrdns.selection.select import select
+
+
+def ipv4(v4, need=1, overrides=None, **changes):
+    host, healths, conditions = situation(v4, "", count(need))
+    return select(replace(host, **changes), healths, overrides or {}, None, conditions)[Family.IPV4]
+
+
+@pytest.mark.parametrize(
+    ("states", "wanted"),
+    [
+        ("f u u", "23"),
+        ("f b u", "23"),
+        ("f b b", "123"),
+        ("f b d", "12"),
+        ("f b b u", "1234"),
+        ("F F d", "12"),
+        # It has passed no check for a minute, or fails in another way.
+        ("t b b", "23"),
+        ("d b b", "23"),
+    ],
+)
+def test_a_full_node_stays_only_if_most_others_are_busy(states, wanted):
+    found = ipv4(states)
+    assert (numbers(found), found.failopen) == (wanted, False)
+
+
+def test_a_full_node_is_marked_and_explained():
+    first = ipv4("f b b").choices[0]
+    assert first.is_full
+    assert first.why == "full (421), returned because the other nodes are under load, too"
+
+
+@pytest.mark.parametrize(
+    ("states", "need", "wanted"),
+    [
+        ("h u u", 1, "23"),
+        ("h u", 1, "2"),
+        ("h h u", 1, "23"),
+        ("h h h u u u", 1, "3456"),
+        ("h h u u u", 1, "2345"),
+        # The first keeps its place in the quota while it is down.
+        ("H h u", 1, "23"),
+        # Never the last ones that work.
+        ("h", 1, "1"),
+        ("h d d", 1, "1"),
+        ("h l l", 1, "123"),
+        ("h u d", 2, "12"),
+        ("h 2u", 1, "2"),
+        # Under load every node is needed.
+        ("h b b", 1, "123"),
+        ("B u u", 1, "23"),
+        ("B b u", 1, "123"),
+    ],
+)
+def test_a_third_of_the_nodes_may_be_held_out(states, need, wanted):
+    assert numbers(ipv4(states, need)) == wanted
+
+
+def test_a_node_that_is_held_out_is_marked_and_explained():
+    first = ipv4("h u u").choices[0]
+    assert first.is_held_out
+    assert first.why == "healthy, but held out because it is flapping"
+
+
+def test_an_override_comes_before_a_hold():
+    assert numbers(ipv4("h u u", overrides={("server1", None): Override(Verdict.UP, 1.0)})) == "123"
+
+
+def test_each_of_a_hosts_own_addresses_counts_as_a_node():
+    host, healths, conditions = situation("h h u")
+    own = tuple(replace(each, node="mx1.example.com", role=OWN_ADDRESS) for each in host.members)
+    found = select(replace(host, members=own), healths, conditions=conditions)
+    assert numbers(found[Family.IPV4]) == "23"
+
+
+@pytest.mark.parametrize(
+    ("states", "need", "wanted"),
+    [("u u u", 1, "23"), ("u u d", 2, "23"), ("u d d", 1, "1"), ("d d d", 1, "23"),
+     ("u d 2u", 1, "3")],
+)  # fmt: skip
+def test_weight_0_is_a_reserve_with_the_policy_proportional(states, need, wanted):
+    first, *others = situation(states)[0].members
+    found = ipv4(states, need, policy="proportional", members=(replace(first, weight=0), *others))
+    assert numbers(found) == wanted
+    if states == "u u u":
+        assert found.choices[0].why == "healthy, kept in reserve: its weight is 0"

@@ -1,0 +1,99 @@
+"""Failing open: which addresses are returned, and how many while another host is healthy."""
+
+from dataclasses import replace
+
+import pytest
+from support.worlds.hosts import count, make_host, numbers, situation
+
+from rrdns.model.names import from_text
+from rrdns.model.targets import Family, Override, Verdict
+from rrdns.selection.select import select
+
+DOWN = Override(Verdict.DOWN, 1.0)
+
+
+def selected(v4, v6="", need=1, drained="", **options):
+    host, healths, conditions = situation(v4, v6, count(need))
+    overrides = {(f"server{number}", None): DOWN for number in drained}
+    found = select(host, healths, overrides, None, conditions, **options)
+    return tuple(numbers(each) + "*" * each.one_at_a_time for each in found.values())
+
+
+@pytest.mark.parametrize(
+    ("v4", "v6", "wanted"),
+    [
+        ("d t t", "", ("23", "")),
+        ("d r t", "", ("3", "")),
+        ("d r d", "", ("2", "")),
+        ("d 2t", "", ("2", "")),
+        ("t 2t", "", ("1", "")),
+        ("x d", "", ("1", "")),
+        # The checks over IPv6 tell which node is dead; the third has no such address.
+        ("d d d", "d u", ("23", "2")),
+        # An agent's drain counts as a drain.
+        ("a d", "", ("2", "")),
+        ("a a", "a a", ("12", "")),
+        # An address that cannot be checked is returned, and displaces none.
+        ("l d d", "", ("123", "")),
+        ("l d u", "", ("13", "")),
+        ("l 2d", "", ("1", "")),
+        ("d d", "l l", ("12", "12")),
+    ],
+)
+def test_the_most_promising_addresses_are_returned(v4, v6, wanted):
+    assert selected(v4, v6) == wanted
+
+
+@pytest.mark.parametrize(
+    ("v4", "v6", "need", "wanted"),
+    [
+        ("d d d d d", "", 1, ("12345*", "")),
+        ("d d d", "d d d", 1, ("123*", "")),
+        ("d d d", "l l l", 1, ("123*", "")),
+        ("", "d d", 1, ("", "12*")),
+        ("d", "", 1, ("1", "")),
+        ("u d d d d d", "", 2, ("12", "")),
+        ("d d", "u u", 1, ("12*", "12")),
+        ("? ?", "d d", 1, ("12", "")),
+    ],
+)
+def test_an_answer_has_one_failing_address_while_another_host_is_healthy(v4, v6, need, wanted):
+    assert selected(v4, v6, need, has_alternative=True) == wanted
+
+
+def test_a_secondary_gets_one_of_the_addresses_that_take_turns():
+    host, healths = make_host("d d d")
+    found = select(replace(host, rank=4), healths, has_alternative=True)[Family.IPV4]
+    assert [member.target.address for member in found.for_secondaries] == ["192.0.2.2"]
+    assert found.max_answers == 1
+
+
+@pytest.mark.parametrize(
+    ("v4", "v6", "need", "drained", "wanted"),
+    [
+        ("u d d", "", 1, "1", ("23", "")),
+        ("u l l", "", 1, "1", ("23", "")),
+        ("u u u", "", 3, "1", ("23", "")),
+        ("u u d", "u u d", 1, "123", ("12", "")),
+        ("u", "u u", 1, "1", ("1", "2")),
+        ("", "u u", 1, "12", ("", "12")),
+    ],
+)
+def test_a_drain_outranks_failing_open(v4, v6, need, drained, wanted):
+    assert selected(v4, v6, need, drained) == wanted
+
+
+@pytest.mark.parametrize(("spare", "drained", "wanted"), [("d", "1", "2"), ("l", "", "12")])
+def test_a_fallback_that_does_not_pass_its_checks(spare, drained, wanted):
+    both, healths, conditions = situation(f"d {spare}")
+    fallback = replace(both, name=from_text("mx2.example.com."), members=both.members[1:])
+    host = replace(both, members=both.members[:1], fallback=fallback.name)
+    overrides = {(f"server{number}", None): DOWN for number in drained}
+    found = select(host, healths, overrides, fallback, conditions)[Family.IPV4]
+    assert (numbers(found), found.failopen) == (wanted, True)
+
+
+def test_why_an_address_that_its_agent_drains_is_out():
+    host, healths, conditions = situation("a u")
+    found = select(host, healths, conditions=conditions)[Family.IPV4]
+    assert [choice.why for choice in found.choices] == ["drained by its agent", "healthy"]

@@ -1,0 +1,52 @@
+"""The first line of a status claims only what the checks have shown."""
+
+import pytest
+
+from rrdns.web.flow import flow_text
+
+EHLO = ["tcp", "banner", "ehlo"]
+MAIL = [*EHLO, "mail"]
+OVERRIDE = {"reason": ""}
+
+
+def node(number, state="up", result="ok", **changes):
+    return {
+        "node": f"n{number}", "address": f"192.0.2.{number}", "state": state, "override": None,
+        "probed": {"state": state}, "last": {"result": result, "phase": "mail"},
+        "in_rotation": True, "tested": MAIL if state == "up" else [],
+        "failed": ["transaction"] if state == "down" else [], **changes,
+    }  # fmt: skip
+
+
+def drained(number, **changes):
+    return node(number, **changes) | {"state": "down", "override": OVERRIDE}
+
+
+@pytest.mark.parametrize(
+    ("entries", "text"),
+    [
+        ([node(1), node(2, in_rotation=False), drained(3, in_rotation=False)],
+         "Mail flows: 2 of 3 nodes up, tested up to MAIL FROM; filtering is not tested"),
+        ([node(1, tested=[*MAIL, "rcpt", "gtube", "eicar"])],
+         "Mail flows: 1 of 1 node up, filtering tested with GTUBE and EICAR"),
+        ([node(1), node(2, tested=EHLO)],
+         "2 of 2 nodes up, tested up to EHLO; whether they accept mail is not tested"),
+        ([node(1, tested=[])], "1 of 1 node up; no SMTP check confirms that"),
+        ([drained(1), drained(2)],
+         "Mail flows, but only through drained nodes: no other node is left"),
+        ([node(1, "down", "agent_drain")],
+         "Mail flows, but only through drained nodes: no other node is left"),
+        ([drained(1, in_rotation=False), node(2, "down", "busy")],
+         "Mail does not flow: every node in the answers is down, and the others are drained"),
+        ([node(1, "down", "busy") | {"state": "up", "override": OVERRIDE}],
+         "Mail does not flow: the only node is down"),
+        ([node(1, "down", "busy"), node(1, "unknown", "local", address="2001:db8::1")],
+         "Nobody can tell whether mail flows: no address in the answers has passed a check"),
+        ([node(1, "down", "unfiltered")],
+         "Mail is accepted, but not filtered: no node refuses the test messages"),
+        ([node(1, "down", "busy", full=True)],
+         "Mail flows slowly: every node that responds is full"),
+    ],
+)  # fmt: skip
+def test_the_flow_of_mail(entries, text):
+    assert flow_text(entries) == text
