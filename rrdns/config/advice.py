@@ -40,7 +40,7 @@ def advise(
 
 def _check_negative_ttls(report: Report, root: RootModel) -> None:
     """Warn if secondaries would let resolvers cache an empty AAAA answer for too long."""
-    if root.transfers is None:
+    if not root.transfers.secondaries:
         return
     for name, zone in root.zones.items():
         shortest = min((host.ipv6_ttl or host.ttl for host in zone.hosts.values()), default=None)

@@ -104,7 +104,7 @@ def test_trouble_has_a_banner() -> None:
     assert "1 of 1 node up; no SMTP check confirms that. all is well" in calm
     down = {"192.0.2.11": Health.DOWN}
     open_to_all = read(make_view(one, out=down, failopen=True)).text
-    assert "mx1.example.com (ipv4): too few are healthy, so that all" in open_to_all
+    assert "mx1.example.com (ipv4): failing open, because too few" in open_to_all
     view = make_view(one, out=down)
     assert "mx1.example.com (ipv4): no healthy address of its own" in read(view).text
     assert "<title>(act now) rrdns</title>" in render(view)
