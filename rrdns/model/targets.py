@@ -297,6 +297,21 @@ class ProbeResult:
     refused: tuple[Sample, ...] = ()
     accepted: tuple[Sample, ...] = ()
 
+    def measured(self, seconds: Mapping[str, float], tls: TlsSession | None) -> "ProbeResult":
+        """Return the result with these values; each probe does, and `replace` is much slower."""
+        return ProbeResult(
+            self.reason,
+            self.phase,
+            self.code,
+            self.text,
+            seconds,
+            tls,
+            self.tlsa,
+            self.verified,
+            self.refused,
+            self.accepted,
+        )
+
     @property
     def ok(self) -> bool:
         """Whether the target passed."""

@@ -9,7 +9,6 @@ import errno
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol
 
@@ -140,7 +139,7 @@ class _Probe:
             self._link.close()
         assert self._result is not None  # noqa: S101 - every path above ends with a verdict
         self._lap()
-        return replace(self._result, seconds=dict(self._seconds))
+        return self._result.measured(dict(self._seconds), self._result.tls)
 
     def _on_connected(self) -> None:
         settings = self._settings
@@ -258,7 +257,7 @@ class _Probe:
     def _judge(self, result: ProbeResult) -> None:
         self._lap()
         self._learn_session()
-        self._result = replace(result, seconds=dict(self._seconds), tls=self._session)
+        self._result = result.measured(dict(self._seconds), self._session)
         if self._on_verdict is not None:
             self._on_verdict(self._result)
 

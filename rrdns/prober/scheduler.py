@@ -209,6 +209,7 @@ class Scheduler:
     async def _probe(self, run: Run) -> None:
         watched = self._watched[run.key]
         watched.quiet_since += run.waited_seconds
+        was_down = watched.state.fast_verdict is Verdict.DOWN
         counted: ProbeResult | None = None
 
         def on_verdict(result: ProbeResult) -> None:
@@ -221,7 +222,12 @@ class Scheduler:
         result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
         if counted is not None and watched.state.last is counted:
             # The same result, now with the seconds of QUIT.
-            watched.state = replace(watched.state, last=replace(counted, seconds=result.seconds))
+            watched.state = replace(
+                watched.state, last=counted.measured(result.seconds, counted.tls)
+            )
+            if watched.state.successes and CheckKind.TRANSACTION in watched.state.slow:
+                is_returning = was_down and watched.state.successes == 1
+                self._slow_checks.note_fast_success(run.key, was_down=is_returning)
 
     def _ended(self, run: Run, error: BaseException | None) -> None:
         watched = self._watched[run.key]
@@ -271,9 +277,6 @@ class Scheduler:
             self._tally.add(f"event=probe_local {describe_result(result)}", watched.words)
         state = step(watched.state, result, now, watched.target.settings)
         news = is_news(watched.state, state)
-        if state.successes and CheckKind.TRANSACTION in state.slow:
-            is_returning = state.successes == 1 and watched.state.fast_verdict is Verdict.DOWN
-            self._slow_checks.note_fast_success(key, was_down=is_returning)
         self._enter(key, watched, state)
         if news:
             self._on_news(key, state)

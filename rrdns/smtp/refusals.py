@@ -14,7 +14,8 @@ _RATE_LIMIT: Final = pattern(
     # postscreen_client_connection_count_limit
     r"|^4\.7\.0 (?:\S+ )?Error: too many connections$"
     # rspamd's ratelimit module, and the usual messages of Exim ACLs and policy services.
-    r"|\brate.?limit|\brate exceed|\bthrottl|\btoo many (?:recipients|messages|e?mails)\b",
+    r"|\brate.?limit|\brate exceed|\bthrottl|\btoo many (?:recipients|messages|e?mails)\b"
+    r"|\b(?:sender|sending|client|connection|message|recipient) rate\b",
     re.IGNORECASE,
 )
 # postgrey and its relatives (4.2.0 also with a custom text), and greylistd.

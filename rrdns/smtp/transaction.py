@@ -15,6 +15,7 @@ from rrdns.smtp.steps import TO_MAIL, TO_MESSAGE, TO_RCPT, Step
 # Postfix demands TLS with 530 (RFC 3207, section 4). Exim's ACLs send 550 with a text.
 _TLS_REQUIRED_CODE: Final = 530
 _TLS_REQUIRED_TEXT: Final = pattern(r"TLS\b|encrypt", re.IGNORECASE)
+_BAD_ADDRESS: Final = "5.1."
 _TRANSACTION_STEPS: Final = frozenset({Step.MAIL, Step.RCPT, Step.DATA, Step.MESSAGE})
 
 
@@ -51,4 +52,7 @@ class TransactionDialogue(Dialogue):
     def _needs_tls(self, code: int, text: str) -> bool:
         if code < 400 or code == 421 or self._has_tried_tls or not self._offers_tls:
             return False
-        return code == _TLS_REQUIRED_CODE or _TLS_REQUIRED_TEXT.search(text) is not None
+        if code == _TLS_REQUIRED_CODE or _TLS_REQUIRED_TEXT.search(text) is not None:
+            return True
+        # Exim's `require encrypted` gives no reason, so try TLS before the refusal fails the check.
+        return code >= 500 and bool(self._recipient) and not text.startswith(_BAD_ADDRESS)

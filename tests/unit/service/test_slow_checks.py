@@ -29,7 +29,7 @@ async def nodes(directory, health):
 
 def configure(stage, health):
     stage.write(*ADDRESSES)
-    text = stage.path.read_text().replace("check: ehlo", health)
+    text = stage.path.read_text().replace("check: ehlo", f"damping: false, {health}")
     stage.path.write_text(text)
 
 

@@ -80,8 +80,14 @@ def test_a_node_that_defers_the_starttls_that_it_demands():
     assert result == (Reason.BUSY, "starttls", 454)
 
 
-def test_starttls_where_rcpt_to_demands_it():
-    replies = ("250 ok", "550 Encryption required", "250 reset", "220 go", "250 mx", "250 ok")
+def test_no_starttls_for_an_unknown_recipient_or_a_refused_null_sender():
+    assert talk(full(), *GREETING, "250 ok", "550 5.1.1 unknown")[1][:2] == ("rejected", "rcpt")
+    assert talk(TransactionDialogue("ns1"), *GREETING, "550 no")[1][:2] == ("rejected", "mail")
+
+
+@pytest.mark.parametrize("text", ["Encryption required", "Administrative prohibition"])
+def test_starttls_where_rcpt_to_demands_it(text):
+    replies = ("250 ok", f"550 {text}", "250 reset", "220 go", "250 mx", "250 ok")
     commands, _ = talk(full(), *GREETING, *replies)
     assert commands == [EHLO, MAIL, RCPT, "RSET", "STARTTLS", EHLO, MAIL, RCPT]
 
@@ -100,6 +106,7 @@ def test_a_greeting_may_end_as_a_refusal(code, reason):
         (450, "4.7.1 Error: too much mail from 192.0.2.53", True),
         (454, "4.7.0 Error: too many new TLS sessions from 192.0.2.53", True),
         (421, "Too many concurrent SMTP connections from this IP address; please try again", True),
+        (451, "Sender rate 5.9 / 1h exceeds limit", True),
         (550, "Sender rate exceeds 10 messages per minute", True),
         (421, "Too many concurrent SMTP connections; please try again later.", False),
         (421, "4.3.2 All server ports are busy", False),
