@@ -113,6 +113,19 @@ groups:
             `rrdns node down {{ $labels.node }}`.
           runbook: docs/alerts.md#alerts-about-nodes
 
+      - alert: RrdnsNodeFlapping
+        expr: >-
+          rrdns_node_flapping == 1 unless on (instance, node, role, address, port)
+          rrdns_node_override == 1 unless on (instance, node, role, address, port)
+          rrdns_check_failed{reason="agent_drain"} == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }}) is flapping"
+          description: >-
+            The node keeps failing soon after it recovers. Look for a crash loop, overload or packet
+            loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when.
+          runbook: docs/alerts.md#alerts-about-nodes
+
       - alert: RrdnsSampleNeverRefused
         expr: rrdns_check_warning{warning="never_refused"} == 1
         for: 15m

@@ -673,8 +673,6 @@ tests:
         values: 1x5
       - series: rrdns_node_override{job="rrdns", instance="ns1:9353", node="server2", role="primary", address="192.0.2.21", port="25", state="down"}
         values: 1x5
-      - series: rrdns_node_held_out{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
-        values: 1x5
     alert_rule_test:
       - eval_time: 3m
         alertname: RrdnsNodeDown
@@ -686,6 +684,25 @@ tests:
               runbook: docs/operations.md#a-node-is-down
       - {eval_time: 3m, alertname: RrdnsNodeRefusesMail, exp_alerts: []}
       - {eval_time: 3m, alertname: RrdnsNodeCheckFailed, exp_alerts: []}
+
+  - name: a flapping node that damping holds out
+    interval: 1m
+    input_series:
+      - series: rrdns_node_healthy{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 1 0 1x4
+      - series: rrdns_node_flapping{job="rrdns", instance="ns1:9353", node="server1", role="primary", address="192.0.2.11", port="25"}
+        values: 0 1x5
+    alert_rule_test:
+      - {eval_time: 0m, alertname: RrdnsNodeFlapping, exp_alerts: []}
+      - eval_time: 1m
+        alertname: RrdnsNodeFlapping
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
+            exp_annotations:
+              summary: "server1/primary (192.0.2.11) is flapping"
+              description: "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when."
+              runbook: docs/alerts.md#alerts-about-nodes
+      - {eval_time: 3m, alertname: RrdnsNodeDown, exp_alerts: []}
 
   - name: warnings of checks
     interval: 1m

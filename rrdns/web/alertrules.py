@@ -104,6 +104,13 @@ RULES: Final = (
         "alerts.md#alerts-about-nodes", unsure=_STILL_DOWN, shared=True,
     ),
     Rule(
+        "RrdnsNodeFlapping", "ticket", "0s", f"rrdns_node_flapping == 1 {_NOT_DRAINED}",
+        _NODE + " is flapping",
+        "The node keeps failing soon after it recovers. Look for a crash loop, overload or packet"
+        " loss. `rrdns status` shows whether flap damping holds it out of DNS, and until when.",
+        "alerts.md#alerts-about-nodes", unsure=_UNCHECKED, shared=True,
+    ),
+    Rule(
         "RrdnsSampleNeverRefused", "ticket", "15m",
         'rrdns_check_warning{warning="never_refused"} == 1',
         _NODE + " has never refused a sample",

@@ -113,6 +113,7 @@ def test_the_dashboard_shows_every_family_that_tells_of_trouble() -> None:
         "rrdns_probe_success",
         "rrdns_check_success",
         "rrdns_node_in_rotation",
+        "rrdns_node_held_out",
         "rrdns_table_generation",
         "rrdns_config_last_reload_success_timestamp_seconds",
     }
