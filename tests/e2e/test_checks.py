@@ -18,7 +18,7 @@ from support.waiting import wait_until
 # node -> the peer that it is, its own settings, and what must be told of it: result, phase, code
 # and text. `gone` has no peer.
 NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]] = {
-    "good": (script(*GOOD), "", ("ok", None, 250, "mx hello")),
+    "good": (script(*GOOD), "check: ehlo", ("ok", None, 250, "mx hello")),
     "secure": (secured(lambda: context(issued("*.example.com"))), "check: starttls, verify: true",
                ("ok", None, 250, "inside")),
     "takes": (script(HELLO, MX, MX, b"251 ok\r\n", MX, BYE), "check: rcpt",
