@@ -95,7 +95,9 @@ class ConditionTracker:
         faults = _faults(state)
         response = ORDINARY.response
         if state.verdict is Verdict.DOWN:
-            response = max((_response(each.result) for each in faults), default=Response.ACCEPTS)
+            before = self.conditions.get(key, ORDINARY).response
+            responses = (_response(each.result, before) for each in faults)
+            response = max(responses, default=Response.ACCEPTS)
         is_local = state.last is not None and state.last.reason is Reason.LOCAL
         return Condition(
             response=response,
@@ -119,7 +121,11 @@ def _faults(state: TargetState) -> list[combined.Failure]:
     return [each for each in combined.failures(state) if not _is_drain(each)]
 
 
-def _response(result: ProbeResult | None) -> Response:
+def _response(result: ProbeResult | None, before: Response) -> Response:
+    if result is not None and result.ok:
+        # It is recovering. If this server was cut off, the other nodes are only a moment behind,
+        # and preferring this one would send all mail there for a TTL.
+        return before
     if result is None or result.reason in _SILENT:
         return Response.SILENT
     # A node whose agent says down accepts mail and leaves it stuck, and no sender tries again.

@@ -63,14 +63,17 @@ def observe(flaps: Flaps, seen: Observation, now: float, settings: ProbeSettings
     flaps = _aged(flaps, now, settings)
     was_down = flaps.down_since is not None
     if seen.is_down and not was_down:
-        is_relapse = flaps.returned_at is not None or len(flaps.lapses) >= max(2, settings.fall)
         flaps = flaps._replace(down_since=now, falls=(*flaps.falls[1 - _ALERT_FALLS :], now))
-        flaps = _hold(flaps, now, settings) if is_relapse else flaps
+        if len(flaps.lapses) >= max(2, settings.fall):
+            flaps = _hold_for_lapses(flaps, now, settings)
+        elif flaps.returned_at is not None:
+            flaps = _hold(flaps, now, settings)
     elif was_down and not seen.is_down:
         flaps = flaps._replace(down_since=None, returned_at=now, lapses=())
     elif seen.has_failed and not (was_down or flaps.is_failing):
         flaps = flaps._replace(lapses=(*flaps.lapses[-settings.fall :], now))
-        flaps = _hold(flaps, now, settings) if len(flaps.lapses) > settings.fall else flaps
+        if len(flaps.lapses) > settings.fall:
+            flaps = _hold_for_lapses(flaps, now, settings)
     if flaps.held_until is not None and (was_down or seen.has_failed):
         flaps = _hold(flaps, now, settings)
     return flaps._replace(is_failing=seen.is_failing)
@@ -85,6 +88,12 @@ def _hold(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
     holds = flaps.holds + (flaps.held_until is None)
     seconds = _first_hold_seconds(settings) * 2 ** min(holds - 1, _MOST_DOUBLINGS)
     return flaps._replace(holds=holds, held_until=now + seconds)
+
+
+def _hold_for_lapses(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
+    """Skip the first hold: a target that fails one check in five often passes that by chance."""
+    least = 1 if flaps.held_until is None else 2
+    return _hold(flaps._replace(holds=max(least, flaps.holds)), now, settings)
 
 
 def _aged(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:

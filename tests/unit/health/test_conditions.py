@@ -86,6 +86,10 @@ def test_signs_of_load(letters, is_full, was_busy):
     assert (found.is_full, found.was_busy) == (is_full, was_busy)
 
 
+def test_a_first_pass_does_not_make_a_target_preferred():
+    assert condition("ss+", replace(SETTINGS, rise=3)).response is Response.SILENT
+
+
 def test_a_target_is_unchecked_while_no_check_leaves_this_machine():
     assert [condition(each).is_unchecked for each in (" ", "l", "+l", "l+")] == [0, 1, 0, 0]
 

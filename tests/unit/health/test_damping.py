@@ -35,9 +35,9 @@ def history(events, settings=DEFAULTS):
         ("0D 20+ 40D 50+ 100- 101+", 160),
         ("0D 20+ 621+ 622D 630+", None),
         ("0D 20+ 40D 341D 350+", None),
-        ("0- 1+ 30- 31+ 60- 61+", 120),
+        ("0- 1+ 30- 31+ 60- 61+", 180),
         ("0- 1+ 40- 41+ 80- 81+", None),
-        ("0- 1+ 30- 31D 40+", 100),
+        ("0- 1+ 30- 31D 40+", 160),
     ],
 )
 def test_when_a_target_is_held_out(events, held_until):
