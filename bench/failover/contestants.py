@@ -38,6 +38,8 @@ server:
   http: null
   control: {directory}/rrdns.sock
   state_directory: null
+# Each round fails the same nodes again, and is to measure a first outage.
+health: {{damping: false}}
 nodes:
 {nodes}zones:
   example.com:
@@ -94,7 +96,8 @@ def write_powerdns(
 CONTESTANTS = (
     Contestant(
         "rrdns",
-        "its defaults: EHLO every 3 s, every 0.5 s while a change is confirmed, fall 2, rise 3",
+        "its defaults: EHLO every 3 s, every 0.5 s while a change is confirmed, fall 2, rise 3;"
+        " without flap damping, so that each round measures a first outage",
         lambda: sys.executable,
         write_rrdns,
     ),

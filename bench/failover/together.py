@@ -140,6 +140,7 @@ server:
   http: null
   control: {directory}/control.sock
   state_directory: null
+health: {{damping: false}}
 {cluster}nodes:
 {nodes}{rest}zones:
   example.com:

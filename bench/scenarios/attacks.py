@@ -27,7 +27,9 @@ from bench.servers.world import Server
 
 _WATCHED, _OTHERS, _HOSTILE = "127.3.0.1", ("127.3.0.2", "127.3.0.3"), "127.3.0.4"
 # Two timeouts and two pauses: a node that hangs is out within five seconds.
-_HEALTH = "interval: 500ms, fast_interval: 500ms, connect_timeout: 2s, banner_timeout: 2s"
+_HEALTH = (
+    "interval: 500ms, fast_interval: 500ms, connect_timeout: 2s, banner_timeout: 2s, damping: false"
+)
 _SETTLING_SECONDS = 1.0
 _CROWD = 2_000
 

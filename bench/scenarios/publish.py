@@ -117,7 +117,7 @@ def nodes(watched_port: int) -> str:
     """Return the configuration's lines for all nodes; one of them is probed at its own port."""
     watched = (
         f"{{port: {watched_port}, interval: {_INTERVAL_SECONDS}, "
-        f"fast_interval: {_INTERVAL_SECONDS}, fall: 1, rise: 1}}"
+        f"fast_interval: {_INTERVAL_SECONDS}, fall: 1, rise: 1, damping: false}}"
     )
     lines = [f"  watched: {{primary: {_WATCHED}, pool: watched, health: {watched}}}\n"]
     for number in range(1, NODES):
