@@ -99,6 +99,7 @@ server:
 
 health:
   interval: 2s
+  damping: false   # so that a node returns at once, however often you break it
   transaction: {{interval: 5s, recipient: probe@customer.test, samples: [gtube]}}
 dnssec: {{keys: keys}}
 

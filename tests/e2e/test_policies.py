@@ -207,7 +207,10 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
         assert f"in  {TWO}  server2/primary, tier 1: healthy" in told
         assert f"out {THREE}  server3/primary, tier 2: healthy, kept in reserve" in told
         nodes["server2"].kill()
-        answers({"mx1": {THREE}, "mx2": {ONE, TWO}, "mx4": {THREE}}, "tier 2 answers")
+        answers({"mx1": {THREE}, "mx4": {THREE}}, "tier 2 answers")
+        # Another host is healthy, so mx2 fails open with one address at a time.
+        turns = {frozenset(dig.addresses("mx2.example.com")) for _ in range(2)}
+        assert turns == {frozenset({ONE}), frozenset({TWO})}
         assert degraded() == {"mx2", "mx4"}
         nodes["server3"].kill()
         answers({"mx1": {ONE, TWO}, "mx2": {ONE, TWO}, "mx4": {BALANCER}}, "all fail open")

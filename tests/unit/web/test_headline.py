@@ -195,7 +195,7 @@ def test_full_and_flapping_nodes_are_named():
     found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
     assert found.flow == "Mail flows: 3 of 5 nodes up"
     assert [each.text for each in found.concerns] == [
-        "the nodes are under load; full (421) but in rotation: filter1",
+        "the nodes are under load; full (421) but kept in rotation: filter1",
         "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails;"
         " `rrdns node up filter2` ends that",
         "filter3 is flapping, and held out until the other name servers see it stable;"
