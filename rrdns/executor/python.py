@@ -153,16 +153,15 @@ class PythonExecutor:
         Only where the name is lowercase, so that resolvers that mix cases do not crowd out others.
         """
         bodies = entry.bodies if entry.rotor >= 0 else (body,)
-        if len(bodies) * len(body) > _MAX_KEPT_OCTETS:
+        # Another variant may be longer than the one that was just sent, and need truncation.
+        longest = max(map(len, bodies)) if entry.answer_counts else len(body)
+        if len(bodies) * longest > _MAX_KEPT_OCTETS or end + longest + len(plan.opt) > plan.limit:
             return
         question = packet[HEADER_OCTETS:end]
         tails = tuple(
             entry.head_of(plan.head, number) + question + variant + plan.opt
             for number, variant in enumerate(bodies)
         )
-        # Another variant may be longer than the one that was just sent, and need truncation.
-        if entry.answer_counts and 2 + max(map(len, tails)) > plan.limit:
-            return
         known = self._known[slot]
         if len(known) >= _MAX_KEPT:
             known.clear()

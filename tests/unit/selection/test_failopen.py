@@ -4,10 +4,14 @@ from dataclasses import replace
 
 import pytest
 from support.worlds.hosts import count, make_host, numbers, situation
+from support.worlds.tables import configure
 
+from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
-from rrdns.model.targets import Family, Override, Verdict
+from rrdns.model.rrtypes import A
+from rrdns.model.targets import Family, Health, Override, Verdict
 from rrdns.selection.select import select
+from rrdns.selection.snapshot import make_snapshot
 
 DOWN = Override(Verdict.DOWN, 1.0)
 
@@ -97,3 +101,19 @@ def test_why_an_address_that_its_agent_drains_is_out():
     host, healths, conditions = situation("a u")
     found = select(host, healths, conditions=conditions)[Family.IPV4]
     assert [choice.why for choice in found.choices] == ["drained by its agent", "healthy"]
+
+
+def test_a_host_that_fails_open_follows_the_health_of_the_other_hosts():
+    config = configure("""
+nodes: {a1: {primary: 192.0.2.1}, a2: {primary: 192.0.2.2}, b: {primary: 192.0.2.3, pool: b}}
+zones:
+  example.com:
+    nameservers: {ns1: 198.51.100.53}
+    hosts: {mx1: {role: primary}, mx2: {role: primary, pool: b}}
+""")
+    keys, snapshot, sizes = [target.key for target in targets_of(config)], None, []
+    for other in (Health.DOWN, Health.UP, Health.DOWN):
+        healths = dict(zip(keys, (Health.DOWN, Health.DOWN, other), strict=True))
+        snapshot = make_snapshot(config, healths, previous=snapshot)
+        sizes.append(len(snapshot.answers[from_text("mx1.example.com."), A].variants[0]))
+    assert sizes == [2, 1, 2]

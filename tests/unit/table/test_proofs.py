@@ -109,7 +109,7 @@ def test_a_verdict_signs_its_hosts_and_nothing_else(make_executor: Maker) -> Non
 
 
 def test_proofs_follow_when_a_host_loses_a_family(make_executor: Maker) -> None:
-    ipv6 = {each.key: Health.DOWN for each in targets_of(CONFIG) if ":" in each.address}
+    ipv6 = {one.key: Health.DOWN if ":" in one.address else Health.UP for one in targets_of(CONFIG)}
     snapshot = following(make_snapshot(CONFIG, ipv6, previous=SNAPSHOT), SNAPSHOT)
     table = compile_table(snapshot, 2, TABLE)
     for name in (*THERE, *ABSENT):

@@ -1,11 +1,13 @@
 """The text of a list of domains that survives a restart."""
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.worlds.snapshots import contents
 
 from rrdns.config.lists.listlog import (
     change_text,
+    check_syntax,
     digest_of,
     has_many_changes,
     read_list,
@@ -67,3 +69,17 @@ def test_a_text_is_written_anew_when_changes_are_much_of_it() -> None:
 def test_a_text_begins_with_the_digest_of_its_source() -> None:
     assert digest_of(next(whole_text(DomainMap.of({}), "1a2b"))) == "1a2b"
     assert digest_of(b"+default\n") == ""
+
+
+@pytest.mark.parametrize(
+    ("text", "damage"),
+    [
+        (b"+default\none.test\0\0\n*\n", "a line is damaged"),
+        (b"+default\none.test\n", "it is truncated"),
+        (b"one.test\n*\n", "its first domains have no profile"),
+    ],
+)
+def test_damage_is_named_but_a_torn_last_line_is_none(text, damage):
+    with pytest.raises(ValueError, match=damage):
+        check_syntax(text)
+    check_syntax(b"+default\none.test\n*\n+default\ntwo.te")
