@@ -1,12 +1,14 @@
-"""Fixtures for the verbs: a configuration, an SMTP node, a way to run a verb right here."""
+"""Fixtures of the unit tests: commands, a service, and the loops of a server."""
 
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
 from support.machines.ports import free_port
 from support.stages.control_stub import ControlStub, control_stub
+from support.stages.service import Stage, set_up
+from support.stages.udp import MakeLoop, loops
 from support.stages.verbs import CONFIGURATION, NODE_ADDRESSES, Rrdns, SmtpNode, start_node
 
 from rrdns.cli import cli
@@ -47,3 +49,40 @@ def stub(config_path: Path) -> Iterator[ControlStub]:
     """The control socket of `config_path`, where a test says what is answered."""
     with control_stub(str(config_path.parent / "control.sock")) as server:
         yield server
+
+
+@pytest.fixture
+async def stage(tmp_path: Path) -> AsyncIterator[Stage]:
+    """A service that is not started yet, its file, and its SMTP peers."""
+    async with set_up(tmp_path) as made:
+        yield made
+
+
+@pytest.fixture(params=["python", "native"])
+def make_loop(request: pytest.FixtureRequest) -> Iterator[MakeLoop]:
+    """Make a loop on a free port, not yet started; it is stopped after the test.
+
+    A test that asks for it runs once for each kind of loop.
+    """
+    with loops(request.param) as make:
+        yield make
+
+
+@pytest.fixture
+def make_python_loop() -> Iterator[MakeLoop]:
+    """Make a loop in Python on a free port, for what only this kind has."""
+    with loops("python") as make:
+        yield make
+
+
+@pytest.fixture
+def make_native_loop() -> Iterator[MakeLoop]:
+    """Make a compiled loop on a free port, for what only this kind has."""
+    with loops("native") as make:
+        yield make
+
+
+@pytest.fixture(params=["python", "native"])
+def kind(request: pytest.FixtureRequest) -> str:
+    """The kind of a server for TCP; a test that asks for it runs once for each."""
+    return str(request.param)
