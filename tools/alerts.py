@@ -5,7 +5,7 @@ import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 
-from rrdns.web.alertrules import RULES, Rule
+from rrdns.features.alerts.rules import RULES, Rule
 from tools.rooms import with_parts
 
 ROOT = Path(__file__).parents[1]
@@ -14,7 +14,7 @@ PAGE = ROOT / "docs" / "metrics.md"
 _WIDTH = 100
 _HEAD = """\
 # Alerts for rrdns. Name this file under rule_files in prometheus.yml, and the scrape job rrdns.
-# `make docs` writes it from rrdns/web/alertrules.py.
+# `make docs` writes it from rrdns/features/alerts/rules.py.
 #
 #   promtool check rules rules.yml
 #   promtool test rules *_test.yml

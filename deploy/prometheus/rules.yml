@@ -1,5 +1,5 @@
 # Alerts for rrdns. Name this file under rule_files in prometheus.yml, and the scrape job rrdns.
-# `make docs` writes it from rrdns/web/alertrules.py.
+# `make docs` writes it from rrdns/features/alerts/rules.py.
 #
 #   promtool check rules rules.yml
 #   promtool test rules *_test.yml

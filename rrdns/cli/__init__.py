@@ -23,34 +23,42 @@ PROGRAM = "rrdns"
 DEFAULT_CONFIG = "/etc/rrdns/rrdns.yaml"
 EXIT_UNREADABLE = 2
 
-# verb -> its module here, its function, and what it does, in the order of --help
+# verb -> its module, its function, and what it does, in the order of --help
 VERBS = {
-    "serve": ("serve", "serve", "Run the server in the foreground."),
+    "serve": ("cli.serve", "serve", "Run the server in the foreground."),
     "check-config": (
-        "checkconfig",
+        "cli.checkconfig",
         "check_config",
         "Check the configuration and all files it names.",
     ),
-    "explain": ("explain", "explain", "Tell the answer a query would get, and why."),
-    "probe": ("probe", "probe", "Probe a node's addresses once, as the server does."),
-    "status": ("status", "status", "Show what the running server knows and answers."),
+    "explain": ("cli.explain", "explain", "Tell the answer a query would get, and why."),
+    "probe": ("cli.probe", "probe", "Probe a node's addresses once, as the server does."),
+    "status": ("cli.status", "status", "Show what the running server knows and answers."),
     "compare": (
-        "compare",
+        "cli.compare",
         "compare",
         "Compare the answers of the other name servers with those here.",
     ),
-    "alerts": ("alerts", "alerts", "Show the alerts that were told, or send a test message."),
-    "node": ("node", "node", "Overrule the checks of a node: down, up, or auto again."),
-    "domain": ("domain", "domain", "Add, remove, list and show filtered domains."),
-    "reload": ("status", "reload", "Make the running server read its configuration again."),
-    "dnssec": ("dnssec", "dnssec", "Signed zones: state, DS records, new keys."),
-    "acme": ("acme", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
-    "tlsa": ("tlsa", "tlsa", "Compare TLSA records with the nodes' certificates."),
-    "records": ("records", "records", "Print the MX records to hand to a customer."),
-    "audit": ("audit", "audit", "Ask the public DNS whether customers' mail passes the filter."),
-    "import-zone": ("importzone", "import_zone", "Turn zone files into a configuration."),
-    "demo": ("serve", "demo", "Run a server with three small nodes of its own, to play with."),
-    "completion": ("completion", "completion", "Print the completion script of a shell."),
+    "alerts": (
+        "features.alerts.cli",
+        "alerts",
+        "Show the alerts that were told, or send a test message.",
+    ),
+    "node": ("cli.node", "node", "Overrule the checks of a node: down, up, or auto again."),
+    "domain": ("cli.domain", "domain", "Add, remove, list and show filtered domains."),
+    "reload": ("cli.status", "reload", "Make the running server read its configuration again."),
+    "dnssec": ("cli.dnssec", "dnssec", "Signed zones: state, DS records, new keys."),
+    "acme": ("cli.acme", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
+    "tlsa": ("cli.tlsa", "tlsa", "Compare TLSA records with the nodes' certificates."),
+    "records": ("cli.records", "records", "Print the MX records to hand to a customer."),
+    "audit": (
+        "cli.audit",
+        "audit",
+        "Ask the public DNS whether customers' mail passes the filter.",
+    ),
+    "import-zone": ("cli.importzone", "import_zone", "Turn zone files into a configuration."),
+    "demo": ("cli.serve", "demo", "Run a server with three small nodes of its own, to play with."),
+    "completion": ("cli.completion", "completion", "Print the completion script of a shell."),
 }
 
 
@@ -66,7 +74,7 @@ class Verbs(click.Group):
         if cmd_name not in VERBS:
             return None
         module, function, _ = VERBS[cmd_name]
-        command = getattr(importlib.import_module(f"rrdns.cli.{module}"), function)
+        command = getattr(importlib.import_module(f"rrdns.{module}"), function)
         return command if isinstance(command, click.Command) else None
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002

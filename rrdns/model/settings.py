@@ -10,7 +10,7 @@ from dataclasses import field
 from functools import cached_property
 from typing import NamedTuple
 
-from rrdns.model.alerts import AlertSettings
+from rrdns.features.alerts.model import AlertSettings
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host, Node
 from rrdns.model.mtasts import MtaSts

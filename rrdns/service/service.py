@@ -13,6 +13,8 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
+from rrdns.features.alerts.service import Alerts
+from rrdns.features.alerts.store import AlertFile
 from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
@@ -26,7 +28,6 @@ from rrdns.selection.overrides import Done, OverrideRequest
 from rrdns.service import primaries, serials
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.acme import AcmeTexts
-from rrdns.service.alerts import Alerts
 from rrdns.service.answers import Answers
 from rrdns.service.audit import Audits
 from rrdns.service.checks import NodeChecks
@@ -56,7 +57,6 @@ from rrdns.service.statedirectory import StateDirectory
 from rrdns.service.tlsa import TlsaAges
 from rrdns.service.zonecache import ZoneCache
 from rrdns.sources.files import Loaded
-from rrdns.store.alerts import AlertFile
 from rrdns.store.audits import AuditFile
 from rrdns.store.lists import ListFiles
 from rrdns.store.others import OthersFile

@@ -70,8 +70,8 @@ def summary(view: View) -> dict[str, Any]:
 
 def _told(told: Told) -> dict[str, Any]:
     # A server that tells nobody need not load the list.
-    from rrdns.web.alertrules import RULES
-    from rrdns.web.alerttexts import written
+    from rrdns.features.alerts.rules import RULES
+    from rrdns.features.alerts.templates import written
 
     summaries = {rule.name: rule.summary for rule in RULES}
     return {

@@ -9,7 +9,7 @@ from dataclasses import field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from rrdns.health.alerts import Alert
+from rrdns.features.alerts.lifecycle import Alert
 from rrdns.health.damping import Flaps
 from rrdns.health.history import History
 from rrdns.health.state import TargetState, health

@@ -22,18 +22,19 @@ from support.worlds.signing import make_key
 from support.worlds.views import cluster
 
 from rrdns.dnssec.algorithms import ECDSAP256SHA256, ED25519
-from rrdns.health.alerts import Alert
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.messages import Conditions
 from rrdns.model.names import from_text
-from rrdns.web.alerts import Conditions
 
 FILTERS = {f"filter{number}": f"10.25.0.{number}" for number in (1, 2, 3)}
 HEALTH = "interval: 500ms, fast_interval: 100ms, connect_timeout: 3s"
 # `rrdns serve`, which tells of the most urgent alerts in a tenth of their time.
 HASTY = """\
 from rrdns.cli import main
-from rrdns.health import alerts as standing
-from rrdns.service import alerts, others
-from rrdns.web.alerts import Conditions
+from rrdns.features.alerts import lifecycle as standing
+from rrdns.features.alerts import service as alerts
+from rrdns.service import others
+from rrdns.features.alerts.messages import Conditions
 alerts.LOOK_SECONDS, standing.CALM_SECONDS = 0.5, 6.0
 others._ROUND_SECONDS, others._AGAIN_SECONDS = 2.0, 0.5
 patient = Conditions.after_seconds

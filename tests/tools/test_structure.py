@@ -28,7 +28,7 @@ CLOCKS = frozenset({"now", "utcnow", "today"})
 # library -> the places that may import it
 OWNERS = {
     "aetcd": ("cluster.etcd",),
-    "aiohttp": ("service.alerthooks", "sources.url", "sources.webreply", "survey.policies"),
+    "aiohttp": ("features.alerts.channels", "sources.url", "sources.webreply", "survey.policies"),
     "cryptography": ("smtp.certificates", "smtp.dane", "dnssec"),
     "click": ("cli", "demo"),
     "dns": ("dns.anyrdata", "survey"),

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from rrdns.config import schema, slow_checks, transferschema
-from rrdns.config.alerts import AlertsModel, HookModel
 from rrdns.config.models import Model
 from rrdns.config.schema import MtaStsModel
+from rrdns.features.alerts.config import AlertsModel, HookModel
 from rrdns.model.errors import Severity
 from rrdns.sources.command import Command
 from rrdns.sources.files import load

@@ -8,7 +8,9 @@ from support.servers.answering import answering
 from support.stages.service import Stage
 from support.waiting import until
 
-from rrdns.health.alerts import TOGETHER_SECONDS
+from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS
+from rrdns.features.alerts.messages import Conditions
+from rrdns.features.alerts.service import LOOK_SECONDS
 from rrdns.health.state import lapse_seconds
 from rrdns.model.others import Kind, OtherState
 from rrdns.model.settings import Endpoint
@@ -16,11 +18,9 @@ from rrdns.model.targets import ProbeSettings, Verdict
 from rrdns.selection.overrides import OverrideRequest
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.service import others
-from rrdns.service.alerts import LOOK_SECONDS
 from rrdns.service.others import Others
 from rrdns.sources.files import load
 from rrdns.survey.otherwatch import Open
-from rrdns.web.alerts import Conditions
 
 ONE, TWO, THREE = "127.0.4.1", "127.0.4.2", "127.0.4.3"
 

@@ -1,4 +1,4 @@
-from rrdns.model.alerts import common_name
+from rrdns.features.alerts.model import common_name
 
 
 def test_all_servers_call_an_alert_the_same():

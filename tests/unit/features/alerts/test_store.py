@@ -2,8 +2,8 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.health.alerts import Alert
-from rrdns.store.alerts import NOTHING, AlertFile, KeptAlerts
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.store import NOTHING, AlertFile, KeptAlerts
 
 ALERT = Alert(("Down", frozenset({("node", "filter1")})), 1.0, 1000.0, 30.0, 5.0, told="1030")
 KEPT = KeptAlerts({ALERT.key: ALERT}, {"mail": [{"version": "4"}]})

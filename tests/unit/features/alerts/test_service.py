@@ -14,17 +14,19 @@ from support.waiting import until
 from support.worlds.views import cluster, host, make_view, state
 from support.worlds.views import member as member_of
 
-from rrdns.health import alerts as standing
-from rrdns.model.alerts import AlertSettings
+from rrdns.features.alerts import channels as alerthooks
+from rrdns.features.alerts import lifecycle as standing
+from rrdns.features.alerts import messages as web
+from rrdns.features.alerts import queue as alert_queue
+from rrdns.features.alerts import service
+from rrdns.features.alerts import sharing as alertsharing
+from rrdns.features.alerts.channels import HookError, PartlyError
+from rrdns.features.alerts.messages import Conditions
+from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.alerts.service import Alerts
+from rrdns.features.alerts.store import AlertFile
 from rrdns.model.settings import Config
 from rrdns.model.targets import Check, Health, TargetKey, Verdict
-from rrdns.service import alert_queue, alerthooks, alertsharing
-from rrdns.service import alerts as service
-from rrdns.service.alerthooks import HookError, PartlyError
-from rrdns.service.alerts import Alerts
-from rrdns.store.alerts import AlertFile
-from rrdns.web import alerts as web
-from rrdns.web.alerts import Conditions
 from rrdns.web.view import Cluster, View
 
 UP, DOWN = Verdict.UP, Verdict.DOWN

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from support.servers.monitoring import ALERT_CASES
 
-from rrdns.web.alertrules import RULES
-from rrdns.web.alertterms import Condition, History, Moment, seconds_of
-from rrdns.web.alerttexts import written
+from rrdns.features.alerts.promql import Condition, History, Moment, seconds_of
+from rrdns.features.alerts.rules import RULES
+from rrdns.features.alerts.templates import written
 
 RULE = {rule.name: rule for rule in RULES}
 MINUTE = 60

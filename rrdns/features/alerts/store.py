@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from rrdns.health.alerts import Alert
-from rrdns.model.alerts import Key
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.model import Key
 from rrdns.store.jsonfiles import restored, write_json
 
 

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from rrdns.web.alertreasons import Reasons
+from rrdns.features.alerts.reasons import Reasons
 
 LAST = {"result": "timeout", "phase": "banner", "code": None, "text": None}
 STATUS: dict[str, Any] = {

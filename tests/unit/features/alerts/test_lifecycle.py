@@ -3,8 +3,8 @@
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from rrdns.health.alerts import CALM_SECONDS, Alert, is_worth_keeping, look
-from rrdns.model.alerts import Key
+from rrdns.features.alerts.lifecycle import CALM_SECONDS, Alert, is_worth_keeping, look
+from rrdns.features.alerts.model import Key
 
 NODE: Key = ("Down", frozenset({("node", "filter1")}))
 OTHER: Key = ("Down", frozenset({("node", "filter2")}))

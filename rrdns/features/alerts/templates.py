@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from rrdns.model.alerts import Labels
+from rrdns.features.alerts.model import Labels
 
 _TEMPLATE: Final = re.compile(r"\{\{ \$(?:labels\.(\w+)|value)(?: \| (\w+))? \}\}")
 _UNITS: Final = (("d", 86_400), ("h", 3600), ("m", 60), ("s", 1))

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from rrdns.model.alerts import Labels
+from rrdns.features.alerts.model import Labels
 
 Vector = Mapping[Labels, float]
 Value = Vector | float

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from rrdns.service.alerthooks import (
+from rrdns.features.alerts.channels import (
     PENDING_RECIPIENTS,
     Hook,
     HookError,
@@ -19,7 +19,7 @@ from rrdns.service.alerthooks import (
     RefusedError,
     UnavailableError,
 )
-from rrdns.web.alerts import mail, shortened
+from rrdns.features.alerts.messages import mail, shortened
 from rrdns.web.view import HookState
 
 _log = logging.getLogger("rrdns.alerts")

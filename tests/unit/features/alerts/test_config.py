@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 from support.worlds.reports import make_report, said
 
-from rrdns.config.alerts import alert_settings
 from rrdns.config.lint import World
 from rrdns.config.shape import check
-from rrdns.model.alerts import AlertSettings
+from rrdns.features.alerts.config import alert_settings
+from rrdns.features.alerts.model import AlertSettings
 from rrdns.sources.files import load
 
 

@@ -5,15 +5,15 @@ import asyncio
 import pytest
 from support.waiting import until
 
-from rrdns.service import alert_queue
-from rrdns.service.alert_queue import MAX_FAILURES_WHEN_OVERTAKEN, MAX_WAITING, AlertQueue
-from rrdns.service.alerthooks import (
+from rrdns.features.alerts import queue as alert_queue
+from rrdns.features.alerts.channels import (
     PENDING_RECIPIENTS,
     HookError,
     PartlyError,
     RefusedError,
     UnavailableError,
 )
+from rrdns.features.alerts.queue import MAX_FAILURES_WHEN_OVERTAKEN, MAX_WAITING, AlertQueue
 
 
 def notification(summary, group=None, alerts=1):

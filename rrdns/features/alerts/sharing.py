@@ -3,8 +3,8 @@
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from rrdns.health.alerts import TOGETHER_SECONDS, Alert
-from rrdns.model.alerts import Key, common_name
+from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS, Alert
+from rrdns.features.alerts.model import Key, common_name
 from rrdns.web.view import View
 
 # Two servers do not look at the same moment.

@@ -1,6 +1,6 @@
 import pytest
 
-from rrdns.web.alerttexts import written
+from rrdns.features.alerts.templates import written
 
 
 @pytest.mark.parametrize(

@@ -4,12 +4,12 @@ from dataclasses import replace
 
 from support.worlds.views import UNIX_NOW, cluster, make_view, state
 
-from rrdns.health.alerts import Alert
-from rrdns.model.alerts import Key
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
+from rrdns.features.alerts.model import Key
 from rrdns.model.others import OtherServer, OtherState
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Verdict
-from rrdns.web.alerts import Conditions, chat, mail, shortened
 
 
 def down(conditions: Conditions) -> Alert:

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 from support.worlds.views import UNIX_NOW, make_view
 
-from rrdns.health.alerts import Alert
-from rrdns.model.alerts import Key
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.model import Key
+from rrdns.features.alerts.sharing import Sharing, told_here
 from rrdns.model.targets import Check, TargetKey, Verdict
-from rrdns.service.alertsharing import Sharing, told_here
 from rrdns.web.view import Cluster
 
 HOST: Key = ("RrdnsHostDegraded", frozenset({("host", "mx1")}))

@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from rrdns.model.alerts import Key
+from rrdns.features.alerts.model import Key
 from rrdns.model.dataclasses import dataclass
 
 # An alert that comes back within this time has not ended.

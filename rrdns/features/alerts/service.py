@@ -13,19 +13,19 @@ from dataclasses import replace
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
-from rrdns.health.alerts import Alert, Change, is_worth_keeping, look
-from rrdns.model.alerts import AlertSettings, Key
+from rrdns.features.alerts.lifecycle import Alert, Change, is_worth_keeping, look
+from rrdns.features.alerts.model import AlertSettings, Key
+from rrdns.features.alerts.sharing import Sharing, told_here
+from rrdns.features.alerts.store import AlertFile, KeptAlerts
 from rrdns.model.settings import Config
-from rrdns.service.alertsharing import Sharing, told_here
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.store.alerts import AlertFile, KeptAlerts
 from rrdns.store.saver import Saver
 from rrdns.web.view import Told, View
 
 if TYPE_CHECKING:
-    from rrdns.service.alert_queue import AlertQueue
-    from rrdns.web.alerts import Conditions
+    from rrdns.features.alerts.messages import Conditions
+    from rrdns.features.alerts.queue import AlertQueue
 
 _log = logging.getLogger("rrdns.alerts")
 
@@ -87,9 +87,9 @@ class Alerts(Part):
             self._alerts, self._queues = {}, {}
             return
         # Those who are told of nothing need not load it.
-        from rrdns.service.alert_queue import AlertQueue
-        from rrdns.service.alerthooks import hooks
-        from rrdns.web.alerts import Conditions
+        from rrdns.features.alerts.channels import hooks
+        from rrdns.features.alerts.messages import Conditions
+        from rrdns.features.alerts.queue import AlertQueue
 
         kept = self._kept()
         if not self._queues and self._file is not None:
@@ -134,10 +134,10 @@ class Alerts(Part):
         settings = self._publisher.config.alerts
         if settings == AlertSettings():
             return {}
-        from rrdns.service.alert_queue import AlertQueue
-        from rrdns.service.alerthooks import hooks
-        from rrdns.web.alertrules import TEST
-        from rrdns.web.alerts import Conditions
+        from rrdns.features.alerts.channels import hooks
+        from rrdns.features.alerts.messages import Conditions
+        from rrdns.features.alerts.queue import AlertQueue
+        from rrdns.features.alerts.rules import TEST
 
         # A server that is starting has no queues yet.
         queues = self._queues or {

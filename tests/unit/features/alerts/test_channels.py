@@ -10,9 +10,8 @@ import pytest
 from aiohttp import web
 from support.machines.ports import free_port
 
-from rrdns.model.alerts import AlertSettings
-from rrdns.service import alerthooks
-from rrdns.service.alerthooks import (
+from rrdns.features.alerts import channels as alerthooks
+from rrdns.features.alerts.channels import (
     PENDING_RECIPIENTS,
     Command,
     HookError,
@@ -23,7 +22,8 @@ from rrdns.service.alerthooks import (
     UnavailableError,
     hooks,
 )
-from rrdns.web.alerts import chat
+from rrdns.features.alerts.messages import chat
+from rrdns.features.alerts.model import AlertSettings
 
 MESSAGE = {
     "status": "firing",

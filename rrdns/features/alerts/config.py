@@ -10,7 +10,7 @@ from rrdns.config.fields import FilePath, Texts, listed
 from rrdns.config.hostnames import absolute
 from rrdns.config.models import BeforeValidator, Model, PlainValidator
 from rrdns.config.report import Report
-from rrdns.model.alerts import AlertSettings
+from rrdns.features.alerts.model import AlertSettings
 from rrdns.model.names import suffix_offsets
 from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import MX

@@ -12,12 +12,12 @@ from hashlib import sha256
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from rrdns.health.alerts import Alert
-from rrdns.model.alerts import Key
-from rrdns.web.alertreasons import Reasons
-from rrdns.web.alertrules import RULES, Rule
-from rrdns.web.alertterms import Condition, History, Moment, Selector, seconds_of
-from rrdns.web.alerttexts import written
+from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.alerts.model import Key
+from rrdns.features.alerts.promql import Condition, History, Moment, Selector, seconds_of
+from rrdns.features.alerts.reasons import Reasons
+from rrdns.features.alerts.rules import RULES, Rule
+from rrdns.features.alerts.templates import written
 from rrdns.web.family import Scrape
 from rrdns.web.flow import is_alarming
 from rrdns.web.headline import headline

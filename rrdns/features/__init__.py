@@ -1,0 +1,1 @@
+"""Optional features, each in a package of its own."""
