@@ -48,7 +48,7 @@ VERBS = {
     "domain": ("cli.domain", "domain", "Add, remove, list and show filtered domains."),
     "reload": ("cli.status", "reload", "Make the running server read its configuration again."),
     "dnssec": ("cli.dnssec", "dnssec", "Signed zones: state, DS records, new keys."),
-    "acme": ("cli.acme", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
+    "acme": ("features.acme.cli", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
     "tlsa": ("cli.tlsa", "tlsa", "Compare TLSA records with the nodes' certificates."),
     "records": ("cli.records", "records", "Print the MX records to hand to a customer."),
     "audit": (

@@ -13,12 +13,12 @@ from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import HEADER_OCTETS, Query, scan
 from rrdns.dns.responder import failure, respond_to
 from rrdns.executor.unsealed import Unsealed
+from rrdns.features.acme.updates import Update
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot
 from rrdns.server.refusals import Refusals
 from rrdns.table.table import SLOTS, Table
-from rrdns.transfer.acme import Update
 from rrdns.transfer.secondaryrequests import Answer, Report, answer, concerns, updated
 
 # Called with what sends a reply, once that is made.

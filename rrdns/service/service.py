@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
+from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
 from rrdns.model.others import OtherServer
@@ -27,7 +28,6 @@ from rrdns.process.systemd import SystemdNotifier
 from rrdns.selection.overrides import Done, OverrideRequest
 from rrdns.service import primaries, serials
 from rrdns.service.accepted import AcceptedConfiguration
-from rrdns.service.acme import AcmeTexts
 from rrdns.service.answers import Answers
 from rrdns.service.audit import Audits
 from rrdns.service.checks import NodeChecks

@@ -21,6 +21,7 @@ from rrdns.dns.query import (
     read_name,
 )
 from rrdns.dns.responder import respond_to, say
+from rrdns.features.acme.updates import Update, read_update
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import (
@@ -39,7 +40,6 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.transfers import NO_CHANGES, Journal, Transfers, TsigKey
 from rrdns.model.zones import RRset
 from rrdns.transfer import catalog, streams
-from rrdns.transfer.acme import Update, read_update
 from rrdns.transfer.contents import records, soa_of, zone_at
 from rrdns.transfer.differences import serial_of, since
 from rrdns.transfer.primarynotify import judge, why_ignored

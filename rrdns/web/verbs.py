@@ -5,11 +5,11 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from rrdns.config.scalars import duration
+from rrdns.features.acme.updates import LONGEST_SECONDS
 from rrdns.model.errors import RrdnsError
 from rrdns.model.others import OtherServer
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
-from rrdns.transfer.acme import LONGEST_SECONDS
 from rrdns.web import others, targets
 from rrdns.web.app import Backend
 from rrdns.web.domains import read_object

@@ -6,13 +6,13 @@ from contextlib import AsyncExitStack, asynccontextmanager
 import pytest
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.features.acme.service import AcmeTexts
+from rrdns.features.acme.updates import Change, Update
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, REFUSED, SERVFAIL, TXT
-from rrdns.service.acme import AcmeTexts
 from rrdns.service.publisher import Publisher
 from rrdns.service.secondaries import Secondaries
-from rrdns.transfer.acme import Change, Update
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
 OWNER = b"\x0f_acme-challenge\x03mx1"

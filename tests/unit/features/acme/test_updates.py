@@ -5,9 +5,9 @@ import pytest
 from support.worlds.tables import configure
 
 from rrdns.dns.query import scan
+from rrdns.features.acme.updates import Change, Update, read_update, with_texts, write_update
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import FORMERR, NOERROR, NOTAUTH, REFUSED, TXT
-from rrdns.transfer.acme import Change, Update, read_update, with_texts, write_update
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
 OWNER = "_acme-challenge.mx1"

@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack
 from functools import partial
 
 from rrdns.config.wholezones.replacing import with_zones
+from rrdns.features.acme import updates as acme
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, REFUSED, SERVFAIL
@@ -20,7 +21,6 @@ from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.secondaries import Secondaries
 from rrdns.survey.exchange import exchange_over_tcp
-from rrdns.transfer import acme
 from rrdns.transfer.tsig import Chain
 
 _log = logging.getLogger("rrdns")
