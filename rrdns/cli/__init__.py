@@ -52,7 +52,7 @@ VERBS = {
     "tlsa": ("cli.tlsa", "tlsa", "Compare TLSA records with the nodes' certificates."),
     "records": ("cli.records", "records", "Print the MX records to hand to a customer."),
     "audit": (
-        "cli.audit",
+        "features.audit.cli",
         "audit",
         "Ask the public DNS whether customers' mail passes the filter.",
     ),

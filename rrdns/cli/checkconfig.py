@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import click
 
-from rrdns.cli.audited import about_files
 from rrdns.cli.configlists import count_domains, fetch_lists, not_asked
 from rrdns.cli.configreaders import missing, read_later, unreadable
 from rrdns.cli.keycheck import about_keys
 from rrdns.cli.options import config_option
 from rrdns.config.lists.shrinking import Held, why_held_back
+from rrdns.features.audit.cli_domains import about_files
 from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import ConfigError, Problem, Severity
 from rrdns.model.settings import Config

@@ -6,10 +6,10 @@ from typing import Any
 
 import click
 
-from rrdns.audit.expected import exchanges_of, exchanges_of_hosts
-from rrdns.cli.audited import profile_elsewhere
 from rrdns.cli.options import CustomerName, config_option
 from rrdns.config.lists.websites import websites
+from rrdns.features.audit.cli_domains import profile_elsewhere
+from rrdns.features.audit.expected import exchanges_of, exchanges_of_hosts
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import MX

@@ -16,6 +16,8 @@ from dataclasses import replace
 from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
+from rrdns.features.audit.service import Audits
+from rrdns.features.audit.store import AuditFile
 from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
@@ -29,7 +31,6 @@ from rrdns.selection.overrides import Done, OverrideRequest
 from rrdns.service import primaries, serials
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.answers import Answers
-from rrdns.service.audit import Audits
 from rrdns.service.checks import NodeChecks
 from rrdns.service.cluster import ClusterMember
 from rrdns.service.conditions import TargetConditions
@@ -57,7 +58,6 @@ from rrdns.service.statedirectory import StateDirectory
 from rrdns.service.tlsa import TlsaAges
 from rrdns.service.zonecache import ZoneCache
 from rrdns.sources.files import Loaded
-from rrdns.store.audits import AuditFile
 from rrdns.store.lists import ListFiles
 from rrdns.store.others import OthersFile
 from rrdns.store.overrides import OverrideFile

@@ -9,8 +9,8 @@ from collections.abc import Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from rrdns.features.audit import web as audit_module
 from rrdns.model.state_files import StateFileProblem
-from rrdns.web import audit as audit_module
 from rrdns.web import page
 from rrdns.web.domains import DomainBackend, add_domain_routes
 from rrdns.web.explain import explanation

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from rrdns.audit.lists import read_domains
+from rrdns.features.audit.input_files import read_domains
 from rrdns.model.mtasts import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX

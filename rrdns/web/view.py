@@ -28,7 +28,7 @@ from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
 
 if TYPE_CHECKING:
-    from rrdns.audit.report import Report
+    from rrdns.features.audit.report import Report
 
 
 @dataclass(frozen=True, slots=True)

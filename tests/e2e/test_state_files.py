@@ -14,9 +14,9 @@ from support.servers.control import Control
 from support.servers.serving import fetch, rrdns, serving
 from support.waiting import wait_until
 
-from rrdns.audit.report import Report
+from rrdns.features.audit.report import Report
+from rrdns.features.audit.store import AuditFile
 from rrdns.model.seals import NO_SEALS
-from rrdns.store.audits import AuditFile
 from rrdns.store.journals import JournalFile
 from rrdns.store.jsonfiles import write_json
 from rrdns.store.primaries import PrimariesFile

@@ -28,7 +28,12 @@ CLOCKS = frozenset({"now", "utcnow", "today"})
 # library -> the places that may import it
 OWNERS = {
     "aetcd": ("cluster.etcd",),
-    "aiohttp": ("features.alerts.channels", "sources.url", "sources.webreply", "survey.policies"),
+    "aiohttp": (
+        "features.alerts.channels",
+        "sources.url",
+        "sources.webreply",
+        "features.audit.mta_sts_lookup",
+    ),
     "cryptography": ("smtp.certificates", "smtp.dane", "dnssec"),
     "click": ("cli", "demo"),
     "dns": ("dns.anyrdata", "survey"),

@@ -5,10 +5,10 @@ import pickle
 import re
 from pathlib import Path
 
-from rrdns.audit.expected import Exchange, Expected
+from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.survey import Terms
 from rrdns.model.names import from_text
 from rrdns.model.settings import Endpoint
-from rrdns.survey.domains import Terms
 from support.machines.building import run
 from support.machines.systemd import Machine
 
@@ -33,7 +33,7 @@ _SERVICE = "/etc/systemd/system/rrdns.service.d"
 _SURVEY = """\
 import os, sys
 os.nice = os.sched_setscheduler = lambda *_: None
-from rrdns.survey.__main__ import main
+from rrdns.features.audit.__main__ import main
 sys.exit(main())
 """
 

@@ -25,7 +25,7 @@ LATE = {
     "idna",
     "prometheus_client",
     "rich",
-    "rrdns.audit.report",
+    "rrdns.features.audit.report",
     "rrdns.dns.zonefile",
     "rrdns.model.spf",
     "rrdns.server.udp",

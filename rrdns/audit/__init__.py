@@ -1,1 +1,0 @@
-"""Compares the public DNS records of filtered domains with their profiles."""

@@ -1,0 +1,237 @@
+"""The verb that asks the public DNS whether each customer's mail comes through the filter."""
+
+import asyncio
+import contextlib
+import csv
+import io
+import json
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+import click
+
+from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option
+from rrdns.config.document import Scalar
+from rrdns.config.scalars import resolver as read_resolver
+from rrdns.features.audit.cli_domains import accepted, expected_by_domain, tell
+from rrdns.features.audit.expected import Expected
+from rrdns.features.audit.report import Document, allowed, entry, summary, worst_first
+from rrdns.model.errors import RrdnsError
+from rrdns.model.names import Name, to_text
+from rrdns.model.settings import Endpoint
+from rrdns.sources.files import load
+
+EXIT_FINDINGS = 1
+EXIT_NOT_ASKED = 2
+COLUMNS = ("domain", "code", "severity", "text", "seen")
+
+
+class Resolver(click.ParamType[Endpoint]):
+    """The address of a resolver, with or without a port."""
+
+    name = "address"
+
+    def convert(
+        self, value: object, param: click.Parameter | None, ctx: click.Context | None
+    ) -> Endpoint:
+        """Return the endpoint; invalid text is a usage error."""
+        if isinstance(value, Endpoint):
+            return value
+        try:
+            return read_resolver(Scalar(str(value), "str"))
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
+
+
+@click.command()
+@click.argument("domains", metavar="[DOMAIN]...", type=CustomerName(), nargs=-1)
+@click.option(
+    "--file",
+    "file",
+    metavar="FILE",
+    type=click.Path(),
+    help="Audit the domains of FILE: one a line, and its profile after it if you like; - is the"
+    " standard input.",
+)
+@click.option(
+    "--resolver",
+    metavar="ADDRESS[:PORT]",
+    type=Resolver(),
+    help="Ask this resolver.  [default: the configuration's audit.resolver, else this machine's]",
+)
+@click.option(
+    "--rate",
+    metavar="N",
+    type=click.IntRange(1, 10_000),
+    help="Ask at most N questions a second.  [default: the configuration's audit.rate]",
+)
+@click.option("--json", "form", flag_value="json", help="Print one JSON document.")
+@click.option("--csv", "form", flag_value="csv", help="Print a line for each finding.")
+@click.option(
+    "--recheck",
+    metavar="SECONDS",
+    type=click.FloatRange(min=0),
+    default=60.0,
+    show_default=True,
+    help="Ask again after this time about what is bad, and report only what is still bad.",
+)
+@click.option(
+    "--resume",
+    metavar="FILE",
+    type=click.Path(dir_okay=False),
+    help="Keep results in FILE until the audit is complete, and continue from it.",
+)
+@config_option()
+@click.pass_obj
+def audit(
+    path: str,
+    domains: tuple[Name, ...],
+    file: str | None,
+    resolver: Endpoint | None,
+    rate: int | None,
+    form: str | None,
+    recheck: float,
+    resume: str | None,
+) -> None:
+    """Ask the public DNS whether the mail of each customer passes the filter.
+
+    Compares the MX records, delegation, DNSSEC, MTA-STS policy and SPF record of each DOMAIN with
+    its profile. Without DOMAIN and --file, all domains that the server answers are audited, those
+    of databases and primaries too. What customers should do is in the text of each finding.
+    Exit 0: all are well, 1: there are findings, 2: nobody could be asked.
+
+    \b
+    Examples: rrdns audit customer.test
+              rrdns audit --file customers.txt --csv > findings.csv
+    """
+    from rrdns.features.audit.survey import Subject, Terms, survey
+    from rrdns.survey.asker import CannotAskError, system_resolvers
+
+    with _beginning():
+        config = load(path, tolerant=True).config
+        wanted = expected_by_domain(path, config, domains, file)
+        exceptions, problems = accepted(config)
+        tell(problems)
+        settings = config.audit
+        named = resolver or settings.resolver
+        first, *more = system_resolvers() if named is None else (named,)
+        per_second = rate or settings.queries_per_second
+        terms = Terms(first, per_second, settings.spf_include, recheck, tuple(more))
+    found = {} if resume is None else _resumed(resume, wanted)
+    subjects = (Subject(*pair) for pair in wanted.items() if pair[0] not in found)
+    with contextlib.ExitStack() as stack:
+        keep = _keeper(stack, resume)
+        progress = _progress(stack, len(wanted), len(found))
+
+        def note(domain: Name, findings: Any) -> None:
+            found[domain] = allowed(exceptions, entry(domain, findings))
+            keep(found[domain])
+            progress()
+
+        try:
+            asyncio.run(survey(subjects, terms, note))
+        except CannotAskError as error:
+            stack.close()
+            click.echo(str(error), err=True)
+            sys.exit(EXIT_NOT_ASKED)
+        except KeyboardInterrupt:
+            stack.close()
+            _show([found[domain] for domain in wanted if domain in found], form)
+            hint = "" if resume else "; with --resume FILE, an audit can be continued"
+            click.echo(f"interrupted after {len(found)} of {len(wanted)} domains{hint}", err=True)
+            sys.exit(EXIT_INTERRUPTED)
+    if resume is not None:
+        Path(resume).unlink(missing_ok=True)
+    entries = [found[domain] for domain in wanted]
+    _show(entries, form)
+    sys.exit(EXIT_FINDINGS if any(each["findings"] for each in entries) else 0)
+
+
+@contextlib.contextmanager
+def _beginning() -> Iterator[None]:
+    """Exit where an audit cannot begin: the status for findings would be wrong."""
+    try:
+        yield
+    except RrdnsError as error:
+        click.echo(str(error), err=True)
+        sys.exit(EXIT_NOT_ASKED)
+
+
+# --- while it runs ------------------------------------------------------------------------------
+
+
+def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]:
+    """Return the findings of an interrupted audit."""
+    names = {to_text(domain).removesuffix("."): domain for domain in wanted}
+    found = {}
+    with contextlib.suppress(FileNotFoundError):
+        for line in Path(file).read_text(encoding="utf-8").splitlines():
+            # The last line may be incomplete.
+            with contextlib.suppress(ValueError, KeyError, TypeError):
+                document = json.loads(line)
+                found[names[document["domain"]]] = document
+    return found
+
+
+def _keeper(stack: contextlib.ExitStack, file: str | None) -> Callable[[Document], None]:
+    if file is None:
+        return lambda _: None
+    output = stack.enter_context(Path(file).open("a", encoding="utf-8", buffering=1))  # noqa: SIM115
+    return lambda document: print(json.dumps(document), file=output)
+
+
+def _progress(stack: contextlib.ExitStack, total: int, done: int) -> Callable[[], None]:
+    """Show a progress bar on a terminal; return a function that advances it by one domain."""
+    if total < 2 or not sys.stderr.isatty():
+        return lambda: None
+    from rich.console import Console
+    from rich.progress import Progress
+
+    progress = stack.enter_context(Progress(console=Console(stderr=True), transient=True))
+    task = progress.add_task("asking", total=total, completed=done)
+    return lambda: progress.advance(task)
+
+
+# --- output -------------------------------------------------------------------------------------
+
+
+def _show(entries: list[Document], form: str | None) -> None:
+    if form == "json":
+        document = {"domains": entries, "summary": summary(entries)}
+        click.echo(json.dumps(document, indent=2, ensure_ascii=False))
+    elif form == "csv":
+        for line in _csv_lines(entries):
+            click.echo(line)
+    else:
+        _show_table(entries)
+
+
+def _csv_lines(entries: Iterable[Document]) -> Iterator[str]:
+    yield ",".join(COLUMNS)
+    for each in entries:
+        for finding in each["findings"]:
+            line = io.StringIO()
+            cells = [each["domain"], *(finding[column] for column in COLUMNS[1:])]
+            csv.writer(line, lineterminator="").writerow(map(_cell, cells))
+            yield line.getvalue()
+
+
+def _cell(text: str) -> str:
+    """Return text that no spreadsheet reads as a formula, because it may come from DNS records."""
+    return f"'{text}" if text.startswith(("=", "+", "-", "@", "\t", "\r")) else text
+
+
+def _show_table(entries: list[Document]) -> None:
+    bad = worst_first(entries)
+    for each in bad:
+        click.echo(f"{each['domain']}")
+        for finding in each["findings"]:
+            click.echo(f"  {finding['severity']}: {finding['code']}: {finding['text']}")
+            click.echo(f"    seen: {finding['seen']}")
+    if bad:
+        click.echo()
+    for code, count in summary(entries).items():
+        click.echo(f"{count:>7}  {code}")
+    click.echo(f"{len(entries) - len(bad):>7}  well, of {len(entries)}")

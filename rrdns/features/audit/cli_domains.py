@@ -1,0 +1,178 @@
+"""Which domains `rrdns audit` is about, and what each should have in the public DNS."""
+
+import sys
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from rrdns.cli import client
+from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.websites import about_websites, websites
+from rrdns.features.audit.expected import Expected, expected, expected_of_zone, expected_of_zones
+from rrdns.features.audit.input_files import (
+    NO_EXCEPTIONS,
+    Exceptions,
+    read_domains,
+    read_exceptions,
+)
+from rrdns.model.errors import (
+    ControlError,
+    Problem,
+    RefusedError,
+    RrdnsError,
+    Severity,
+    UnreadableError,
+)
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.model.settings import Config
+
+NOTHING: Final[Mapping[Name, Expected]] = {}
+
+
+def expected_by_domain(
+    path: str, config: Config, domains: Iterable[Name], file: str | None
+) -> Mapping[Name, Expected]:
+    """Return the domains in the order in which they were given, with what each should have.
+
+    Without `domains` and `file`, those are all domains of the configuration at `path`. Raises
+    RrdnsError.
+    """
+    served = _Served(path, config)
+    known = _listed_quietly(config) if domains else {}
+    wanted = {each: None if config.profile_of(each) else known.get(each) for each in domains}
+    if file is not None or not wanted:
+        listed, problems = _listed(config, file)
+        tell(problems)
+        wanted |= listed
+    found = {domain: served.one(domain, name) for domain, name in wanted.items()}
+    if about := websites(found, found.get):
+        click.echo(f"warning: {about_websites(about)}", err=True)
+    if not domains and file is None:
+        found.update(served.all())
+    if not found:
+        raise RrdnsError(
+            "there is no domain to audit: name some, or give a list of them with --file"
+        )
+    return found
+
+
+class _Served:
+    """The domains of a server, with what each should have.
+
+    Those of databases, of the API and of primaries are known to the running server alone.
+    """
+
+    def __init__(self, path: str, config: Config) -> None:
+        self._path, self._config = path, config
+        profiles = config.profiles.items()
+        self._by_profile = {name: expected(config, profile) for name, profile in profiles}
+        self._first = next(iter(self._by_profile.values()), None) or expected(config, None)
+        self._feeds = {feed.name for feed in config.intake.feeds}
+        # None until they are asked for.
+        self._more = None if self._feeds or config.sources.others else NOTHING
+
+    def one(self, domain: Name, name: str | None) -> Expected:
+        """Return what a domain should have, from the profile of this name if there is one.
+
+        One that is not served has the first profile.
+        """
+        if name is not None:
+            return self._by_profile[name]
+        if (profile := self._config.profile_of(domain)) is not None:
+            common, zone = self._by_profile[profile.name], self._config.zones.get(domain)
+            return common if zone is None else expected_of_zone(zone, common)
+        try:
+            return self._known_to_server().get(domain, self._first)
+        except ControlError:
+            # There may be no server here, as it may be no domain of one.
+            self._more = NOTHING
+            return self._first
+
+    def all(self) -> Iterator[tuple[Name, Expected]]:
+        """Yield all domains; raises ControlError where a running server is needed."""
+        yield from self._known_to_server().items()
+        for domain, profile in self._config.domains.items():
+            yield domain, self._by_profile[profile.name]
+        yield from expected_of_zones(self._config, self._by_profile)
+
+    def _known_to_server(self) -> Mapping[Name, Expected]:
+        if self._more is None:
+            entries = client.domains(client.find_server(self._path))
+            self._more = {from_text(each["domain"]): self._of_entry(each) for each in entries}
+        return self._more
+
+    def _of_entry(self, entry: Mapping[str, Any]) -> Expected:
+        found = self._by_profile.get(entry["profile"], self._first)
+        # A zone of a primary has name servers of its own, which are not known here.
+        return replace(found, nameservers=frozenset()) if entry["source"] in self._feeds else found
+
+
+def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
+    """Return the profile of a domain that the configuration at `path` does not name.
+
+    `audit.file` may have it, or the running server; None where nobody knows it.
+    """
+    listed = _listed_quietly(config)
+    if domain in listed:
+        return listed[domain] or next(iter(config.profiles), None)
+    if config.intake.feeds or config.sources.others:
+        try:
+            page = f"/api/v1/domains/{client.quoted(to_text(domain))}"
+            return str(client.fetch(client.find_server(path), page)["profile"])
+        except ControlError as error:
+            if len(config.profiles) > 1 and not isinstance(error, RefusedError):
+                text = to_text(domain).removesuffix(".")
+                click.echo(f"{text} may have another profile, but {error}", err=True)
+    return None
+
+
+def accepted(config: Config) -> tuple[Exceptions, Sequence[Problem]]:
+    """Return the findings that the operator accepts; there need not be a file of them."""
+    file = config.audit.exceptions_file
+    if file is None or not Path(file).exists():
+        return NO_EXCEPTIONS, ()
+    return read_exceptions(read_list(file), file)
+
+
+def about_files(path: str, config: Config) -> Iterator[Problem]:
+    """Yield a warning for each thing that is wrong with the files that `audit` names."""
+    found = [*accepted(config)[1]]
+    try:
+        found += _listed(config)[1]
+    except UnreadableError as error:
+        found.append(Problem(path, 1, 1, "audit.file", str(error)))
+    for problem in found[:MAX_TOLD]:
+        yield replace(problem, severity=Severity.WARNING)
+
+
+def _listed(
+    config: Config, file: str | None = None
+) -> tuple[Mapping[Name, str | None], Sequence[Problem]]:
+    """Return the domains of a file with their profiles' names; without one, of `audit.file`."""
+    file = file or config.audit.domains_file
+    return ({}, ()) if file is None else read_domains(read_list(file), file, config.profiles)
+
+
+def _listed_quietly(config: Config) -> Mapping[Name, str | None]:
+    """Return those of `audit.file` for somebody who wants to know of a few alone."""
+    with suppress(UnreadableError):
+        return _listed(config)[0]
+    return {}
+
+
+def read_list(file: str) -> bytes:
+    """Return the octets of a file, ``-`` for the standard input; raises UnreadableError."""
+    try:
+        return sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()
+    except OSError as error:
+        raise UnreadableError(f"cannot read {file}: {error.strerror}") from None
+
+
+def tell(problems: Iterable[Problem]) -> None:
+    """Print what is wrong with some lines."""
+    for problem in problems:
+        click.echo(str(problem), err=True)

@@ -1,0 +1,221 @@
+"""From expected and observed records to findings, each with the text to send to the customer."""
+
+import hashlib
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import combinations
+
+from rrdns.dns.rdata import rdata_text
+from rrdns.features.audit.codes import RANKS, Code, Finding, listed, names, shown
+from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.observed import Observed, Outcome
+from rrdns.features.audit.policies import judge_policies
+from rrdns.model.names import ROOT, Name, labels
+from rrdns.model.rrtypes import DS
+
+_DIGESTS: Mapping[int, Callable[[bytes], bytes]] = {
+    1: lambda data: hashlib.sha1(data, usedforsecurity=False).digest(),
+    2: lambda data: hashlib.sha256(data).digest(),
+    4: lambda data: hashlib.sha384(data).digest(),
+}
+
+_WAY_AROUND = "spam takes that way around the filter"
+
+
+def judge(
+    domain: Name, expected: Expected, observed: Observed, spf_include: Name | None = None
+) -> tuple[Finding, ...]:
+    """Return what is wrong with a domain, the worst first; nothing where all is well.
+
+    `spf_include` is the name that SPF records should include, None where that does not matter.
+    """
+    found = [*_delegation(domain, expected, observed)]
+    if observed.bogus and not any(finding.code is Code.DS_FOREIGN for finding in found):
+        text = (
+            f"Resolvers that validate DNSSEC refuse every answer of {shown(domain)}, so senders"
+            " cannot deliver mail. Mend its signatures, or remove its DS record at the registry."
+        )
+        found.append(Finding(Code.UNANSWERED, text, "DNSSEC validation fails"))
+    found += _mail(domain, expected, observed)
+    if observed.outcome in (Outcome.FOUND, Outcome.NO_DATA):
+        found += judge_policies(domain, expected, observed, spf_include)
+    return tuple(sorted(found, key=lambda finding: RANKS[finding.code]))
+
+
+# --- MX -----------------------------------------------------------------------------------------
+
+
+def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Finding]:
+    name = shown(domain)
+    if observed.outcome is Outcome.NO_NAME:
+        text = (
+            f"The domain {name} does not exist in the DNS: mail to it is refused everywhere."
+            " Renew the registration, or tell us that the domain is given up."
+        )
+        yield Finding(Code.GONE, text, "NXDOMAIN")
+    elif observed.outcome is Outcome.FAILED:
+        ours = observed.delegation & expected.nameservers
+        text = f"The name servers of {name} give no answer, so senders cannot deliver mail." + (
+            f" Some of them are ours: see whether each has the domain ({names(ours)})."
+            if ours
+            else " Ask whoever runs them to look at this domain."
+        )
+        yield Finding(Code.UNANSWERED, text, observed.failure)
+    elif (
+        expected.takes_no_mail and observed.outcome is Outcome.NO_DATA and not observed.has_address
+    ):
+        # It says so without a null MX record, too.
+        return
+    elif observed.outcome is Outcome.NO_DATA:
+        # Without an MX record, the domain's own address takes its place (RFC 5321, section 5.1).
+        follows = (
+            "so mail goes to the address of its website and does not pass the filter"
+            if observed.has_address
+            else "and no address either, so nobody can send mail to it"
+        )
+        text = f"{name} has no MX record, {follows}. Publish: {listed(expected.mx)}."
+        yield Finding(Code.NO_MX, text, "no MX record")
+    elif expected.takes_no_mail:
+        if observed.mx != expected.mx:
+            text = (
+                f"{name} should take no mail, but has MX records. Replace them by: 0 . (a null MX)."
+            )
+            yield Finding(Code.MX_NONE_OF_OURS, text, listed(observed.mx))
+    elif all(exchange.name == ROOT for exchange in observed.mx):
+        text = (
+            f"{name} says that it takes no mail (a null MX record). If it should, publish:"
+            f" {listed(expected.mx)}."
+        )
+        yield Finding(Code.MX_NULL, text, listed(observed.mx))
+    else:
+        yield from _exchanges(name, expected, observed)
+
+
+def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Finding]:
+    """Compare exchanges; one that is an alias of ours counts as ours."""
+    reached = [
+        Exchange(preference, observed.aliases.get(exchange, exchange))
+        for preference, exchange in observed.mx
+    ]
+    foreign = [
+        written
+        for written, exchange in zip(observed.mx, reached, strict=True)
+        if exchange.name not in expected.ours
+    ]
+    slip = next(filter(None, (_slip(each.name, expected, observed) for each in foreign)), "")
+    if len(foreign) == len(reached):
+        text = (
+            f"No MX record of {name} names our filter, so its mail is not filtered"
+            f"{slip and ': '}{slip}. Replace them by: {listed(expected.mx)}."
+        )
+        yield Finding(Code.MX_NONE_OF_OURS, text, listed(observed.mx))
+        return
+    if foreign:
+        text = (
+            f"{name} has an MX record beside ours, and {slip or _WAY_AROUND}."
+            f" Remove: {listed(foreign).removesuffix('.')}."
+        )
+        yield Finding(Code.MX_FOREIGN, text, listed(observed.mx))
+    aliases = [
+        exchange
+        for exchange in observed.mx
+        if observed.aliases.get(exchange.name, ROOT) in expected.ours
+    ]
+    if aliases:
+        text = (
+            f"MX records of {name} lead to us by another name: {listed(aliases)}. Mail servers may"
+            " refuse an alias (RFC 2181, section 10.3), and a copied address stays when ours"
+            f" changes. Name our hosts themselves: {listed(expected.mx)}."
+        )
+        seen = ", ".join(
+            f"{shown(each.name)} is an alias of {shown(observed.aliases[each.name])}"
+            for each in aliases
+        )
+        yield Finding(Code.MX_ALIAS, text, seen)
+    yield from _completeness(name, expected, observed, reached)
+
+
+def _slip(exchange: Name, expected: Expected, observed: Observed) -> str:
+    """Return what somebody got wrong who wrote an MX record that leads nowhere."""
+    if exchange == ROOT:
+        return "0 . says that the domain takes no mail"
+    if labels(exchange)[-1].isdigit():
+        return "an MX record cannot name an address"
+    if any(exchange.startswith(host.removesuffix(ROOT)) for host in expected.ours):
+        return "our name needs a dot at its end there, or the name of the zone follows it"
+    return f"{shown(exchange)} does not exist" if observed.aliases.get(exchange) == ROOT else ""
+
+
+def _completeness(
+    name: str, expected: Expected, observed: Observed, reached: list[Exchange]
+) -> Iterator[Finding]:
+    present = {exchange.name for exchange in reached}
+    missing = [exchange for exchange in expected.mx if exchange.name not in present]
+    if missing:
+        text = (
+            f"{name} lacks some of our MX records, which keep its mail flowing when a host fails."
+            f" Add: {listed(missing)}."
+        )
+        yield Finding(Code.MX_PARTIAL, text, listed(observed.mx))
+    if not _same_order(expected.mx, reached):
+        text = (
+            f"The preferences of the MX records of {name} are not in our order. Set them so:"
+            f" {listed(expected.mx)}."
+        )
+        yield Finding(Code.MX_ORDER, text, listed(observed.mx))
+
+
+def _same_order(expected: Iterable[Exchange], reached: Iterable[Exchange]) -> bool:
+    """Return whether the exchanges have the expected order."""
+    # With one exchange twice, the lower preference decides.
+    found = {name: preference for preference, name in sorted(reached, reverse=True)}
+    return all(
+        _sign(first.preference - second.preference) == _sign(found[first.name] - found[second.name])
+        for first, second in combinations(expected, 2)
+        if first.name in found and second.name in found
+    )
+
+
+def _sign(number: int) -> int:
+    return (number > 0) - (number < 0)
+
+
+# --- delegation and DNSSEC ----------------------------------------------------------------------
+
+
+def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterator[Finding]:
+    """Compare the delegation, where the domain is delegated to a name server of ours."""
+    ours = observed.delegation & expected.nameservers
+    if not ours:
+        return
+    name, seen = shown(domain), names(observed.delegation)
+    if foreign := observed.delegation - expected.nameservers:
+        text = (
+            f"{name} is delegated to our name servers and to others, which may answer differently."
+            f" Remove at the registry: {names(foreign)}."
+        )
+        yield Finding(Code.NS_FOREIGN, text, seen)
+    if missing := expected.nameservers - observed.delegation:
+        text = (
+            f"{name} is not delegated to all of our name servers. Add at the registry:"
+            f" {names(missing)}."
+        )
+        yield Finding(Code.NS_MISSING, text, seen)
+    if observed.ds and not any(matches(domain, ds, observed.dnskeys) for ds in observed.ds):
+        text = (
+            f"The registry has a DS record for {name} that fits none of our keys, so resolvers that"
+            " validate DNSSEC refuse every answer. Remove the DS record at the registry."
+        )
+        seen = ", ".join(rdata_text(DS, each) for each in observed.ds)
+        yield Finding(Code.DS_FOREIGN, text, seen)
+    elif observed.dnskeys and not observed.ds:
+        text = (
+            f"We sign {name}, but the registry has no DS record, so nobody validates it. Add the DS"
+            " record that `rrdns dnssec ds` prints."
+        )
+        yield Finding(Code.DS_MISSING, text, "no DS record")
+
+
+def matches(owner: Name, ds: bytes, dnskeys: Iterable[bytes]) -> bool:
+    """Return whether a DS record is the digest of one of some keys (RFC 4034, section 5.1.4)."""
+    digest = _DIGESTS.get(ds[3]) if len(ds) > 4 else None
+    return digest is not None and any(digest(owner + key) == ds[4:] for key in dnskeys)

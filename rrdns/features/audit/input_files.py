@@ -1,0 +1,115 @@
+"""The two files that an operator writes for the audit: domains with their profiles, exceptions.
+
+One entry a line; `#` starts a comment. Names are read as in the configuration's `domains`. What is
+wrong is told with its line, and the good lines count.
+"""
+
+import re
+from collections.abc import Collection, Mapping
+
+from rrdns.config.lists.domains import parse_domain_file
+from rrdns.config.lists.filekind import what_else
+from rrdns.config.scalars import is_word, shown
+from rrdns.features.audit.codes import RANKS
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.errors import Problem
+from rrdns.model.names import Name
+from rrdns.model.texts import in_utf_8, without_comment
+
+ALL_CODES = "*"
+_SEPARATORS = str.maketrans(",;:", "   ")
+_AROUND = " \t\"'"
+_CELL_END = re.compile(r"[,;\t|]|:(?=\s|\d|$)")
+
+
+@dataclass(frozen=True, slots=True)
+class Exceptions:
+    """The findings to ignore: codes by domain, ``*`` for all codes."""
+
+    codes: Mapping[Name, frozenset[str]]
+
+    def cover(self, domain: Name, code: str) -> bool:
+        """Return whether to ignore a finding."""
+        codes = self.codes.get(domain, frozenset())
+        return code in codes or ALL_CODES in codes
+
+
+NO_EXCEPTIONS = Exceptions({})
+
+
+def read_exceptions(data: bytes, file: str) -> tuple[Exceptions, tuple[Problem, ...]]:
+    """Read lines of ``DOMAIN CODE`` or ``DOMAIN *``; a comma or colon may stand between them."""
+    found: dict[Name, set[str]] = {}
+    problems = []
+    for number, octets in enumerate(in_utf_8(data).splitlines(), start=1):
+        line = without_comment(octets).decode("utf-8", "surrogateescape")
+        if not (words := line.lower().translate(_SEPARATORS).split()):
+            continue
+        try:
+            if len(words) != 2:
+                raise ValueError("write a domain and a code, or a domain and * for all codes")
+            if words[1] != ALL_CODES and words[1] not in RANKS:
+                raise ValueError(f"{shown(words[1])} is no code; there are: {', '.join(RANKS)}")
+            found.setdefault(_domain(words[0]), set()).add(words[1])
+        except ValueError as error:
+            problems.append(Problem(file, number, 1, "", str(error)))
+    codes = {domain: frozenset(of_it) for domain, of_it in found.items()}
+    return Exceptions(codes), tuple(problems)
+
+
+def read_domains(
+    data: bytes, file: str, profiles: Collection[str]
+) -> tuple[dict[Name, str | None], tuple[Problem, ...]]:
+    """Read lines of ``DOMAIN`` or ``DOMAIN PROFILE``; returns the profile's name by domain.
+
+    Of a table, the first column counts, and the second one where it has names of `profiles`.
+    """
+    found: dict[Name, str | None] = {}
+    # Some programs write CR CR LF.
+    problems, text = [], in_utf_8(data).replace(b"\r\r\n", b"\n")
+    rows = text.splitlines()
+    for piece in parse_domain_file(text):
+        found.update(dict.fromkeys(piece.names))
+        for number, _ in piece.errors:
+            row = without_comment(rows[number - 1]).decode("utf-8", "surrogateescape")
+            try:
+                domain, profile = _of_row(row, profiles)
+                found[domain] = profile
+            except ValueError as error:
+                problems.append(Problem(file, number, 1, "", str(error)))
+    if len(found) <= max(len(problems), 1):
+        # Behind the colon it says how `domains` can read such a file.
+        kind = (what_else(text) or "").partition(":")[0]
+        has_names = kind.startswith("this is a table") and (found or "column 1 has" in kind)
+        if kind and not has_names:
+            return {}, (Problem(file, 1, 1, "", f"{kind}: begin each line with a domain"),)
+    return found, tuple(problems)
+
+
+def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
+    """Return the domain at the beginning of a row, and its profile's name; raises ValueError."""
+    domain, *cells = (cell.strip(_AROUND) for cell in _CELL_END.split(row))
+    if cells:
+        return _domain(domain), cells[0] if cells[0] in profiles else None
+    domain, *words = domain.split() or [""]
+    if len(words) > 1:
+        raise ValueError("write one domain a line, and after it its profile if you like")
+    profile = next(filter(_may_be_profile, words), None)
+    if profile not in (None, *profiles):
+        known = ", ".join(profiles) or "none"
+        raise ValueError(f"there is no profile {profile!r}; there are: {known}")
+    return _domain(domain.strip(_AROUND)), profile
+
+
+def _may_be_profile(word: str) -> bool:
+    """Return whether a word may name a profile; maps of Postfix have others after a domain."""
+    return is_word(word) and word.upper() not in ("OK", "RELAY")
+
+
+def _domain(word: str) -> Name:
+    read = next(parse_domain_file(word.encode("utf-8", "surrogateescape")), None)
+    if read is None:
+        raise ValueError("there is no domain at its beginning")
+    if read.errors:
+        raise ValueError(read.errors[0][1])
+    return read.names[0]

@@ -1,0 +1,123 @@
+"""MTA-STS policies (RFC 8461): the record that announces one, and the file on the web."""
+
+import asyncio
+import contextlib
+import re
+import socket
+from typing import TYPE_CHECKING
+
+from rrdns.features.audit.observed import StsPolicy
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.survey.asker import Asker
+
+if TYPE_CHECKING:
+    import aiohttp
+
+_TIMEOUT_SECONDS = 20.0
+_MOST_OCTETS = 65_536
+_MOST_AT_ONCE = 20
+# The grammar allows blanks before the semicolon.
+_ANNOUNCEMENT = re.compile(r"v=STSv1[ \t]*;")
+_ID = re.compile(r";\s*id\s*=\s*[A-Za-z0-9]{1,32}\s*(?:;|$)")
+
+
+class Policies:
+    """Fetches policies over HTTPS; the HTTP library is loaded when the first one is announced."""
+
+    def __init__(self, asker: Asker) -> None:
+        self._asker = asker
+        self._session: aiohttp.ClientSession | None = None
+        self._at_once = asyncio.Semaphore(_MOST_AT_ONCE)
+
+    async def close(self) -> None:
+        """Close the connections."""
+        if self._session is not None:
+            await self._session.close()
+
+    async def find(self, domain: Name) -> StsPolicy | None:
+        """Return the policy of a domain; None where it has none that a sender could read."""
+        texts = await self._asker.texts(b"\x08_mta-sts" + domain)
+        # Of several announcements, or one without an id, senders take none (RFC 8461, 3.1).
+        found = [text for text in texts or () if _ANNOUNCEMENT.match(text)]
+        if len(found) != 1 or not _ID.search(found[0]):
+            return None
+        async with self._at_once:
+            text = await self._fetch(to_text(b"\x07mta-sts" + domain).removesuffix("."))
+        return None if text is None else parse_policy(text)
+
+    async def _fetch(self, host: str) -> str | None:
+        import aiohttp
+
+        if self._session is None:
+            self._session = aiohttp.ClientSession(
+                connector=aiohttp.TCPConnector(resolver=_resolver(self._asker)),
+                timeout=aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS),
+                raise_for_status=True,
+            )
+        # A redirect is no policy (RFC 8461, section 3.3).
+        url = f"https://{host}/.well-known/mta-sts.txt"
+        with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, ValueError):
+            async with self._session.get(url, allow_redirects=False) as response:
+                # Senders take no other type (section 3.2).
+                if response.status == 200 and response.content_type == "text/plain":
+                    return await _text(response.content)
+        return None
+
+
+async def _text(stream: "aiohttp.StreamReader") -> str | None:
+    """Return all that comes; None for more than any policy has."""
+    content = b""
+    async for piece in stream.iter_any():
+        content += piece
+        if len(content) > _MOST_OCTETS:
+            return None
+    return content.decode("utf-8", "replace")
+
+
+def parse_policy(text: str) -> StsPolicy | None:
+    """Read a policy file (RFC 8461, section 3.2); None for what is none."""
+    pairs = [
+        (key.strip(), value.strip().lower().removesuffix("."))
+        for key, _, value in (line.partition(":") for line in text.splitlines())
+    ]
+    # Of a field that comes twice, the first one counts.
+    fields = dict(reversed(pairs))
+    patterns = tuple(value for key, value in pairs if key == "mx")
+    mode = fields.get("mode", "")
+    is_valid = (
+        fields.get("version") == "stsv1"
+        and fields.get("max_age", "").isdecimal()
+        and (mode == "none" or (mode in ("testing", "enforce") and bool(patterns)))
+    )
+    return StsPolicy(mode, patterns) if is_valid else None
+
+
+def _resolver(asker: Asker) -> "aiohttp.abc.AbstractResolver":
+    """Return a resolver for the HTTP library that asks where everything else is asked."""
+    from aiohttp.abc import AbstractResolver, ResolveResult
+
+    class Resolver(AbstractResolver):
+        async def resolve(
+            self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
+        ) -> list[ResolveResult]:
+            addresses = await asker.addresses(from_text(host))
+            if not addresses:
+                raise OSError(f"{host} has no address")
+            return [
+                ResolveResult(
+                    hostname=host,
+                    host=address,
+                    port=port,
+                    family=socket.AF_INET6 if ":" in address else socket.AF_INET,
+                    proto=0,
+                    flags=socket.AI_NUMERICHOST,
+                )
+                for address in addresses
+                if family
+                in (socket.AF_UNSPEC, socket.AF_INET6 if ":" in address else socket.AF_INET)
+            ]
+
+        async def close(self) -> None:
+            """Nothing is open here."""
+
+    return Resolver()

@@ -1,0 +1,101 @@
+"""What a domain says beside its MX records: MTA-STS, SPF, the TTL; each judged as receivers do."""
+
+from collections.abc import Iterator
+
+from rrdns.features.audit.codes import Code, Finding, shown
+from rrdns.features.audit.expected import Expected
+from rrdns.features.audit.observed import Observed, SpfRecord, StsPolicy
+from rrdns.model.names import Name, from_text
+from rrdns.model.spf import MOST_LOOKUPS
+
+_DAY_SECONDS = 86_400
+# What the customers of a mailbox provider have in their SPF records, with its name, and how it
+# takes mail from nobody but the filter.
+_PROVIDERS = {
+    from_text("spf.protection.outlook.com."): (
+        "Microsoft 365",
+        "in the Exchange admin center, add a connector from a partner organization for the sender"
+        " domain *, and reject mail that does not come from the filter's addresses.",
+    ),
+    from_text("_spf.google.com."): (
+        "Google Workspace",
+        "in the admin console, under Gmail, Spam, phishing and malware, add the filter's addresses"
+        " as an inbound gateway, and reject all mail that does not come from it.",
+    ),
+}
+
+
+def judge_policies(
+    domain: Name, expected: Expected, observed: Observed, spf_include: Name | None
+) -> Iterator[Finding]:
+    """Yield what is wrong with the MTA-STS policy, the SPF record and the TTL of a domain."""
+    name = shown(domain)
+    if observed.sts is not None and observed.sts.mode != "none" and not expected.takes_no_mail:
+        left_out = [each for each in expected.mx if not allows(observed.sts, each.name)]
+        if left_out:
+            # In testing mode senders deliver and complain (RFC 8461, section 5).
+            is_enforced = observed.sts.mode == "enforce"
+            do_not = "do not" if is_enforced else "in mode enforce would not"
+            text = (
+                f"The MTA-STS policy of {name} does not allow all of our MX hosts, and careful"
+                f" senders {do_not} deliver there. Add these lines, then change the id of its TXT"
+                " record: " + ", ".join(f"mx: {shown(each.name)}" for each in left_out)
+            )
+            stops = is_enforced and len(left_out) == len(expected.mx)
+            seen = ", ".join(f"mx: {pattern}" for pattern in observed.sts.patterns) or "no mx"
+            yield Finding(Code.MTA_STS, text, seen, is_harmless_yet=not stops)
+    if observed.spf is not None:
+        # A domain without mail sends none by our servers either.
+        is_fine = expected.takes_no_mail or spf_include in observed.spf.names
+        yield from _spf(name, observed.spf, None if is_fine else spf_include)
+        if not expected.takes_no_mail and {each.name for each in observed.mx} & expected.ours:
+            yield from _bypasses(name, observed.spf)
+    if observed.mx_ttl_seconds > _DAY_SECONDS:
+        text = (
+            f"The MX records of {name} have a TTL of more than a day, so a change takes that long."
+            " Set it to an hour."
+        )
+        yield Finding(Code.TTL, text, f"TTL {observed.mx_ttl_seconds}")
+
+
+def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
+    """Judge an SPF record that lacks `include`; with None, it lacks nothing."""
+    term = "" if include is None else f"include:{shown(include)}"
+    add = term and f" Add before `all`: {term}"
+    if spf.mistake:
+        text = f"Receivers take the SPF record of {name} for broken (RFC 7208). Mend this:"
+        yield Finding(Code.SPF_BROKEN, f"{text} {spf.mistake}.{add}", spf.text)
+    elif spf.passes_all:
+        is_end = spf.passes_all == "+all"
+        remedy = "Write ~all instead of +all" if is_end else f"Remove {spf.passes_all}"
+        text = f"The SPF record of {name} lets everybody send in its name. {remedy}.{add}"
+        yield Finding(Code.SPF, text, spf.text)
+    elif term and b"" not in spf.names:
+        text = f"The SPF record of {name} lacks our servers, whose mail may fail then.{add}"
+        if term in spf.text.lower():
+            text += ". Where it stands, or with its sign, it has no effect."
+        elif spf.lookups >= MOST_LOOKUPS:
+            text += f", and remove another one: more than {MOST_LOOKUPS} lookups break the record."
+        yield Finding(Code.SPF, text, spf.text)
+
+
+def _bypasses(name: str, spf: SpfRecord) -> Iterator[Finding]:
+    """Tell of mailboxes that take mail from anybody, past the filter."""
+    for included, (provider, remedy) in _PROVIDERS.items():
+        if included not in spf.names:
+            continue
+        text = (
+            f"The mailboxes of {name} seem to be at {provider}, which takes mail for them from"
+            f" anybody. Let it take mail from our filter alone: {remedy}"
+        )
+        yield Finding(Code.BYPASS, text, f"include:{shown(included)}")
+
+
+def allows(policy: StsPolicy, exchange: Name) -> bool:
+    """Return whether a policy allows an MX host (RFC 8461, section 4.1).
+
+    A star matches exactly one label, the leftmost.
+    """
+    name = shown(exchange)
+    parent = name.partition(".")[2]
+    return any(pattern in (name, f"*.{parent}") for pattern in policy.patterns)

@@ -1,0 +1,170 @@
+"""One look at a domain: the questions about it, and the answers as plain values."""
+
+from collections.abc import Iterable
+
+from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.mta_sts_lookup import Policies
+from rrdns.features.audit.observed import Observed, Outcome
+from rrdns.features.audit.spf_lookup import SpfReader
+from rrdns.model.names import ROOT, Name
+from rrdns.model.rrtypes import (
+    CNAME,
+    DNSKEY,
+    DS,
+    MX,
+    NOERROR,
+    NS,
+    NXDOMAIN,
+    RCODE_MNEMONICS,
+    SERVFAIL,
+    A,
+)
+from rrdns.survey.asker import Asker, Shared
+from rrdns.survey.replies import Reply, records
+
+# Resolvers cap TTLs at a day, and count down from there while they have the records: what comes
+# with more than this may have a TTL of more than a day.
+_SHORT_TTL_SECONDS = 14_400
+_SERVERS_TRIED = 2
+# Of a parent zone's servers this many share the questions.
+_SERVERS_KNOWN = 8
+
+
+class Looker:
+    """Looks at domains; what they share (parents' servers, aliases, SPF includes) is asked once."""
+
+    def __init__(self, asker: Asker) -> None:
+        self._asker = asker
+        self._policies = Policies(asker)
+        self._ends = Shared(self._end_of_chain)
+        self._addresses = Shared(asker.addresses)
+        self._parents = Shared(self._servers_above)
+        self._spf = SpfReader(asker)
+
+    async def close(self) -> None:
+        """Close the connections to web servers."""
+        await self._policies.close()
+
+    async def look(self, domain: Name, expected: Expected) -> Observed:
+        """Return what the public DNS says of a domain; raises CannotAskError."""
+        reply, bogus = await self._mail_exchanges(domain)
+        if reply is None:
+            return Observed(Outcome.FAILED, "no answer")
+        if reply.rcode == NXDOMAIN:
+            return Observed(Outcome.NO_NAME, bogus=bogus)
+        if reply.rcode != NOERROR:
+            failure = RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")
+            delegation, _ = await self._delegation(domain)
+            return Observed(Outcome.FAILED, failure, delegation=delegation)
+        found = [(rdata, ttl) for rdata, ttl in records(reply, MX) if len(rdata) > 2]
+        mx = tuple(sorted(Exchange(int.from_bytes(data[:2], "big"), data[2:]) for data, _ in found))
+        delegation, ds = await self._delegation(domain)
+        delegated_to_us = bool(delegation & expected.nameservers)
+        return Observed(
+            Outcome.FOUND if mx else Outcome.NO_DATA,
+            bogus=bogus,
+            mx=mx,
+            mx_ttl_seconds=await self._ttl(domain, max((ttl for _, ttl in found), default=0)),
+            has_address=bool(mx or await self._asker.addresses(domain)),
+            aliases=await self._aliases(mx, expected),
+            delegation=delegation,
+            ds=ds if delegated_to_us else (),
+            dnskeys=await self._rdatas(domain, DNSKEY) if delegated_to_us else (),
+            spf=await self._spf.read(domain, len(mx)),
+            sts=await self._policies.find(domain),
+        )
+
+    async def _mail_exchanges(self, domain: Name) -> tuple[Reply | None, bool]:
+        """Return the reply for MX, and whether only a resolver that does not validate gets it."""
+        reply = await self._asker.ask(domain, MX)
+        if reply is None or reply.rcode != SERVFAIL:
+            return reply, False
+        unchecked = await self._asker.ask(domain, MX, validated=False)
+        if unchecked is None or unchecked.rcode not in (NOERROR, NXDOMAIN):
+            return reply, False
+        return unchecked, True
+
+    async def _rdatas(self, name: Name, rrtype: int) -> tuple[bytes, ...]:
+        return await self._asker.rdatas(name, rrtype) or ()
+
+    # --- MX hosts and TTL -----------------------------------------------------------------------
+
+    async def _aliases(self, mx: Iterable[Exchange], expected: Expected) -> dict[Name, Name]:
+        others = [each.name for each in mx if each.name not in expected.ours and each.name != ROOT]
+        found = {}
+        for name in others:
+            end, addresses = await self._ends.get(name)
+            if end not in expected.ours:
+                ours = (
+                    expected.addresses[each] for each in addresses if each in expected.addresses
+                )
+                end = next(ours, end)
+            if end != name:
+                found[name] = end
+        return found
+
+    async def _end_of_chain(self, name: Name) -> tuple[Name, tuple[bytes, ...]]:
+        """Return the name to which an exchange leads, and its addresses; the root for nowhere."""
+        reply = await self._asker.ask(name, A)
+        if reply is None or reply.rcode != NOERROR:
+            return ROOT if reply is not None and reply.rcode == NXDOMAIN else name, ()
+        aliases = {each.owner: each.rdata for each in reply.answer if each.rrtype == CNAME}
+        # Each alias is followed once, so that a circle ends.
+        while (end := aliases.pop(name, None)) is not None:
+            name = end
+        return name, tuple(rdata for rdata, _ in records(reply, A))
+
+    async def _ttl(self, domain: Name, ttl_seconds: int) -> int:
+        """Return the MX records' own TTL, where the resolver may have reduced it."""
+        if ttl_seconds <= _SHORT_TTL_SECONDS:
+            return ttl_seconds
+        servers = await self._rdatas(domain, NS)
+        for address in (await self._addresses_of_some(servers))[:_SERVERS_TRIED]:
+            reply = await self._asker.ask_server(address, domain, MX)
+            if reply is not None:
+                return max((ttl for _, ttl in records(reply, MX)), default=ttl_seconds)
+        return ttl_seconds
+
+    # --- delegation -----------------------------------------------------------------------------
+
+    async def _delegation(self, domain: Name) -> tuple[frozenset[Name], tuple[bytes, ...]]:
+        """Return the name servers and DS records that the parent zone has for a domain.
+
+        A resolver tells what the domain says of itself, so a server of the parent is asked. Where
+        that cannot be, the resolver's answer has to do.
+        """
+        servers = await self._parents.get(parent_of(domain))
+        # The domains of one registry spread over its servers.
+        first = sum(domain) % len(servers) if servers else 0
+        for address in (servers[first:] + servers[:first])[:_SERVERS_TRIED]:
+            reply = await self._asker.ask_server(address, domain, NS)
+            if reply is None:
+                continue
+            if below := records(reply, NS, domain):
+                # One server has both zones, and answers from the lower one.
+                return frozenset(rdata for rdata, _ in below), await self._rdatas(domain, DS)
+            names = frozenset(rdata for rdata, _ in records(reply, NS, domain, authority=True))
+            return names, tuple(rdata for rdata, _ in records(reply, DS, domain, authority=True))
+        names = frozenset(await self._rdatas(domain, NS))
+        return names, await self._rdatas(domain, DS) if names else ()
+
+    async def _servers_above(self, name: Name) -> tuple[str, ...]:
+        """Return addresses of the name servers of the zone that a name is in."""
+        while True:
+            servers = await self._rdatas(name, NS)
+            if servers or name == ROOT:
+                return await self._addresses_of_some(servers)
+            name = parent_of(name)
+
+    async def _addresses_of_some(self, servers: tuple[Name, ...]) -> tuple[str, ...]:
+        found: list[str] = []
+        for server in sorted(servers):
+            found += await self._addresses.get(server)
+            if len(found) >= _SERVERS_KNOWN:
+                break
+        return tuple(found[:_SERVERS_KNOWN])
+
+
+def parent_of(name: Name) -> Name:
+    """Return a name without its leftmost label; the root is its own parent."""
+    return name[1 + name[0] :] or ROOT

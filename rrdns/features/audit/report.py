@@ -1,0 +1,109 @@
+"""The findings of many domains as documents: the command, the API and the page have the same."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from rrdns.features.audit.codes import RANKS, Finding
+from rrdns.features.audit.input_files import Exceptions
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.model.texts import printable
+
+Document = dict[str, Any]
+
+# The memory of a server is bounded, whatever a million domains have.
+MOST_ENTRIES = 20_000
+
+
+def entry(domain: Name, findings: Iterable[Finding]) -> Document:
+    """Return the document of one domain."""
+    return {
+        "domain": to_text(domain).removesuffix("."),
+        "findings": [
+            {
+                "code": str(finding.code),
+                "severity": str(finding.severity),
+                "text": finding.text,
+                # It may have the text of records, which is for terminals, too.
+                "seen": printable(finding.seen, len(finding.seen)),
+            }
+            for finding in findings
+        ],
+    }
+
+
+def allowed(exceptions: Exceptions, entry: Document) -> Document:
+    """Return the entry of a domain without the findings that the operator does not want."""
+    domain = from_text(entry["domain"])
+    findings = [each for each in entry["findings"] if not exceptions.cover(domain, each["code"])]
+    return {**entry, "findings": findings}
+
+
+def confirmed(first: Iterable[Finding], second: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Return what a second look found again: a passing trouble of the network is not told."""
+    before = {finding.code for finding in first}
+    return tuple(finding for finding in second if finding.code in before)
+
+
+def summary(entries: Iterable[Document]) -> dict[str, int]:
+    """Return the number of domains by code, the worst code first."""
+    counts = Counter(finding["code"] for each in entries for finding in each["findings"])
+    return {code: counts[code] for code in RANKS if counts[code]}
+
+
+def worst_first(entries: Iterable[Document]) -> list[Document]:
+    """Return the entries that have findings: the worst domains first, then by name."""
+
+    def place(each: Document) -> tuple[list[int], str]:
+        return [RANKS[finding["code"]] for finding in each["findings"]], each["domain"]
+
+    return sorted((each for each in entries if each["findings"]), key=place)
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """A complete audit of many domains; times are unix seconds.
+
+    `counts` has the number of domains by code. `entries` has the domains with findings, the worst
+    first; where there are very many, the best of them are left out.
+    """
+
+    started_at: float
+    completed_at: float
+    domains: int
+    domains_with_findings: int
+    counts: Mapping[str, int]
+    entries: Sequence[Document]
+
+
+class Collector:
+    """Makes a report of the entries of an audit, as they come; memory is bounded."""
+
+    def __init__(self, started_at: float) -> None:
+        self.done = 0
+        self._started_at = started_at
+        self._counts: Counter[str] = Counter()
+        self._bad = 0
+        self._entries: list[Document] = []
+
+    def add(self, entry: Document) -> None:
+        """Take one domain's entry."""
+        self.done += 1
+        if entry["findings"]:
+            self._bad += 1
+            self._counts.update(finding["code"] for finding in entry["findings"])
+            self._entries.append(entry)
+            if len(self._entries) > 2 * MOST_ENTRIES:
+                self._entries = worst_first(self._entries)[:MOST_ENTRIES]
+
+    def report(self, completed_at: float) -> Report:
+        """Return the report of all that came."""
+        return Report(
+            self._started_at,
+            completed_at,
+            self.done,
+            self._bad,
+            {code: self._counts[code] for code in RANKS if self._counts[code]},
+            worst_first(self._entries)[:MOST_ENTRIES],
+        )

@@ -1,0 +1,89 @@
+"""The SPF record of a domain with all that it includes, as a receiver would ask for it."""
+
+from collections.abc import Iterable
+
+from rrdns.features.audit.codes import shown
+from rrdns.features.audit.observed import SpfRecord
+from rrdns.model.names import Name
+from rrdns.model.rrtypes import MX, TXT, A
+from rrdns.model.spf import (
+    MOST_LOOKUPS,
+    MOST_VOID_LOOKUPS,
+    Term,
+    meant_as_spf,
+    read_spf,
+    spf_records,
+)
+from rrdns.survey.asker import Asker, Shared
+
+
+class SpfReader:
+    """Reads SPF records; what many domains include is asked once."""
+
+    def __init__(self, asker: Asker) -> None:
+        self._asker = asker
+        self._texts = Shared(asker.texts)
+        self._rdatas = Shared[tuple[Name, int], tuple[bytes, ...] | None](
+            lambda question: asker.rdatas(*question)
+        )
+
+    async def read(self, domain: Name, exchanges: int) -> SpfRecord | None:
+        """Return what a domain with so many MX records has of SPF; None where it has nothing."""
+        published = await self._asker.texts(domain) or ()
+        own = spf_records(published) or meant_as_spf(published)
+        if not own:
+            return None
+        mistakes, passes_all = [], ""
+        if len(own) > 1:
+            mistakes.append(f"there are {len(own)} records; put all their terms into one")
+        asked: list[Term] = []
+        # More comes while it is read: the records that are included, each with the term of the
+        # domain's own record that leads there.
+        waiting = [(domain, each, True, "") for each in own]
+        for owner, record, passes, way in waiting:
+            spf = read_spf(record, owner)
+            if passes and spf.passes_all:
+                passes_all = passes_all or way or spf.passes_all
+            if spf.mistake:
+                place = "" if owner == domain else f"in the record of {shown(owner)}, "
+                mistakes.append(place + spf.mistake)
+            for term in spf.terms[: MOST_LOOKUPS + 1 - len(asked)]:
+                leads_on = term.rrtype == TXT and term.name
+                texts = await self._texts.get(term.name) if leads_on else None
+                name = b"" if term.rrtype == TXT and texts is None else term.name
+                asked.append(term._replace(name=name, passes=passes and term.passes))
+                if texts is None:
+                    continue
+                below = spf_records(texts)
+                if len(below) == 1:
+                    waiting.append((name, below[0], asked[-1].passes, way or term.written))
+                else:
+                    mistakes.append(f"{term.written!r} leads to {len(below) or 'no'} SPF records")
+        if len(asked) > MOST_LOOKUPS:
+            mistakes.append(f"it needs more than {MOST_LOOKUPS} lookups; remove what is not used")
+        mistakes += await self._miscounts(asked, domain, exchanges)
+        return SpfRecord(
+            text=" and ".join(own),
+            names=frozenset(each.name for each in asked if each.passes and each.rrtype == TXT),
+            lookups=len(asked),
+            mistake=next(iter(mistakes), ""),
+            passes_all=passes_all,
+        )
+
+    async def _miscounts(self, asked: Iterable[Term], domain: Name, exchanges: int) -> list[str]:
+        """Return what is wrong with terms for which there are too many records, or none."""
+        others = [each for each in asked if each.name and each.rrtype in (MX, A)]
+        if len(others) <= MOST_VOID_LOOKUPS:
+            # So many may lead nowhere, and most records have no more.
+            others = [each for each in others if each.rrtype == MX]
+        found, void = [], []
+        for written, name, rrtype, _ in others:
+            is_own = exchanges and (name, rrtype) == (domain, MX)
+            rdatas = range(exchanges) if is_own else await self._rdatas.get((name, rrtype))
+            if rrtype == MX and len(rdatas or ()) > MOST_LOOKUPS:
+                found.append(f"{written!r} leads to more than {MOST_LOOKUPS} MX hosts")
+            if rdatas is not None and not rdatas:
+                void.append(written)
+        if len(void) > MOST_VOID_LOOKUPS:
+            found.append(f"there is nothing at {', '.join(map(repr, void))}")
+        return found

@@ -1,0 +1,27 @@
+"""The last audit, so that a restart shows it and does not begin a new one too early."""
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from rrdns.store.jsonfiles import restored, write_json
+
+if TYPE_CHECKING:
+    from rrdns.features.audit.report import Report
+
+
+class AuditFile:
+    """The file audit.json of a state directory."""
+
+    def __init__(self, directory: Path) -> None:
+        self.path = directory / "audit.json"
+
+    def save(self, report: "Report") -> None:
+        """Replace the file. Raises OSError."""
+        write_json(self.path, asdict(report))
+
+    def load(self) -> "Report | None":
+        """Return the last audit, None if there is none or the file is broken."""
+        from rrdns.features.audit.report import Report
+
+        return restored(self.path, lambda found: Report(**found))

@@ -1,0 +1,121 @@
+"""The audit as a page and as JSON, with the worst domains first."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from html import escape
+from typing import Any, Final
+
+from rrdns.features.audit.codes import Code
+from rrdns.web.family import Family, Rows, Scrape
+from rrdns.web.page import CSS, age, digest
+from rrdns.web.view import Audit
+
+Document = dict[str, Any]
+
+MOST_ROWS: Final = 500
+POLICY: Final = (
+    f"default-src 'none'; style-src 'sha256-{digest(CSS)}'; img-src data:; base-uri 'none';"
+    " form-action 'self'; frame-ancestors 'none'"
+)
+
+
+def document(audit: Audit) -> Document:
+    """Return the JSON of `/api/v1/audit`: as `rrdns audit --json`, with when that was."""
+    report = audit.report
+    return {
+        "started": None if report is None else report.started_at,
+        "completed": None if report is None else report.completed_at,
+        "audited": 0 if report is None else report.domains,
+        "under_way": audit.done,
+        "domains": [] if report is None else list(report.entries),
+        "summary": {} if report is None else dict(report.counts),
+    }
+
+
+def render(audit: Audit, wanted: str, now: float) -> Iterator[str]:
+    """Yield the page in pieces; `wanted` is a part of the names of the domains to show."""
+    yield f"""<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="data:,">
+<title>rrdns: audit</title>
+<style>{CSS}</style>
+</head>
+<body>
+<main>
+<header><h1>Audit of the filtered domains</h1><a href=".">status</a></header>
+"""
+    yield f'<p class="soft">{escape(_state(audit, now))}</p>\n'
+    if audit.report is not None:
+        yield from _counts(audit.report.counts)
+        found = [each for each in audit.report.entries if wanted in each["domain"]]
+        yield from _search(wanted, len(found))
+        yield from _entries(found[:MOST_ROWS])
+    yield '</main>\n<footer><a href="api/v1/audit">JSON</a></footer>\n</body>\n</html>\n'
+
+
+def _state(audit: Audit, now: float) -> str:
+    if not audit.wanted:
+        return "Audits are off: name a resolver in the configuration's audit.resolver."
+    under_way = "" if audit.done is None else f" Under way: {audit.done:,} domains are done."
+    if audit.report is None:
+        return f"The first audit is not complete yet.{under_way}"
+    report = audit.report
+    return (
+        f"{report.domains:,} domains were asked about, {age(now - report.completed_at)} ago;"
+        f" {report.domains_with_findings:,} of them have findings.{under_way}"
+    )
+
+
+def _counts(counts: Mapping[str, int]) -> Iterator[str]:
+    yield '<dl class="facts">'
+    for code, count in counts.items():
+        severity = Code(code).severity
+        yield f"<div><dt>{escape(code)} ({severity})</dt><dd>{count:,}</dd></div>"
+    yield "</dl>\n"
+
+
+def _search(wanted: str, found: int) -> Iterator[str]:
+    yield (
+        f'<form><input type="search" name="domain" value="{escape(wanted)}" placeholder="domain"'
+        ' aria-label="domain"> <button>find</button></form>\n'
+    )
+    if found > MOST_ROWS:
+        yield f'<p class="soft">The worst {MOST_ROWS} of {found:,} domains are shown.</p>\n'
+
+
+def _entries(entries: Sequence[Document]) -> Iterator[str]:
+    yield "<table>\n<thead><tr><th>domain</th><th>what to tell the customer</th><th>seen</th></tr>"
+    yield "</thead>\n<tbody>\n"
+    for each in entries:
+        for finding in each["findings"]:
+            state = {"error": "down", "warning": "unknown"}.get(finding["severity"], "up")
+            yield (
+                f'<tr><td>{escape(each["domain"])}</td><td class="wide">'
+                f'<span class="state {state}">{escape(finding["code"])}</span>'
+                f" {escape(finding['text'])}</td>"
+                f'<td class="wide soft">{escape(finding["seen"])}</td></tr>\n'
+            )
+    yield "</tbody>\n</table>\n"
+
+
+def _audit_domains(scrape: Scrape) -> Rows:
+    report = scrape.view.audit.report
+    if report is not None:
+        for code in Code:
+            yield (str(code),), report.counts.get(code, 0)
+
+
+def _audit_completed(scrape: Scrape) -> Rows:
+    report = scrape.view.audit.report
+    if report is not None:
+        yield (), report.completed_at
+
+
+FAMILIES = (
+    Family("rrdns_audit_domains", "gauge", "Filtered domains with a finding of the last audit.",
+           ("code",), _audit_domains),
+    Family("rrdns_audit_completed_timestamp_seconds", "gauge",
+           "When the last audit was complete, in unix seconds.", (), _audit_completed),
+)  # fmt: skip

@@ -1,0 +1,77 @@
+"""The domains that an audit is about: of the command line, of files, and of the running server."""
+
+from pathlib import Path
+
+import pytest
+from support.stages.control_stub import ControlStub
+from support.stages.verbs import CONFIGURATION
+
+from rrdns.features.audit.cli_domains import expected_by_domain
+from rrdns.features.audit.expected import Expected
+from rrdns.model.errors import ControlError
+from rrdns.model.names import from_text, to_text
+from rrdns.sources.files import load
+
+PAGE = "/api/v1/domains?limit=100000"
+
+
+def _wanted(path: Path, more: str, *domains: str, file: str | None = None) -> dict[str, Expected]:
+    path.write_text(CONFIGURATION + more)
+    names = [from_text(domain) for domain in domains]
+    found = expected_by_domain(str(path), load(path).config, names, file)
+    return {to_text(domain): each for domain, each in found.items()}
+
+
+def _preferences(wanted: Expected) -> list[int]:
+    """What tells the two profiles apart."""
+    return [exchange.preference for exchange in wanted.mx]
+
+
+def test_a_list_may_name_profiles(config_path: Path, tmp_path: Path) -> None:
+    listed = tmp_path / "listed"
+    listed.write_text("shop.test other\ncustomer.test\n")
+    found = _wanted(config_path, "", "new.test", file=str(listed))
+    assert {name: _preferences(each) for name, each in found.items()} == {
+        "new.test.": [10, 20],
+        "shop.test.": [5, 5],
+        "customer.test.": [10, 20],
+    }
+
+
+def test_the_running_server_knows_the_domains_of_databases(
+    stub: ControlStub, config_path: Path
+) -> None:
+    more = """\
+  - {profile: default, api: true}
+  - {profile: other, names: [whole.test], primaries: [{address: 192.0.2.53}]}
+"""
+    config_path.write_text(CONFIGURATION + more)
+    (feed,) = load(config_path).config.intake.feeds
+    entries = [
+        {"domain": "added.test", "profile": "other", "source": "api"},
+        {"domain": "whole.test", "profile": "other", "source": feed.name},
+    ]
+    stub.replies["GET", PAGE] = 200, {"domains": entries, "next": None}
+    found = _wanted(config_path, more)
+    assert set(found) == {"added.test.", "whole.test.", "customer.test.", "xn--bcher-kva.test."}
+    assert _preferences(found["added.test."]) == [5, 5]
+    assert found["added.test."].nameservers
+    assert not found["whole.test."].nameservers
+    named = _wanted(config_path, more, "added.test", "new.test")
+    assert [_preferences(each) for each in named.values()] == [[5, 5], [10, 20]]
+
+
+def test_without_a_server_its_domains_are_missed_where_all_are_wanted(config_path: Path) -> None:
+    more = "  - {profile: default, api: true}\n"
+    with pytest.raises(ControlError):
+        _wanted(config_path, more)
+    found = _wanted(config_path, more, "new.test", "customer.test")
+    assert list(map(_preferences, found.values())) == [[10, 20], [10, 20]]
+
+
+def test_audit_file_says_which_profile_a_domain_has(config_path: Path, capsys) -> None:
+    (config_path.parent / "elsewhere.txt").write_text("listed.test other\nplain.test\n")
+    more = "audit: {file: elsewhere.txt}\n"
+    found = _wanted(config_path, more, "listed.test", "plain.test", "www.new.test")
+    assert [_preferences(each) for each in found.values()] == [[5, 5], [10, 20], [10, 20]]
+    assert "www.new.test is a website, and mail goes to new.test" in capsys.readouterr().err

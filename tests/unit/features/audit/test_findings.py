@@ -1,0 +1,183 @@
+import hashlib
+from dataclasses import replace
+
+import pytest
+
+from rrdns.features.audit.codes import Code
+from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.findings import judge, matches
+from rrdns.features.audit.observed import Observed, Outcome
+from rrdns.model.errors import Severity
+from rrdns.model.names import ROOT, Name, from_text
+
+DOMAIN = from_text("customer.test.")
+MX1, MX2, MX3 = (from_text(f"mx{number}.example.com.") for number in (1, 2, 3))
+FOREIGN = from_text("mail.customer.test.")
+NS1, NS2, OTHER_NS = (from_text(f"{name}.example.com.") for name in ("ns1", "ns2", "ns.other"))
+EXPECTED = Expected(
+    (Exchange(10, MX1), Exchange(20, MX2)), frozenset({MX1, MX2, MX3}), frozenset({NS1, NS2})
+)
+NO_MAIL = replace(EXPECTED, mx=(Exchange(0, ROOT),))
+KEY = bytes.fromhex("0101030d") + b"k" * 64
+
+
+def seen(*mx: tuple[int, Name]) -> Observed:
+    return Observed(Outcome.FOUND, mx=tuple(Exchange(*each) for each in mx), mx_ttl_seconds=3600)
+
+
+GOOD = seen((10, MX1), (20, MX2))
+
+
+def codes(observed: Observed, expected: Expected = EXPECTED, spf: Name | None = None) -> list[str]:
+    return [str(finding.code) for finding in judge(DOMAIN, expected, observed, spf)]
+
+
+@pytest.mark.parametrize(
+    ("observed", "found"),
+    [
+        (GOOD, []),
+        (seen((1, MX1), (2, MX2)), []),
+        (seen((10, MX1), (20, MX2), (30, MX3)), []),
+        (seen((10, FOREIGN)), ["mx-none-of-ours"]),
+        (seen((10, MX1), (20, MX2), (30, FOREIGN)), ["mx-foreign"]),
+        (seen((10, MX1)), ["mx-partial"]),
+        # Ours of another profile: filtered, but not what this one has.
+        (seen((10, MX3)), ["mx-partial"]),
+        (seen((20, MX1), (10, MX2)), ["mx-order"]),
+        (seen((10, MX1), (10, MX2)), ["mx-order"]),
+        (seen((10, MX1), (20, MX2), (30, MX1)), []),
+        (seen((5, MX2), (10, FOREIGN)), ["mx-foreign", "mx-partial"]),
+        (seen((0, ROOT)), ["mx-null"]),
+        (Observed(Outcome.NO_DATA), ["no-mx"]),
+        (Observed(Outcome.NO_NAME), ["gone"]),
+        (Observed(Outcome.FAILED, "SERVFAIL"), ["unanswered"]),
+    ],
+)
+def test_mx_records_are_compared_with_the_profile(observed: Observed, found: list[str]) -> None:
+    assert codes(observed) == found
+
+
+def test_a_domain_that_our_servers_lack_is_told() -> None:
+    served = replace(EXPECTED, nameservers=frozenset({MX1}))
+    failed = Observed(Outcome.FAILED, "SERVFAIL", delegation=frozenset({MX1}))
+    (finding,) = judge(DOMAIN, served, failed)
+    assert finding.text.endswith("are ours: see whether each has the domain (mx1.example.com).")
+
+
+@pytest.mark.parametrize(
+    ("has_address", "follows"),
+    [(True, "mail goes to the address"), (False, "nobody can send mail")],
+)
+def test_without_mx_the_address_of_the_domain_counts(has_address, follows):
+    (finding,) = judge(DOMAIN, EXPECTED, Observed(Outcome.NO_DATA, has_address=has_address))
+    assert follows in finding.text
+
+
+def test_a_domain_that_should_take_no_mail_says_so() -> None:
+    assert codes(seen((0, ROOT)), NO_MAIL) == []
+    assert codes(GOOD, NO_MAIL) == ["mx-none-of-ours"]
+    for has_address, found in ((True, ["no-mx"]), (False, [])):
+        assert codes(Observed(Outcome.NO_DATA, has_address=has_address), NO_MAIL) == found
+
+
+def test_an_alias_of_ours_is_ours_but_told() -> None:
+    alias = replace(seen((10, FOREIGN), (20, MX2)), aliases={FOREIGN: MX1})
+    (finding,) = judge(DOMAIN, EXPECTED, alias)
+    assert finding.code is Code.MX_ALIAS
+    assert finding.seen == "mail.customer.test is an alias of mx1.example.com"
+    elsewhere = replace(seen((10, FOREIGN), (20, MX2)), aliases={FOREIGN: from_text("a.test.")})
+    assert codes(elsewhere) == ["mx-foreign", "mx-partial"]
+
+
+@pytest.mark.parametrize(
+    ("wrong", "why"),
+    [
+        (ROOT, "takes no mail"),
+        (from_text("192.0.2.11."), "cannot name an address"),
+        (from_text("mx1.example.com.customer.test."), "needs a dot at its end"),
+        (FOREIGN, "spam takes that way"),
+        (from_text("mx9.example.com."), "mx9.example.com does not exist"),
+    ],
+)
+def test_the_text_tells_a_slip_from_a_way_around(wrong, why):
+    gone = {from_text("mx9.example.com."): ROOT}
+    observed = replace(seen((10, MX1), (20, MX2), (30, wrong)), aliases=gone)
+    (finding,) = judge(DOMAIN, EXPECTED, observed)
+    assert (finding.code, why in finding.text) == (Code.MX_FOREIGN, True)
+    if wrong not in (ROOT, FOREIGN):
+        (finding,) = judge(DOMAIN, EXPECTED, replace(seen((10, wrong)), aliases=gone))
+        assert (finding.code, why in finding.text) == (Code.MX_NONE_OF_OURS, True)
+
+
+def test_the_text_says_what_to_publish() -> None:
+    (finding,) = judge(DOMAIN, EXPECTED, seen((10, MX1)))
+    assert "customer.test" in finding.text
+    assert finding.text.endswith("Add: 20 mx2.example.com.")
+    assert finding.seen == "10 mx1.example.com"
+
+
+# --- delegation and DNSSEC ----------------------------------------------------------------------
+
+
+def _ds(digest_type: int, digest: bytes) -> bytes:
+    return bytes([0x30, 0x39, 13, digest_type]) + digest
+
+
+GOOD_DS = _ds(2, hashlib.sha256(DOMAIN + KEY).digest())
+
+
+@pytest.mark.parametrize(
+    ("servers", "ds", "keys", "found"),
+    [
+        ({NS1, NS2}, (), (), []),
+        ({NS1, NS2, OTHER_NS}, (), (), ["ns-foreign"]),
+        ({NS1}, (), (), ["ns-missing"]),
+        ({NS1, OTHER_NS}, (), (), ["ns-foreign", "ns-missing"]),
+        # Elsewhere: none of our business, whatever the DS.
+        ({OTHER_NS}, (GOOD_DS,), (), []),
+        ({NS1, NS2}, (GOOD_DS,), (KEY,), []),
+        ({NS1, NS2}, (_ds(2, bytes(32)), GOOD_DS), (KEY,), []),
+        ({NS1, NS2}, (_ds(2, bytes(32)),), (KEY,), ["ds-foreign"]),
+        ({NS1, NS2}, (GOOD_DS,), (), ["ds-foreign"]),
+        ({NS1, NS2}, (), (KEY,), ["ds-missing"]),
+    ],
+)
+def test_a_delegation_to_us_is_compared(
+    servers: set[Name], ds: tuple[bytes, ...], keys: tuple[bytes, ...], found: list[str]
+) -> None:
+    assert codes(replace(GOOD, delegation=frozenset(servers), ds=ds, dnskeys=keys)) == found
+
+
+def test_what_validation_refuses_is_told_once() -> None:
+    bogus = replace(GOOD, bogus=True)
+    assert codes(bogus) == ["unanswered"]
+    delegated = replace(bogus, delegation=frozenset({NS1, NS2}), ds=(GOOD_DS,))
+    assert codes(delegated) == ["ds-foreign"]
+
+
+def test_a_ds_is_the_digest_of_a_key() -> None:
+    sha1 = hashlib.sha1(DOMAIN + KEY).digest()
+    sha384 = hashlib.sha384(DOMAIN + KEY).digest()
+    assert matches(DOMAIN, GOOD_DS, [KEY])
+    assert matches(DOMAIN, _ds(1, sha1), [b"other", KEY])
+    assert matches(DOMAIN, _ds(4, sha384), [KEY])
+    assert not matches(DOMAIN, _ds(3, sha384), [KEY])
+    assert not matches(DOMAIN, b"", [KEY])
+    assert not matches(DOMAIN, GOOD_DS, [])
+
+
+def test_severities_are_those_of_the_documentation() -> None:
+    by_severity = {
+        severity: {str(code) for code in Code if code.severity is severity} for severity in Severity
+    }
+    assert by_severity == {
+        Severity.ERROR: {
+            "mx-none-of-ours", "mx-foreign", "mx-alias", "no-mx", "gone", "unanswered",
+            "ds-foreign", "mta-sts",
+        },
+        Severity.WARNING: {
+            "mx-partial", "mx-order", "mx-null", "ns-foreign", "ns-missing", "spf",
+            "spf-broken",
+        },
+        Severity.INFO: {"ds-missing", "ttl", "bypass"},
+    }  # fmt: skip

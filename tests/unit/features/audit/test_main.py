@@ -1,0 +1,38 @@
+"""The priority of the survey's process; tests/unit/service/test_auditing.py runs all of it."""
+
+import json
+import os
+
+import pytest
+
+from rrdns.features.audit import __main__ as survey
+from rrdns.model.names import from_text
+
+
+def test_it_runs_only_while_nobody_else_wants_the_core(monkeypatch: pytest.MonkeyPatch) -> None:
+    asked: list[object] = []
+
+    def refused(*words: object) -> None:
+        asked.extend(words)
+        raise PermissionError
+
+    monkeypatch.setattr(os, "nice", refused)
+    monkeypatch.setattr(os, "sched_setscheduler", refused)
+    survey._give_way()
+    assert asked[:3] == [10, 0, os.SCHED_IDLE]
+
+
+def test_lines_go_to_the_server_together(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    lines = survey._Lines()
+    names = ("a.test", "b.test")
+    monkeypatch.setattr(survey, "_TOGETHER_SECONDS", 1e9)
+    lines.add(from_text(names[0]), ())
+    assert capsys.readouterr().out == ""
+    monkeypatch.setattr(survey, "_TOGETHER_SECONDS", -1.0)
+    lines.add(from_text(names[1]), ())
+    told = capsys.readouterr().out.splitlines()
+    assert [json.loads(line)["domain"] for line in told] == list(names)
+    lines.tell()
+    assert capsys.readouterr().out == ""

@@ -1,0 +1,79 @@
+import asyncio
+
+import pytest
+from aiohttp import StreamReader
+from aiohttp.base_protocol import BaseProtocol
+from support.servers.fake_resolver import fake_resolver
+
+from rrdns.features.audit import mta_sts_lookup as policies
+from rrdns.features.audit.mta_sts_lookup import parse_policy
+from rrdns.features.audit.observed import StsPolicy
+from rrdns.model.names import from_text
+from rrdns.survey.asker import Asker
+
+
+@pytest.mark.parametrize(
+    ("text", "policy"),
+    [
+        (
+            "mode: enforce\r\nversion: STSv1 \r\nmx: MX1.example.com.\r\nmx: *.example.net\r\n"
+            "max_age: 0\r\nmode: none\r\n",
+            StsPolicy("enforce", ("mx1.example.com", "*.example.net")),
+        ),
+        ("version: STSv1\nmode: none\nmax_age: 86400\n", StsPolicy("none", ())),
+        ("version: STSv1\nmode: enforce\nmax_age: 86400\n", None),
+        ("version: STSv1\nmode: enforce\nmx: a.test\n", None),
+        ("version: STSv1\nmode: strict\nmx: a.test\nmax_age: 1\n", None),
+        ("version: STSv2\nmode: none\nmax_age: 1\n", None),
+        ("<html>\nmx: a\n", None),
+        ("", None),
+    ],
+)
+def test_a_policy_file_is_read(text: str, policy: StsPolicy | None) -> None:
+    assert parse_policy(text) == policy
+
+
+async def _received(*pieces: bytes) -> str | None:
+    loop = asyncio.get_running_loop()
+    protocol = BaseProtocol(loop)
+    protocol.connection_made(asyncio.Transport())
+    stream = StreamReader(protocol, 1 << 16, loop=loop)
+    reading = asyncio.create_task(policies._text(stream))
+    for piece in pieces:
+        # Each piece is read before the next one comes.
+        await asyncio.sleep(0)
+        stream.feed_data(piece)
+        await asyncio.sleep(0)
+    stream.feed_eof()
+    return await reading
+
+
+async def test_a_policy_may_come_in_pieces_and_has_an_end() -> None:
+    assert await _received(b"version: STSv1\nmx: a\n", b"mx: b\n") == (
+        "version: STSv1\nmx: a\nmx: b\n"
+    )
+    assert await _received(*[b"x" * 1000] * 66) is None
+
+
+@pytest.mark.parametrize(
+    ("records", "counts"),
+    [
+        (["v=STSv1; id=2026;"], True),
+        (["v=STSv1 ;id=2026", "site=1"], True),
+        (["v=STSv1; x=y; id=2026"], True),
+        (["v=STSv1; id=2026-12-24"], False),
+        (["v=STSv1;"], False),
+        (["v=STSv2; id=1"], False),
+        (["v=STSv1; id=1;", "v=STSv1; id=2;"], False),
+    ],
+)
+async def test_senders_look_for_a_policy_that_is_announced_once(monkeypatch, records, counts):
+    async def fetch(_, host):
+        assert host == "mta-sts.shop.test"
+        return "version: STSv1\nmode: none\nmax_age: 1\n"
+
+    monkeypatch.setattr(policies.Policies, "_fetch", fetch)
+    lines = [f'_mta-sts.shop.test. 60 TXT "{each}"' for each in records]
+    with fake_resolver(*lines) as resolver:
+        found = await policies.Policies(Asker(resolver.endpoint, 1000)).find(from_text("shop.test"))
+    assert found == (StsPolicy("none", ()) if counts else None)

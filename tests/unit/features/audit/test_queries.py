@@ -1,0 +1,99 @@
+"""One look at a domain, through a resolver on loopback."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+import pytest
+from support.servers.fake_resolver import FakeResolver, fake_resolver
+
+from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.observed import Observed, Outcome
+from rrdns.features.audit.queries import Looker, parent_of
+from rrdns.model.names import ROOT, Name, from_text
+from rrdns.model.rrtypes import MX, NOERROR
+from rrdns.survey.asker import Asker
+from rrdns.survey.replies import Record, Reply
+
+MX1 = from_text("mx1.example.com.")
+EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
+DOMAIN = from_text("shop.test.")
+
+
+@asynccontextmanager
+async def _looker(resolver: FakeResolver) -> AsyncIterator[Looker]:
+    looker = Looker(Asker(resolver.endpoint, 10_000))
+    try:
+        yield looker
+    finally:
+        await looker.close()
+
+
+async def _look(*records: str) -> Observed:
+    with fake_resolver(*records) as resolver:
+        async with _looker(resolver) as looker:
+            return await looker.look(DOMAIN, EXPECTED)
+
+
+async def test_mx_records_and_their_ttl() -> None:
+    seen = await _look("shop.test. 300 MX 10 mx1.example.com.")
+    assert (seen.outcome, seen.mx, seen.mx_ttl_seconds) == (Outcome.FOUND, EXPECTED.mx, 300)
+    assert (seen.aliases, seen.spf, seen.sts) == ({}, None, None)
+
+
+async def test_a_long_ttl_is_asked_of_the_domains_own_server(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    mx = Record(DOMAIN, MX, 172_800, b"\0\x0a" + MX1)
+    asked = []
+
+    async def answer(_: Asker, address: str, name: Name, rrtype: int) -> Reply:
+        asked.append((address, name, rrtype))
+        return Reply(NOERROR, [mx], [])
+
+    monkeypatch.setattr(Asker, "ask_server", answer)
+    records = ("shop.test. 60 NS ns.shop.test.", "ns.shop.test. 60 A 127.0.0.9")
+    # The resolver has had the records for some hours, and tells no more than a day.
+    seen = await _look("shop.test. 70000 MX 10 mx1.example.com.", *records)
+    assert seen.mx_ttl_seconds == 172_800
+    assert asked == [("127.0.0.9", DOMAIN, MX)]
+    seen = await _look("shop.test. 14400 MX 10 mx1.example.com.", *records)
+    assert seen.mx_ttl_seconds == 14_400
+
+
+async def test_a_domain_without_mx_and_one_that_is_gone() -> None:
+    seen = await _look()
+    assert (seen.outcome, seen.has_address) == (Outcome.NO_DATA, False)
+    assert (await _look("shop.test. 300 A 192.0.2.80")).has_address
+    with fake_resolver() as resolver:
+        resolver.missing.add("shop.test.")
+        async with _looker(resolver) as looker:
+            assert (await looker.look(DOMAIN, EXPECTED)).outcome is Outcome.NO_NAME
+        resolver.missing.clear()
+        resolver.failing.add("shop.test.")
+        async with _looker(resolver) as looker:
+            assert (await looker.look(DOMAIN, EXPECTED)).failure == "SERVFAIL"
+
+
+async def test_an_exchange_that_is_an_alias_is_told_with_its_end() -> None:
+    seen = await _look(
+        "shop.test. 300 MX 10 a.shop.test.", "a.shop.test. 300 CNAME mx1.example.com."
+    )
+    assert seen.aliases == {from_text("a.shop.test."): MX1}
+
+
+async def test_an_exchange_with_an_address_of_ours_leads_to_us():
+    records = "shop.test. 9 MX 5 a.shop.test.", "a.shop.test. 9 A 192.0.2.9"
+    with fake_resolver(*records) as resolver:
+        async with _looker(resolver) as looker:
+            ours = replace(EXPECTED, addresses={bytes([192, 0, 2, 9]): MX1})
+            assert (await looker.look(DOMAIN, ours)).aliases == {from_text("a.shop.test."): MX1}
+            assert (await looker.look(DOMAIN, EXPECTED)).aliases == {}
+        resolver.missing.add("a.shop.test.")
+        async with _looker(resolver) as looker:
+            assert (await looker.look(DOMAIN, ours)).aliases == {from_text("a.shop.test."): ROOT}
+
+
+def test_parents() -> None:
+    assert parent_of(DOMAIN) == from_text("test.")
+    assert parent_of(from_text("test.")) == parent_of(ROOT) == ROOT

@@ -1,0 +1,124 @@
+"""Audits in the background: a real process asks a resolver on loopback."""
+
+import sys
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from support.servers.fake_resolver import fake_resolver
+from support.waiting import until
+
+from rrdns.features.audit import service as audit_module
+from rrdns.features.audit.service import Audits
+from rrdns.features.audit.store import AuditFile
+from rrdns.model.settings import AuditSettings, Config
+from rrdns.service.publisher import Publisher
+from rrdns.sources.files import load
+
+CONFIGURATION = """\
+nodes: {server1: {primary: 192.0.2.11}}
+zones:
+  example.com:
+    nameservers: {ns1: 198.51.100.53}
+    hosts: {mx1: {role: primary}}
+profiles: {default: {nameservers: [ns1.example.com.], mx: [10 mx1.example.com.]}}
+domains:
+  - {profile: default, names: [customer.test, slow.test, known.test]}
+  # Its zone has not come yet.
+  - {profile: default, names: [waiting.test], primaries: [{address: 127.0.0.1}]}
+audit: {file: more.txt}
+"""
+# As a server starts it, but with a share of the cores where other tests keep them busy.
+SURVEY = """\
+import os, sys
+os.nice = os.sched_setscheduler = lambda *_: None
+from rrdns.features.audit.__main__ import main
+sys.exit(main())
+"""
+RECORDS = [
+    "customer.test. 3600 MX 10 mx1.example.com.",
+    "slow.test. 200000 MX 10 mx1.example.com.",
+    "known.test. 200000 MX 10 mx1.example.com.",
+    "more.test. 200000 MX 10 mx1.example.com.",
+    "waiting.test. 3600 MX 10 mx1.example.com.",
+]
+
+
+@pytest.fixture
+def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Config:
+    monkeypatch.setattr(audit_module, "_FIRST_SECONDS", 0.0)
+    assert audit_module._SURVEY[1:] == ("-P", "-m", "rrdns.features.audit")
+    monkeypatch.setattr(audit_module, "_SURVEY", (sys.executable, "-c", SURVEY))
+    terms = audit_module._terms
+    monkeypatch.setattr(
+        audit_module, "_terms", lambda *asked: replace(terms(*asked), second_look_seconds=0.0)
+    )
+    (tmp_path / "rrdns.yaml").write_text(CONFIGURATION)
+    (tmp_path / "more.txt").write_text("more.test\na..b\n")
+    (tmp_path / "audit-exceptions.txt").write_text("known.test ttl\n")
+    return load(tmp_path / "rrdns.yaml").config
+
+
+def _with(config: Config, **settings: object) -> Config:
+    audit: AuditSettings = replace(config.audit, queries_per_second=1000, **settings)  # type: ignore[arg-type]
+    return replace(config, audit=audit)
+
+
+async def test_all_domains_are_audited_once_there_is_a_resolver(
+    config: Config, tmp_path: Path
+) -> None:
+    part = Audits(Publisher(config), lambda: AuditFile(tmp_path))
+    async with AsyncExitStack() as stack:
+        await part.start(stack)
+        assert not part.audit.wanted
+        with fake_resolver(*RECORDS) as resolver:
+            part.adopt(_with(config, resolver=resolver.endpoint))
+            await until(lambda: part.audit.report is not None, "the first audit")
+        report = part.audit.report
+        assert report is not None
+        assert (report.domains, report.domains_with_findings) == (5, 2)
+        assert [each["domain"] for each in report.entries] == ["more.test", "slow.test"]
+        assert report.counts == {"ttl": 2}
+    assert AuditFile(tmp_path).load() == report
+
+
+async def test_a_restart_shows_the_last_audit_and_waits_for_the_next(
+    config: Config, tmp_path: Path
+) -> None:
+    with fake_resolver(*RECORDS) as resolver:
+        config = _with(config, resolver=resolver.endpoint)
+        for _ in range(2):
+            part = Audits(Publisher(config), lambda: AuditFile(tmp_path))
+            async with AsyncExitStack() as stack:
+                await part.start(stack)
+                await until(lambda part=part: part.audit.report is not None, "an audit")  # type: ignore[misc]
+        assert resolver.asked["customer.test."] == 3  # MX, TXT, and DS or NS of one audit
+
+
+async def test_a_resolver_that_is_away_costs_the_audit_alone(
+    config: Config, caplog: pytest.LogCaptureFixture
+) -> None:
+    with fake_resolver() as resolver:
+        gone = resolver.endpoint
+    part = Audits(Publisher(_with(config, resolver=gone)), lambda: None)
+    async with AsyncExitStack() as stack:
+        await part.start(stack)
+        await until(lambda: "event=audit_failed status=2" in caplog.text, "a failed audit")
+        assert part.audit.report is None
+
+
+async def test_what_breaks_an_audit_is_told_and_ends_it_alone(
+    config: Config, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with fake_resolver(*RECORDS) as resolver:
+        part = Audits(Publisher(_with(config, resolver=resolver.endpoint)), lambda: None)
+        subjects = part._subjects
+        monkeypatch.setattr(part, "_subjects", lambda: 1 / 0)
+        monkeypatch.setattr(audit_module, "_RETRY_SECONDS", 0.0)
+        async with AsyncExitStack() as stack:
+            await part.start(stack)
+            await until(lambda: "ZeroDivisionError" in caplog.text, "a failed audit")
+            assert part.audit.report is None
+            monkeypatch.setattr(part, "_subjects", subjects)
+            await until(lambda: part.audit.report is not None, "the next audit")

@@ -1,0 +1,24 @@
+from pathlib import Path
+
+import pytest
+
+from rrdns.features.audit.report import Report
+from rrdns.features.audit.store import AuditFile
+
+REPORT = Report(1.0, 2.0, 10, 1, {"gone": 1}, [{"domain": "a.test", "findings": []}])
+
+
+def test_the_last_audit_survives(tmp_path: Path) -> None:
+    file = AuditFile(tmp_path)
+    assert file.load() is None
+    file.save(REPORT)
+    assert AuditFile(tmp_path).load() == REPORT
+
+
+@pytest.mark.parametrize("content", ["", "[]", "{}", '{"format": 2}', '{"format": 1, "odd": 2}'])
+def test_a_broken_file_is_told_and_left_out(
+    tmp_path: Path, content: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    (tmp_path / "audit.json").write_text(content)
+    assert AuditFile(tmp_path).load() is None
+    assert "event=restore_failed" in caplog.text

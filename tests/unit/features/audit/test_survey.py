@@ -1,0 +1,106 @@
+"""Surveys against a resolver on loopback."""
+
+import time
+
+import dns.message
+import dns.rrset
+import pytest
+from support.servers.fake_resolver import FakeResolver, fake_resolver
+
+from rrdns.features.audit.codes import Finding
+from rrdns.features.audit.expected import Exchange, Expected
+from rrdns.features.audit.survey import Subject, Terms, survey
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.survey import asker
+from rrdns.survey.asker import CannotAskError
+
+MX1 = from_text("mx1.example.com.")
+EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
+
+
+async def _codes(
+    resolver: FakeResolver, *names: str, rate: float = 10_000, again: float = 0.0
+) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {}
+
+    def note(domain: Name, findings: tuple[Finding, ...]) -> None:
+        found[to_text(domain)] = {str(finding.code) for finding in findings}
+
+    subjects = [Subject(from_text(name), EXPECTED) for name in names]
+    terms = Terms(resolver.endpoint, rate, None, again)
+    asked = await survey(subjects, terms, note)
+    assert asked == sum(resolver.asked.values())
+    return found
+
+
+async def test_what_is_bad_twice_is_reported() -> None:
+    with fake_resolver("good.test. 3600 MX 10 mx1.example.com.") as resolver:
+        resolver.missing.add("gone.test.")
+        assert await _codes(resolver, "good.test.", "gone.test.", "web.test.") == {
+            "good.test.": set(),
+            "gone.test.": {"gone"},
+            "web.test.": {"no-mx"},
+        }
+
+
+async def test_what_is_well_a_moment_later_is_not_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    with fake_resolver("moving.test. 3600 MX 10 mx1.example.com.") as resolver:
+        resolver.missing.add("moving.test.")
+        reply = resolver._reply
+
+        def once(*words: object) -> object:
+            answered = reply(*words)  # type: ignore[arg-type]
+            resolver.missing.clear()
+            return answered
+
+        monkeypatch.setattr(resolver, "_reply", once)
+        assert await _codes(resolver, "moving.test.") == {"moving.test.": set()}
+
+
+async def test_a_remark_is_looked_at_again_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    data = ("IN", "MX", "10 mx1.example.com.")
+    with fake_resolver(f"slow.test. 200000 {' '.join(data[1:])}") as resolver:
+        reply = resolver._reply
+
+        def once(query: dns.message.Message, name: str) -> dns.message.Message:
+            answered = reply(query, name)
+            resolver._records = [dns.rrset.from_text("slow.test.", 3600, *data)]
+            return answered
+
+        monkeypatch.setattr(resolver, "_reply", once)
+        assert await _codes(resolver, "slow.test.") == {"slow.test.": set()}
+
+
+async def test_an_alias_is_followed() -> None:
+    with fake_resolver(
+        "alias.test. 3600 MX 10 mail.alias.test.", "mail.alias.test. 60 CNAME mx1.example.com."
+    ) as resolver:
+        assert await _codes(resolver, "alias.test.") == {"alias.test.": {"mx-alias"}}
+
+
+async def test_questions_keep_the_rate() -> None:
+    records = [f"d{number}.test. 3600 MX 10 mx1.example.com." for number in range(20)]
+    with fake_resolver(*records) as resolver:
+        started = time.monotonic()
+        await _codes(resolver, *(record.split()[0] for record in records), rate=100)
+        # The first one is free. A slow machine takes longer, never less.
+        assert time.monotonic() - started >= (sum(resolver.asked.values()) - 1) / 100
+
+
+async def test_a_silent_domain_is_unanswered_while_the_resolver_lives(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(asker, "_TIMEOUT_SECONDS", 0.2)
+    with fake_resolver() as resolver:
+        resolver.silent.add("silent.test.")
+        assert await _codes(resolver, "silent.test.") == {"silent.test.": {"unanswered"}}
+
+
+async def test_a_silent_resolver_says_nothing_about_domains(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(asker, "_TIMEOUT_SECONDS", 0.2)
+    with fake_resolver() as resolver:
+        resolver.silent |= {".", "silent.test."}
+        with pytest.raises(CannotAskError, match="does not answer: name another one"):
+            await _codes(resolver, "silent.test.")
