@@ -6,7 +6,6 @@ from collections.abc import Collection, Mapping
 from dataclasses import field
 
 from rrdns.config.advice import advise
-from rrdns.config.cluster import cluster_settings
 from rrdns.config.dnssec import lint_signatures, read_settings, still_signed
 from rrdns.config.hostnames import absolute, check_hostname
 from rrdns.config.hosts import HostMaker
@@ -35,6 +34,7 @@ from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.audit.config import audit_settings
+from rrdns.features.cluster.config import cluster_settings
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem

@@ -10,7 +10,6 @@ from functools import cache
 from typing import Annotated, Any, ClassVar
 
 from rrdns.config import hostnames, scalars
-from rrdns.config.cluster import ClusterModel
 from rrdns.config.fields import (
     Addresses,
     Count,
@@ -45,6 +44,7 @@ from rrdns.config.transferschema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.config.wholezones.overlay import MX_OF_APEX, PARTS, RECORDS
 from rrdns.features.alerts.config import AlertsModel
 from rrdns.features.audit.config import AuditModel
+from rrdns.features.cluster.config import ClusterModel
 from rrdns.model import settings
 from rrdns.model.hosts import Host, MinHealthy, Policy
 from rrdns.model.settings import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY, Endpoint

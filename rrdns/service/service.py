@@ -18,6 +18,8 @@ from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
 from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
+from rrdns.features.cluster.service import ClusterMember
+from rrdns.features.cluster.store import SharedOverridesFile
 from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
@@ -32,7 +34,6 @@ from rrdns.service import primaries, serials
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
-from rrdns.service.cluster import ClusterMember
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.descriptors import Descriptors
 from rrdns.service.digest import SharedDigest
@@ -61,7 +62,6 @@ from rrdns.sources.files import Loaded
 from rrdns.store.lists import ListFiles
 from rrdns.store.others import OthersFile
 from rrdns.store.overrides import OverrideFile
-from rrdns.store.sharedoverrides import SharedOverridesFile
 from rrdns.store.verdicts import VerdictFile
 from rrdns.web.view import Reloaded, View
 

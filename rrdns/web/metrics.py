@@ -8,9 +8,10 @@ from collections.abc import Callable
 
 from rrdns import __version__
 from rrdns.features.audit import web as audit
+from rrdns.features.cluster import web as cluster
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
-from rrdns.web import cluster, others
+from rrdns.web import others
 from rrdns.web.certificates import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
 from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, single

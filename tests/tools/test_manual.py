@@ -12,8 +12,9 @@ import pytest
 from click.testing import CliRunner
 
 from rrdns.cli import VERBS, cli
-from rrdns.config import cluster, schema, transferschema
+from rrdns.config import schema, transferschema
 from rrdns.config.models import Model
+from rrdns.features.cluster import config as cluster
 from rrdns.sources import command, kinds, sql, url
 from tools.manual import ROOT, pages
 

@@ -27,7 +27,7 @@ CLOCKS = frozenset({"now", "utcnow", "today"})
 
 # library -> the places that may import it
 OWNERS = {
-    "aetcd": ("cluster.etcd",),
+    "aetcd": ("features.cluster.etcd",),
     "aiohttp": (
         "features.alerts.channels",
         "sources.url",
@@ -38,7 +38,7 @@ OWNERS = {
     "click": ("cli", "demo"),
     "dns": ("dns.anyrdata", "survey"),
     "dnslib": ("dns.message",),
-    "grpc": ("cluster.etcd",),
+    "grpc": ("features.cluster.etcd",),
     "h11": ("web.connections",),
     "idna": ("config",),
     "prometheus_client": ("web",),

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from rrdns.features.cluster.override_records import Records, decode_all, encode_all, place_of
 from rrdns.selection.overrides import Place, place_text
-from rrdns.selection.sharedoverrides import Records, decode_all, encode_all, place_of
 from rrdns.store.jsonfiles import restored, write_json
 
 

@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.health.quorum import (
+from rrdns.features.cluster.quorum import (
     decide,
     disagreement,
     is_doubted,

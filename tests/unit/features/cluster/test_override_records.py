@@ -3,8 +3,7 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.model.targets import Override, Verdict
-from rrdns.selection.sharedoverrides import (
+from rrdns.features.cluster.override_records import (
     Record,
     decode,
     decode_all,
@@ -16,6 +15,7 @@ from rrdns.selection.sharedoverrides import (
     refreshed,
     settle,
 )
+from rrdns.model.targets import Override, Verdict
 
 NOW = 1_764_000_000.0
 HERE, THERE = ("server1", None), ("server2", "primary")

@@ -13,17 +13,17 @@ import time
 import uuid
 from collections.abc import Mapping, Sequence
 
-from rrdns.cluster.ballot import Ballot
-from rrdns.cluster.etcd import Etcd, EtcdError, Event, Item, connect
-from rrdns.cluster.keys import Keys, Member, read_target, write_member
-from rrdns.cluster.listener import Listener
-from rrdns.cluster.overrides import SharedOverrides
-from rrdns.cluster.pool import Pool
-from rrdns.health.quorum import Votes
+from rrdns.features.cluster.ballot import Ballot
+from rrdns.features.cluster.etcd import Etcd, EtcdError, Event, Item, connect
+from rrdns.features.cluster.keys import Keys, Member, read_target, write_member
+from rrdns.features.cluster.listener import Listener
+from rrdns.features.cluster.override_records import Records, encode
+from rrdns.features.cluster.overrides import SharedOverrides
+from rrdns.features.cluster.pool import Pool
+from rrdns.features.cluster.quorum import Votes
 from rrdns.model.settings import ClusterSettings
 from rrdns.model.targets import TargetKey
 from rrdns.selection.overrides import place_text
-from rrdns.selection.sharedoverrides import Records, encode
 
 _log = logging.getLogger("rrdns.cluster")
 

@@ -11,18 +11,18 @@ import pytest
 from support.waiting import until
 from support.worlds.tables import CONFIGURATION, configure
 
-from rrdns.cluster import membership as module
-from rrdns.cluster.membership import Membership
+from rrdns.features.cluster import membership as module
+from rrdns.features.cluster.membership import Membership
+from rrdns.features.cluster.override_records import Record
+from rrdns.features.cluster.service import ClusterMember
+from rrdns.features.cluster.store import SharedOverridesFile
 from rrdns.model.settings import Config
 from rrdns.model.targets import Health, Verdict
 from rrdns.selection.overrides import OverrideRequest
-from rrdns.selection.sharedoverrides import Record
 from rrdns.service.checks import NodeChecks
-from rrdns.service.cluster import ClusterMember
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
-from rrdns.store.sharedoverrides import SharedOverridesFile
 
 CLUSTER = 'cluster: {etcd: {endpoints: ["http://127.0.0.1:1"]}, name: ns1}\n'
 

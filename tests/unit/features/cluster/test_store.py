@@ -2,9 +2,9 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.features.cluster.override_records import Record
+from rrdns.features.cluster.store import NOTHING, KeptOverrides, SharedOverridesFile
 from rrdns.model.targets import Verdict
-from rrdns.selection.sharedoverrides import Record
-from rrdns.store.sharedoverrides import NOTHING, KeptOverrides, SharedOverridesFile
 
 KEPT = KeptOverrides(
     {("server1", None): Record(None, 5.0, "ns1")},

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 from support.servers.etcd import EtcdServer
 
-from rrdns.cluster.etcd import EtcdError, Item, connect
+from rrdns.features.cluster.etcd import EtcdError, Item, connect
 from rrdns.model.settings import EtcdSettings
 
 

@@ -1,8 +1,8 @@
 """Members and votes follow the keys of etcd."""
 
-from rrdns.cluster.etcd import Item
-from rrdns.cluster.keys import Member, target_text, write_member
-from rrdns.cluster.pool import Pool
+from rrdns.features.cluster.etcd import Item
+from rrdns.features.cluster.keys import Member, target_text, write_member
+from rrdns.features.cluster.pool import Pool
 from rrdns.model.targets import Check, TargetKey, Verdict
 
 TARGET = TargetKey("192.0.2.1", 25, Check.EHLO)

@@ -12,26 +12,26 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from rrdns import __version__
-from rrdns.health.quorum import is_doubted, pooled, pooled_damping, vote
+from rrdns.features.cluster.override_records import Record, implied, record, refreshed
+from rrdns.features.cluster.quorum import is_doubted, pooled, pooled_damping, vote
+from rrdns.features.cluster.store import NOTHING, KeptOverrides, SharedOverridesFile
 from rrdns.health.sight import Light, Sight, look
 from rrdns.health.state import TargetState
 from rrdns.model.conditions import Conditions
 from rrdns.model.settings import ClusterSettings, Config
 from rrdns.model.targets import Health, Quorum, TargetKey
 from rrdns.selection.overrides import Change, Place
-from rrdns.selection.sharedoverrides import Record, implied, record, refreshed
 from rrdns.service.checks import NodeChecks
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
-from rrdns.store.sharedoverrides import NOTHING, KeptOverrides, SharedOverridesFile
 from rrdns.web.view import Cluster, utc
 
 if TYPE_CHECKING:
-    from rrdns.cluster.membership import Membership
-    from rrdns.cluster.overrides import SharedOverrides
+    from rrdns.features.cluster.membership import Membership
+    from rrdns.features.cluster.overrides import SharedOverrides
 
 _log = logging.getLogger("rrdns.cluster")
 
@@ -98,7 +98,7 @@ class ClusterMember(Part):
             return
         try:
             # Those who use no cluster need not install its libraries.
-            from rrdns.cluster.membership import Membership
+            from rrdns.features.cluster.membership import Membership
         except ImportError as error:
             _log.error(
                 "event=cluster_unusable: the client of etcd is missing (%s): run make install with"

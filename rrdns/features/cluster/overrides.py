@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Mapping
 
-from rrdns.cluster.etcd import Item
+from rrdns.features.cluster.etcd import Item
+from rrdns.features.cluster.override_records import Record, Records, decode, place_of, settle
 from rrdns.selection.overrides import Place
-from rrdns.selection.sharedoverrides import Record, Records, decode, place_of, settle
 
 
 class SharedOverrides:

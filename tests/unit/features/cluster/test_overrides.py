@@ -1,9 +1,9 @@
 """The orders that this server knows, beside those that etcd has."""
 
-from rrdns.cluster.etcd import Item
-from rrdns.cluster.overrides import SharedOverrides
+from rrdns.features.cluster.etcd import Item
+from rrdns.features.cluster.override_records import Record, encode, place_of
+from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.model.targets import Verdict
-from rrdns.selection.sharedoverrides import Record, encode, place_of
 
 ONE = place_of("server1")
 assert ONE is not None

@@ -3,8 +3,8 @@
 import time
 from collections.abc import Mapping
 
-from rrdns.cluster.etcd import Item
-from rrdns.cluster.keys import Member, read_member, read_target, read_verdict
+from rrdns.features.cluster.etcd import Item
+from rrdns.features.cluster.keys import Member, read_member, read_target, read_verdict
 from rrdns.model.targets import TargetKey, Verdict
 
 _MOST_DIGITS = 20

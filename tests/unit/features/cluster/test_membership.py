@@ -12,13 +12,13 @@ import pytest
 from support.servers.etcd import EtcdServer
 from support.waiting import until
 
-from rrdns.cluster.etcd import Etcd, EtcdError, connect
-from rrdns.cluster.keys import Member, write_member
-from rrdns.cluster.membership import Membership
+from rrdns.features.cluster.etcd import Etcd, EtcdError, connect
+from rrdns.features.cluster.keys import Member, write_member
+from rrdns.features.cluster.membership import Membership
+from rrdns.features.cluster.override_records import Record
 from rrdns.model.settings import ClusterSettings, EtcdSettings
 from rrdns.model.targets import Check, TargetKey, Verdict
 from rrdns.selection.overrides import Place
-from rrdns.selection.sharedoverrides import Record
 
 TARGET = TargetKey("192.0.2.11", 25, Check.EHLO)
 OTHER = TargetKey("192.0.2.12", 25, Check.EHLO)
@@ -224,7 +224,7 @@ async def test_a_password_before_and_after_etcd_asks_for_it(
     guarded: EtcdServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """In the order of docs/cluster.md; a token that ended makes no connection anew."""
-    monkeypatch.setattr("rrdns.cluster.etcd.DEADLINE_SECONDS", 60.0)
+    monkeypatch.setattr("rrdns.features.cluster.etcd.DEADLINE_SECONDS", 60.0)
     (tmp_path / "password").write_text("secret\n")
     settings = EtcdSettings(
         (guarded.endpoint,), username="rrdns", password_file=f"{tmp_path}/password"

@@ -2,9 +2,9 @@
 
 from typing import Protocol
 
+from rrdns.features.cluster.override_records import Record
 from rrdns.model.targets import TargetKey
 from rrdns.selection.overrides import Place
-from rrdns.selection.sharedoverrides import Record
 
 
 class Listener(Protocol):

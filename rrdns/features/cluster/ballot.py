@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Mapping
 
-from rrdns.cluster.etcd import Etcd
-from rrdns.cluster.keys import Keys, target_text
+from rrdns.features.cluster.etcd import Etcd
+from rrdns.features.cluster.keys import Keys, target_text
 from rrdns.model.targets import TargetKey, Verdict
 
 _MOST_TOLD = _MOST_DAMPED = 10_000

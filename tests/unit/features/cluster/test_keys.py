@@ -1,6 +1,6 @@
 import pytest
 
-from rrdns.cluster.keys import (
+from rrdns.features.cluster.keys import (
     Keys,
     Member,
     read_member,

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from rrdns.health.quorum import disagreement
+from rrdns.features.cluster.quorum import disagreement
 from rrdns.web.family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import Cluster
 

@@ -10,17 +10,17 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from rrdns.cluster import membership
-from rrdns.cluster.keys import Member
-from rrdns.cluster.overrides import SharedOverrides
-from rrdns.cluster.pool import Pool
-from rrdns.health.quorum import Votes
+from rrdns.features.cluster import membership
+from rrdns.features.cluster.keys import Member
+from rrdns.features.cluster.overrides import SharedOverrides
+from rrdns.features.cluster.pool import Pool
+from rrdns.features.cluster.quorum import Votes
+from rrdns.features.cluster.service import ClusterMember
 from rrdns.health.state import TargetState, step
 from rrdns.model.settings import ClusterSettings
 from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, TargetKey, Verdict
 from rrdns.prober.messages import Report
 from rrdns.service.checks import NodeChecks
-from rrdns.service.cluster import ClusterMember
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher

@@ -5,11 +5,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from rrdns.cluster.etcd import Item
-from rrdns.cluster.overrides import SharedOverrides
+from rrdns.features.cluster.etcd import Item
+from rrdns.features.cluster.override_records import Record, decode, encode, place_of
+from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.model.targets import Verdict
 from rrdns.selection.overrides import Place
-from rrdns.selection.sharedoverrides import Record, decode, encode, place_of
 
 PLACE = place_of("server1")
 assert PLACE is not None

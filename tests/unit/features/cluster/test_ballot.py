@@ -4,9 +4,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from rrdns.cluster.ballot import Ballot
-from rrdns.cluster.etcd import EtcdError
-from rrdns.cluster.keys import Keys
+from rrdns.features.cluster.ballot import Ballot
+from rrdns.features.cluster.etcd import EtcdError
+from rrdns.features.cluster.keys import Keys
 from rrdns.model.targets import Check, TargetKey, Verdict
 
 ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))

@@ -1,1 +1,0 @@
-"""Several servers as one: votes, overrides and wake-ups over etcd. Imported only where used."""
