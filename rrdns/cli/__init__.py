@@ -49,7 +49,7 @@ VERBS = {
     "reload": ("cli.status", "reload", "Make the running server read its configuration again."),
     "dnssec": ("cli.dnssec", "dnssec", "Signed zones: state, DS records, new keys."),
     "acme": ("features.acme.cli", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
-    "tlsa": ("cli.tlsa", "tlsa", "Compare TLSA records with the nodes' certificates."),
+    "tlsa": ("features.dane.cli", "tlsa", "Compare TLSA records with the nodes' certificates."),
     "records": ("cli.records", "records", "Print the MX records to hand to a customer."),
     "audit": (
         "features.audit.cli",

@@ -7,7 +7,7 @@ from rrdns.config.hostnames import check_hostname, from_key, prefix, to_ascii
 from rrdns.config.nodes import Targets
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import HostModel
-from rrdns.config.tlsa import TlsaReader
+from rrdns.features.dane.config import TlsaReader
 from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Node
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.nearnames import near_names

@@ -26,7 +26,6 @@ from rrdns.config.secrets import read_secrets
 from rrdns.config.servernames import name_targets
 from rrdns.config.shape import Checked
 from rrdns.config.sources import SourceFile
-from rrdns.config.tlsa import CertificateFile, KeyDigest, TlsaReader
 from rrdns.config.transfers import lint_transfers, read_keys, read_transfers
 from rrdns.config.wholezones.readings import Earlier, FindFiles
 from rrdns.config.wholezones.wholezones import read_whole_zones
@@ -35,6 +34,7 @@ from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.audit.config import audit_settings
 from rrdns.features.cluster.config import cluster_settings
+from rrdns.features.dane.config import CertificateFile, KeyDigest, TlsaReader
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem

@@ -11,7 +11,7 @@ from rrdns.config.records import RdataParser, RecordReader, Rrsets, refuse_signi
 from rrdns.config.recordvalues import Apex, presentation
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import ProfileModel, SoaModel, ZoneModel
-from rrdns.config.tlsa import PREFIX
+from rrdns.features.dane.config import PREFIX
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host

@@ -139,7 +139,7 @@ def _compare_tlsa(
     if not target.tlsa:
         return result
     # Imported late, as TLS itself is: the first probe has loaded the libraries.
-    from rrdns.smtp.dane import fitting
+    from rrdns.features.dane.matching import fitting
 
     matches = tuple(
         TlsaRecords(host, fitting(records, connections[host].chain, host, time.time()))

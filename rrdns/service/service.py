@@ -20,6 +20,7 @@ from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.features.cluster.store import SharedOverridesFile
+from rrdns.features.dane.service import TlsaAges
 from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
@@ -56,7 +57,6 @@ from rrdns.service.serials import ZoneSerials
 from rrdns.service.signing import Signing
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.service.tlsa import TlsaAges
 from rrdns.service.zonecache import ZoneCache
 from rrdns.sources.files import Loaded
 from rrdns.store.lists import ListFiles

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from rrdns import __version__
 from rrdns.features.audit import web as audit
 from rrdns.features.cluster import web as cluster
+from rrdns.features.dane.web import TLSA_FAMILIES
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
 from rrdns.web import others
@@ -19,7 +20,6 @@ from rrdns.web.secondaries import FAMILIES as SECONDARIES
 from rrdns.web.signedzones import SIGNED_FAMILIES
 from rrdns.web.sourcemetrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
-from rrdns.web.tlsa import TLSA_FAMILIES
 from rrdns.web.view import Use, exceptions, is_flapping, selections
 
 # These series start at 0. Those of the rarer reasons appear with their first failure.

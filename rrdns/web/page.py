@@ -13,9 +13,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from rrdns import __version__
+from rrdns.features.dane import web as tlsa
 from rrdns.health.history import SEGMENTS, History
 from rrdns.model.targets import Health, endpoint_text
-from rrdns.web import others, signedzones, tlsa
+from rrdns.web import others, signedzones
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import Headline, headline
 from rrdns.web.hosts import breakable, card

@@ -34,7 +34,7 @@ OWNERS = {
         "sources.webreply",
         "features.audit.mta_sts_lookup",
     ),
-    "cryptography": ("smtp.certificates", "smtp.dane", "dnssec"),
+    "cryptography": ("smtp.certificates", "features.dane.matching", "dnssec"),
     "click": ("cli", "demo"),
     "dns": ("dns.anyrdata", "survey"),
     "dnslib": ("dns.message",),

@@ -54,7 +54,7 @@ def test_a_new_key_waits_for_the_caches(
     said: str,
 ) -> None:
     entry = {"host": "mx1.example.com.", "record": OTHER, "since": 5000 - age}
-    monkeypatch.setattr("rrdns.cli.tlsa.time", SimpleNamespace(time=lambda: 5000))
+    monkeypatch.setattr("rrdns.features.dane.cli.time", SimpleNamespace(time=lambda: 5000))
     monkeypatch.setattr("rrdns.cli.client.find_server", lambda _: None)
     monkeypatch.setattr("rrdns.cli.client.fetch_status", lambda _: {"tlsa": [entry]})
     with peer_in_a_thread(secured()) as port:

@@ -9,12 +9,12 @@ import pytest
 from support.waiting import until
 from support.worlds.configurations import load_text
 
+from rrdns.features.dane.service import TlsaAges
+from rrdns.features.dane.store import TlsaFile
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.service.publisher import Publisher
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.service.tlsa import TlsaAges
-from rrdns.store.tlsa import TlsaFile
 
 MX1 = from_text("mx1.example.com.")
 

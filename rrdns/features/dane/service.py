@@ -4,13 +4,13 @@ import asyncio
 import time
 from contextlib import AsyncExitStack
 
+from rrdns.features.dane.store import Times, TlsaFile
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.store.saver import Saver
-from rrdns.store.tlsa import Times, TlsaFile
 
 
 class TlsaAges(Part):

@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from rrdns.smtp.dane import fitting
+from rrdns.features.dane.matching import fitting
 
 HOST = "mx1.example.com"
 NOW = datetime(2026, 12, 24, tzinfo=UTC)

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.features.dane.store import TlsaFile
 from rrdns.model.names import from_text
-from rrdns.store.tlsa import TlsaFile
 
 
 def test_times_are_kept_and_a_damaged_file_is_ignored(

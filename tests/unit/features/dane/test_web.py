@@ -6,9 +6,9 @@ import pytest
 from support.wire.metrics_page import samples
 from support.worlds.views import UNIX_NOW, host, make_view, member, state
 
+from rrdns.features.dane.web import table
 from rrdns.model.targets import Check, Dane, ProbeResult, Reason, TargetKey, TlsaRecords, Verdict
 from rrdns.web.status import status
-from rrdns.web.tlsa import table
 from rrdns.web.view import View
 
 OLD, NEW = b"\3\1\1old", b"\3\1\1new"

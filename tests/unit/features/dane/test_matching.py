@@ -7,7 +7,7 @@ import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from rrdns.smtp import dane
+from rrdns.features.dane import matching as dane
 
 CA = trustme.CA()
 OTHER = trustme.CA()
