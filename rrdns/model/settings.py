@@ -11,9 +11,9 @@ from functools import cached_property
 from typing import NamedTuple
 
 from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.mta_sts.model import MtaSts
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host, Node
-from rrdns.model.mtasts import MtaSts
 from rrdns.model.names import Name
 from rrdns.model.primaries import PrimarySettings
 from rrdns.model.sources import Source

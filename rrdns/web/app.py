@@ -10,12 +10,12 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from rrdns.features.audit import web as audit_module
+from rrdns.features.mta_sts.web import add_mta_sts_routes
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web import page
 from rrdns.web.domains import DomainBackend, add_domain_routes
 from rrdns.web.explain import explanation
 from rrdns.web.kept import KEPT_SECONDS, Kept
-from rrdns.web.mtasts import add_mta_sts_routes
 from rrdns.web.replies import Reply, error_reply, json_reply, text_reply, with_headers
 from rrdns.web.routes import Request, Routes
 from rrdns.web.signing import SignedZones, add_routes

@@ -8,7 +8,7 @@ import ipaddress
 import socket
 from collections.abc import Callable, Collection
 
-from rrdns.model.mtasts import PATH as MTA_STS_PATH
+from rrdns.features.mta_sts.model import PATH as MTA_STS_PATH
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Handler, Request
 

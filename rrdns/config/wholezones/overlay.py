@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import Final, TypeAlias
 
-from rrdns.model import mtasts
+from rrdns.features.mta_sts import model as mtasts
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Prefix, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, SOA

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from rrdns.model.mtasts import ANNOUNCEMENT
+from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.model.names import Name, is_below, prefix_to_text, to_text
 from rrdns.model.rrtypes import AAAA, CNAME, MX, NS, TXT, A
 from rrdns.model.zones import Zone

@@ -12,7 +12,7 @@ from typing import TypeAlias
 
 from rrdns.config.wholezones.filenames import plainly_named_after
 from rrdns.config.wholezones.overlay import MX_BELOW, NAMESERVERS, has_policy, over
-from rrdns.model import mtasts
+from rrdns.features.mta_sts import model as mtasts
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix
 from rrdns.model.packedzones import packed_origin, packed_set

@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import TypeAlias
 
 from rrdns.config.wholezones.plainzones import Cover
+from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.mtasts import ANNOUNCEMENT
 from rrdns.model.names import Name
 from rrdns.model.packedserials import say_the_same, serial_of
 from rrdns.model.packedzones import HEAD, origin_of, packed_origin, with_serial

@@ -9,7 +9,7 @@ from rrdns.config.wholezones.overlay import overlaid, remaining
 from rrdns.config.wholezones.ownermail import remarks
 from rrdns.config.wholezones.plainzones import cover_of
 from rrdns.config.wholezones.recover import change_of, under_changes
-from rrdns.model.mtasts import OWNERS
+from rrdns.features.mta_sts.model import OWNERS
 from rrdns.model.names import from_text
 from rrdns.model.packedzones import pack
 from rrdns.model.shards import Shards

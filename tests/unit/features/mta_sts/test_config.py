@@ -3,7 +3,7 @@
 import pytest
 from support.worlds.tables import configure
 
-from rrdns.config.mtasts import lost_names
+from rrdns.features.mta_sts.config import lost_names
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, TXT

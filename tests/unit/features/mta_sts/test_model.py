@@ -1,6 +1,6 @@
 from dataclasses import replace
 
-from rrdns.model.mtasts import MtaSts
+from rrdns.features.mta_sts.model import MtaSts
 from rrdns.model.names import from_text
 
 MX1, MX2 = from_text("mx1.example.com."), from_text("mx2.example.com.")

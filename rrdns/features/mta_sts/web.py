@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from rrdns.features.audit.input_files import read_domains
-from rrdns.model.mtasts import HOST, PATH, MtaSts
+from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
