@@ -35,7 +35,7 @@ VERBS = {
     "probe": ("cli.probe", "probe", "Probe a node's addresses once, as the server does."),
     "status": ("cli.status", "status", "Show what the running server knows and answers."),
     "compare": (
-        "cli.compare",
+        "features.peers.cli",
         "compare",
         "Compare the answers of the other name servers with those here.",
     ),

@@ -7,13 +7,13 @@ overrides to the answers.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 
+from rrdns.features.peers.model import OtherServer
 from rrdns.model.abridged import abridged
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Selection
 from rrdns.model.names import to_text
 from rrdns.model.nearnames import near_names
-from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Override, Verdict

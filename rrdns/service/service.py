@@ -21,7 +21,9 @@ from rrdns.features.audit.store import AuditFile
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.features.cluster.store import SharedOverridesFile
 from rrdns.features.dane.service import TlsaAges
-from rrdns.model.others import OtherServer
+from rrdns.features.peers.model import OtherServer
+from rrdns.features.peers.service import Others
+from rrdns.features.peers.store import OthersFile
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.hiring import Hired, hire_checker
@@ -42,7 +44,6 @@ from rrdns.service.domains import Domains
 from rrdns.service.leads import RecentLeads
 from rrdns.service.lists import DomainLists
 from rrdns.service.moment import view_of
-from rrdns.service.others import Others
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.pages import ControlSocket, Pages
 from rrdns.service.parts import Part
@@ -60,7 +61,6 @@ from rrdns.service.statedirectory import StateDirectory
 from rrdns.service.zonecache import ZoneCache
 from rrdns.sources.files import Loaded
 from rrdns.store.lists import ListFiles
-from rrdns.store.others import OthersFile
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
 from rrdns.web.view import Reloaded, View

@@ -10,9 +10,9 @@ from rrdns import __version__
 from rrdns.features.audit import web as audit
 from rrdns.features.cluster import web as cluster
 from rrdns.features.dane.web import TLSA_FAMILIES
+from rrdns.features.peers import web as others
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
-from rrdns.web import others
 from rrdns.web.certificates import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
 from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, single

@@ -5,9 +5,9 @@ from typing import Any
 
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, Reader, duration
+from rrdns.features.peers import web as others
 from rrdns.model.targets import Verdict
 from rrdns.selection.overrides import Change, Done, OverrideRequest
-from rrdns.web import others
 from rrdns.web.status import override_entry
 
 MAX_REASON_CHARACTERS = 200

@@ -6,11 +6,12 @@ from typing import Protocol
 
 from rrdns.config.scalars import duration
 from rrdns.features.acme.updates import LONGEST_SECONDS
+from rrdns.features.peers import web as others
+from rrdns.features.peers.model import OtherServer
 from rrdns.model.errors import RrdnsError
-from rrdns.model.others import OtherServer
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
-from rrdns.web import others, targets
+from rrdns.web import targets
 from rrdns.web.app import Backend
 from rrdns.web.domains import read_object
 from rrdns.web.overrides import done_entry, read_override, read_seconds

@@ -10,13 +10,13 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rrdns.features.alerts.lifecycle import Alert
+from rrdns.features.peers.model import OtherServer
 from rrdns.health.damping import Flaps
 from rrdns.health.history import History
 from rrdns.health.state import TargetState, health
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import Name
-from rrdns.model.others import OtherServer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.sources import SourceState

@@ -33,7 +33,7 @@ HASTY = """\
 from rrdns.cli import main
 from rrdns.features.alerts import lifecycle as standing
 from rrdns.features.alerts import service as alerts
-from rrdns.service import others
+from rrdns.features.peers import service as others
 from rrdns.features.alerts.messages import Conditions
 alerts.LOOK_SECONDS, standing.CALM_SECONDS = 0.5, 6.0
 others._ROUND_SECONDS, others._AGAIN_SECONDS = 2.0, 0.5

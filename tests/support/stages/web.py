@@ -10,10 +10,10 @@ from aiohttp import ClientSession, UnixConnector
 from rrdns.config.lists.claims import Lists, merged
 from rrdns.config.lists.listed import ListChange
 from rrdns.dnssec.rollover import UnsafeError
+from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
-from rrdns.model.others import OtherServer, OtherState
 from rrdns.model.primaries import WholeState
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest

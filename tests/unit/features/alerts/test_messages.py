@@ -7,7 +7,7 @@ from support.worlds.views import UNIX_NOW, cluster, make_view, state
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
 from rrdns.features.alerts.model import Key
-from rrdns.model.others import OtherServer, OtherState
+from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Verdict
 

@@ -2,12 +2,12 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.features.peers.comparison import Question, Said
+from rrdns.features.peers.model import Kind
+from rrdns.features.peers.store import OthersFile
+from rrdns.features.peers.watch import Open
 from rrdns.model.names import from_text
-from rrdns.model.others import Kind
 from rrdns.model.rrtypes import A
-from rrdns.store.others import OthersFile
-from rrdns.survey.others import Question, Said
-from rrdns.survey.otherwatch import Open
 
 
 def test_since_when_answers_differ_survives(tmp_path: Path) -> None:

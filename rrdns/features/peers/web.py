@@ -6,7 +6,7 @@ from typing import Any
 
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
-from rrdns.model.others import OtherServer, OtherState
+from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.model.settings import Endpoint
 from rrdns.web.family import Family, Rows, Scrape
 

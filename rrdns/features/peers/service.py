@@ -8,19 +8,26 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 
+from rrdns.features.peers.comparison import (
+    NO_ANSWER,
+    Question,
+    parts_of,
+    questions,
+    said_here,
+    said_there,
+)
+from rrdns.features.peers.model import Kind, OtherServer, OtherState
+from rrdns.features.peers.store import Opened, OthersFile
+from rrdns.features.peers.watch import Open, OtherWatch
 from rrdns.health.combined import noticing_seconds
 from rrdns.model.names import to_text
-from rrdns.model.others import Kind, OtherServer, OtherState
 from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.zonemap import own_zones
 from rrdns.selection.overrides import Done
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.store.others import Opened, OthersFile
 from rrdns.store.saver import Saver
-from rrdns.survey.others import NO_ANSWER, Question, parts_of, questions, said_here, said_there
-from rrdns.survey.otherwatch import Open, OtherWatch
 from rrdns.survey.ownaddresses import ONLY_THIS_ONE, is_this_one
 from rrdns.table.table import Table
 

@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from rrdns.features.peers.comparison import Question, Said
+from rrdns.features.peers.model import Kind
+from rrdns.features.peers.watch import Open
 from rrdns.model.names import from_text, to_text
-from rrdns.model.others import Kind
 from rrdns.store.jsonfiles import restored, write_json
-from rrdns.survey.others import Question, Said
-from rrdns.survey.otherwatch import Open
 
 # By server, as text.
 Opened = Mapping[str, Sequence[Open]]

@@ -63,7 +63,7 @@ def test_a_server_may_be_named(rrdns: Rrdns, stub: ControlStub, monkeypatch: Any
         found = ("203.0.113.53", int(port)), ("2001:db8::53", int(port), 0, 0)
         return [(0, 0, 0, "", place) for place in found]
 
-    monkeypatch.setattr("rrdns.cli.compare.getaddrinfo", resolve)
+    monkeypatch.setattr("rrdns.features.peers.cli.getaddrinfo", resolve)
     path = "/api/v1/compare?server=203.0.113.53:5353&server=%5B2001:db8::53%5D:5353"
     stub.replies["GET", path] = 200, {"other_servers": [_server("same")]}
     assert rrdns("compare", "ns2.example.com:5353").exit_code == 0

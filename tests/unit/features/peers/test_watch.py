@@ -7,13 +7,13 @@ import pytest
 from support.servers.answering import answering
 from support.worlds.configurations import FILTERED, load_text
 
+from rrdns.features.peers import watch as otherwatch
+from rrdns.features.peers.comparison import Question, Said
+from rrdns.features.peers.model import Difference, Kind, OtherState
+from rrdns.features.peers.watch import Open, OtherWatch
 from rrdns.model.names import from_text
-from rrdns.model.others import Difference, Kind, OtherState
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.survey import otherwatch
-from rrdns.survey.others import Question, Said
-from rrdns.survey.otherwatch import Open, OtherWatch
 
 
 def snapshot(directory: Path, text: str) -> Snapshot:

@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 from support.worlds.views import cluster
 
-from rrdns.model.others import Difference, Kind, OtherServer, OtherState
+from rrdns.features.peers.model import Difference, Kind, OtherServer, OtherState
+from rrdns.features.peers.web import FAMILIES, document, read_servers, table
 from rrdns.model.settings import Endpoint
 from rrdns.web.family import Scrape
-from rrdns.web.others import FAMILIES, document, read_servers, table
 
 DIFFERS = OtherServer(
     Endpoint("203.0.113.53", 53),

@@ -1,8 +1,8 @@
 """Some of many names, wherever the dice fall."""
 
+from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import from_text
-from rrdns.model.samples import some_domains, some_names
 from rrdns.model.shards import Shards
 from rrdns.model.zones import Contents, Profile, Soa
 

@@ -10,12 +10,7 @@ import pytest
 from support.servers.answering import answering
 from support.worlds.configurations import load_text
 
-from rrdns.model.names import to_text
-from rrdns.model.others import Kind
-from rrdns.model.rrtypes import AAAA, DNSKEY, MX, NOERROR, NS, RRSIG, SOA, A
-from rrdns.model.snapshot import Snapshot
-from rrdns.selection.snapshot import make_snapshot
-from rrdns.survey.others import (
+from rrdns.features.peers.comparison import (
     NO_ANSWER,
     Question,
     Said,
@@ -27,6 +22,11 @@ from rrdns.survey.others import (
     said_here,
     said_there,
 )
+from rrdns.features.peers.model import Kind
+from rrdns.model.names import to_text
+from rrdns.model.rrtypes import AAAA, DNSKEY, MX, NOERROR, NS, RRSIG, SOA, A
+from rrdns.model.snapshot import Snapshot
+from rrdns.selection.snapshot import make_snapshot
 from rrdns.survey.replies import Record, Reply
 
 NODES = "{" + ", ".join(f"filter{n}: {{primary: 192.0.2.{n}}}" for n in range(1, 13)) + "}"

@@ -11,16 +11,16 @@ from support.waiting import until
 from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.service import LOOK_SECONDS
+from rrdns.features.peers import service as others
+from rrdns.features.peers.model import Kind, OtherState
+from rrdns.features.peers.service import Others
+from rrdns.features.peers.watch import Open
 from rrdns.health.state import lapse_seconds
-from rrdns.model.others import Kind, OtherState
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import ProbeSettings, Verdict
 from rrdns.selection.overrides import OverrideRequest
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.service import others
-from rrdns.service.others import Others
 from rrdns.sources.files import load
-from rrdns.survey.otherwatch import Open
 
 ONE, TWO, THREE = "127.0.4.1", "127.0.4.2", "127.0.4.3"
 

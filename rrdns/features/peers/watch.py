@@ -8,11 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from rrdns.model.names import Name, suffix_offsets, to_text
-from rrdns.model.others import Difference, Kind, OtherServer, OtherState
-from rrdns.model.settings import Endpoint
-from rrdns.model.snapshot import Snapshot
-from rrdns.survey.others import (
+from rrdns.features.peers.comparison import (
     Question,
     Said,
     in_words,
@@ -24,6 +20,10 @@ from rrdns.survey.others import (
     said_there,
     silence,
 )
+from rrdns.features.peers.model import Difference, Kind, OtherServer, OtherState
+from rrdns.model.names import Name, suffix_offsets, to_text
+from rrdns.model.settings import Endpoint
+from rrdns.model.snapshot import Snapshot
 
 # A restart is no silence.
 _SILENT_LOOKS: Final = 2

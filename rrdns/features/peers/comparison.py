@@ -17,10 +17,11 @@ from rrdns.dns.options import Asker, Transport
 from rrdns.dns.rdata import rdata_text
 from rrdns.dns.responder import respond
 from rrdns.dnssec.keys import tag_of
+from rrdns.features.peers.model import Kind
+from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.model.domains import DomainMap
 from rrdns.model.hosts import Policy
 from rrdns.model.names import ROOT, Name
-from rrdns.model.others import Kind
 from rrdns.model.rrtypes import (
     DNSKEY,
     MX,
@@ -31,7 +32,6 @@ from rrdns.model.rrtypes import (
     SOA,
     type_text,
 )
-from rrdns.model.samples import some_domains, some_names
 from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zonemap import own_zones, packed_zones
