@@ -6,17 +6,17 @@ from dataclasses import replace
 
 import click
 
-from rrdns.cli.configlists import count_domains, fetch_lists, not_asked
 from rrdns.cli.configreaders import missing, read_later, unreadable
 from rrdns.cli.keycheck import about_keys
 from rrdns.cli.options import config_option
 from rrdns.config.lists.shrinking import Held, why_held_back
 from rrdns.features.audit.cli_domains import about_files
+from rrdns.features.domain_sources.cli import count_domains, fetch_lists, not_asked
+from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
 from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import ConfigError, Problem, Severity
 from rrdns.model.settings import Config
 from rrdns.service.acceptedstart import lost_since_accepted
-from rrdns.sources.fetcher import FetchError, fetcher_for
 from rrdns.sources.files import Loaded, load
 from rrdns.store.lists import kept_list
 from rrdns.survey.ownaddresses import ONLY_THIS_ONE, is_this_one

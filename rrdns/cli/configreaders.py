@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from rrdns.cli.systemd import runs_the_server
+from rrdns.features.domain_sources.fetcher import Kind
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.settings import Config
-from rrdns.sources.fetcher import Kind
 
 _SERVICE_USER = "rrdns"
 

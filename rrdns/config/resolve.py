@@ -12,7 +12,6 @@ from rrdns.config.hosts import HostMaker
 from rrdns.config.lint import World, lint
 from rrdns.config.lists.domains import count_lines
 from rrdns.config.lists.domainset import CONFIGURATION, DomainSet
-from rrdns.config.lists.origins import read_sources
 from rrdns.config.lists.taken import MAX_DOMAIN_OCTETS, hiding_names, taken_names
 from rrdns.config.nodes import Targets
 from rrdns.config.overlaps import check_families, check_overlaps
@@ -34,6 +33,7 @@ from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.audit.config import audit_settings
 from rrdns.features.cluster.config import cluster_settings
 from rrdns.features.dane.config import CertificateFile, KeyDigest, TlsaReader
+from rrdns.features.domain_sources.config import read_sources
 from rrdns.features.mta_sts.config import announce
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import DomainMap

@@ -11,8 +11,8 @@ from weakref import ref
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.listed import ListChange, read_change
-from rrdns.config.lists.origins import API
 from rrdns.config.lists.taken import taken_by
+from rrdns.features.domain_sources.config import API
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domainchanges import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap

@@ -9,7 +9,7 @@ from pathlib import Path
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
 from rrdns.config.lists.listlog import change_text, digest_of, whole_text
-from rrdns.config.lists.origins import API
+from rrdns.features.domain_sources.config import API
 from rrdns.model.domainchanges import Changes
 from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config

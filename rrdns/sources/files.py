@@ -15,12 +15,12 @@ from rrdns.config.sources import SourceFile
 from rrdns.dns.rdata import parse_rdata
 from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.dnssec import memory
+from rrdns.features.domain_sources.kinds import Item
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
-from rrdns.sources.kinds import Item
 from rrdns.sources.reading import Reader, Stamp, read_file
 from rrdns.sources.zonefiles import Known, ZoneFiles
 

@@ -13,9 +13,9 @@ from support.servers.sources import listed
 from support.waiting import until, wait_until
 from support.wire.asking import Dig
 
-from rrdns.sources import sqllisten
-from rrdns.sources.fetcher import FetchError, Trouble
-from rrdns.sources.sql import SqlFetcher, SqlQuery
+from rrdns.features.domain_sources import sql_notifications as sqllisten
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 from tools.fences import ROOT, fences
 
 SECONDS = 60

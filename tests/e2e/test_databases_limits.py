@@ -9,9 +9,10 @@ from support.machines.processes import Background
 from support.machines.programs import require_program
 from support.servers.databases import PASSWORD, TABLE, USER, Database, Postgres, database
 
-from rrdns.sources import sql, sqllisten
-from rrdns.sources.fetcher import FetchError, Texts, Trouble
-from rrdns.sources.sql import SqlFetcher, SqlQuery
+from rrdns.features.domain_sources import sql
+from rrdns.features.domain_sources import sql_notifications as sqllisten
+from rrdns.features.domain_sources.fetcher import FetchError, Texts, Trouble
+from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 
 ONE = {None: b"one.test"}
 

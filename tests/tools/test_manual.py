@@ -15,7 +15,7 @@ from rrdns.cli import VERBS, cli
 from rrdns.config import schema, transferschema
 from rrdns.config.models import Model
 from rrdns.features.cluster import config as cluster
-from rrdns.sources import command, kinds, sql, url
+from rrdns.features.domain_sources import command, kinds, sql, url
 from tools.manual import ROOT, pages
 
 PAGES = {path.name: path for path in pages()}

@@ -30,8 +30,8 @@ OWNERS = {
     "aetcd": ("features.cluster.etcd",),
     "aiohttp": (
         "features.alerts.channels",
-        "sources.url",
-        "sources.webreply",
+        "features.domain_sources.url",
+        "features.domain_sources.http_response",
         "features.audit.mta_sts_lookup",
     ),
     "cryptography": ("smtp.certificates", "features.dane.matching", "dnssec"),
@@ -42,9 +42,17 @@ OWNERS = {
     "h11": ("web.connections",),
     "idna": ("config",),
     "prometheus_client": ("web",),
-    "psycopg": ("sources.sql", "sources.sqlconnection", "sources.sqllisten"),
+    "psycopg": (
+        "features.domain_sources.sql",
+        "features.domain_sources.sql_connection",
+        "features.domain_sources.sql_notifications",
+    ),
     "rich": ("cli",),
-    "sqlalchemy": ("sources.sql", "sources.sqlconnection", "sources.sqllisten"),
+    "sqlalchemy": (
+        "features.domain_sources.sql",
+        "features.domain_sources.sql_connection",
+        "features.domain_sources.sql_notifications",
+    ),
     "watchfiles": ("sources.watch",),
     "yaml": ("config",),
 }

@@ -290,9 +290,9 @@ class Page:
         with unread_authorities():
             import aiohttp
 
-        from rrdns.sources.fetcher import FetchError
-        from rrdns.sources.url import about_tls, reason_of, trust
-        from rrdns.sources.webheaders import read_headers
+        from rrdns.features.domain_sources.fetcher import FetchError
+        from rrdns.features.domain_sources.http_headers import read_headers
+        from rrdns.features.domain_sources.url import about_tls, reason_of, trust
 
         timeout = aiohttp.ClientTimeout(total=_SECONDS)
         try:

@@ -6,7 +6,7 @@ from typing import Any
 
 import yaml
 
-from rrdns.sources.fetcher import fetcher_for
+from rrdns.features.domain_sources.fetcher import fetcher_for
 from rrdns.sources.files import load
 
 REST = """\

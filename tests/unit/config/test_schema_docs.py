@@ -9,12 +9,12 @@ from rrdns.config import schema, slow_checks, transferschema
 from rrdns.config.models import Model
 from rrdns.config.schema import MtaStsModel
 from rrdns.features.alerts.config import AlertsModel, HookModel
+from rrdns.features.domain_sources.command import Command
+from rrdns.features.domain_sources.kinds import Item
+from rrdns.features.domain_sources.sql import SqlQuery
+from rrdns.features.domain_sources.url import WebPage
 from rrdns.model.errors import Severity
-from rrdns.sources.command import Command
 from rrdns.sources.files import load
-from rrdns.sources.kinds import Item
-from rrdns.sources.sql import SqlQuery
-from rrdns.sources.url import WebPage
 
 PAGE = (Path(__file__).parents[3] / "docs/configuration.md").read_text()
 SECTIONS: dict[str, type[Model]] = {

@@ -10,7 +10,7 @@ from support.wrong import wrong
 from rrdns.config import schema, slow_checks, transferschema
 from rrdns.config.document import read_document
 from rrdns.config.models import Model, ValidationError
-from rrdns.sources.kinds import Item
+from rrdns.features.domain_sources.kinds import Item
 
 PAGE = (Path(__file__).parents[3] / "docs/configuration.md").read_text()
 MODELS: dict[str, type[Model]] = {

@@ -5,11 +5,11 @@ from collections.abc import Sequence
 import pytest
 from support.waiting import until
 
-from rrdns.config.lists.origins import ApiDomains
+from rrdns.features.domain_sources import polling as listsource
+from rrdns.features.domain_sources.config import ApiDomains
+from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Texts, Trouble
+from rrdns.features.domain_sources.polling import ListSource
 from rrdns.model.sources import Source, SourceState
-from rrdns.service import listsource
-from rrdns.service.listsource import ListSource
-from rrdns.sources.fetcher import Fetcher, FetchError, Texts, Trouble
 
 SOURCE = Source("list", "default", ApiDomains())
 

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.sources.fetcher import FetchError, Trouble
-from rrdns.sources.webheaders import read_headers
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.http_headers import read_headers
 
 
 @pytest.mark.parametrize(

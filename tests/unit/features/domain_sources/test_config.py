@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config.lists.origins import ApiDomains, former_lists
+from rrdns.features.domain_sources.command import Command
+from rrdns.features.domain_sources.config import ApiDomains, former_lists
+from rrdns.features.domain_sources.sql import SqlQuery
+from rrdns.features.domain_sources.url import WebPage
 from rrdns.model.errors import ConfigError
 from rrdns.model.settings import SourceSettings
 from rrdns.model.sources import Source
-from rrdns.sources.command import Command
 from rrdns.sources.files import Loaded, load
-from rrdns.sources.sql import SqlQuery
-from rrdns.sources.url import WebPage
 
 BASE = """\
 nodes: {server1: {primary: 192.0.2.11}}

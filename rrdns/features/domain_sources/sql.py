@@ -8,10 +8,9 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
 from rrdns.config import fields, urls
 from rrdns.config.lists.domains import written_lines
-from rrdns.config.lists.origins import Here
-from rrdns.process.aside import aside
-from rrdns.sources import sqllisten
-from rrdns.sources.fetcher import (
+from rrdns.features.domain_sources import sql_notifications as sqllisten
+from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.fetcher import (
     MAX_OCTETS,
     Fetcher,
     FetchError,
@@ -21,8 +20,7 @@ from rrdns.sources.fetcher import (
     Trouble,
     in_thread,
 )
-from rrdns.sources.reading import stamp
-from rrdns.sources.sqlconnection import (
+from rrdns.features.domain_sources.sql_connection import (
     CONNECT_SECONDS,
     connected,
     immutable,
@@ -31,6 +29,8 @@ from rrdns.sources.sqlconnection import (
     prepare,
     read_address,
 )
+from rrdns.process.aside import aside
+from rrdns.sources.reading import stamp
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection

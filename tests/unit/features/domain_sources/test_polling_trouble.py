@@ -7,11 +7,11 @@ from collections.abc import Callable
 import pytest
 from support.waiting import until
 
-from rrdns.config.lists.origins import ApiDomains
+from rrdns.features.domain_sources import polling as listsource
+from rrdns.features.domain_sources.config import ApiDomains
+from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, OnChange, Texts, Trouble
+from rrdns.features.domain_sources.polling import ListSource, pause_after
 from rrdns.model.sources import Source, SourceState
-from rrdns.service import listsource
-from rrdns.service.listsource import ListSource, pause_after
-from rrdns.sources.fetcher import Fetcher, FetchError, OnChange, Texts, Trouble
 
 SOURCE = Source("list", "default", ApiDomains())
 

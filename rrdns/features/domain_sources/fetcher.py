@@ -14,7 +14,7 @@ from typing import ClassVar, Protocol, TypeAlias, TypeVar
 
 from rrdns.config.lists.domains import parse_domain_file
 from rrdns.config.lists.filekind import what_else
-from rrdns.config.lists.origins import Origin
+from rrdns.features.domain_sources.config import Origin
 from rrdns.model.sources import Source
 from rrdns.model.texts import printable
 from rrdns.process.aside import in_background

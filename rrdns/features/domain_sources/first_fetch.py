@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping
 from contextlib import AsyncExitStack, suppress
 
-from rrdns.service.listsource import ListSource
+from rrdns.features.domain_sources.polling import ListSource
 from rrdns.service.parts import Part
 
 # As long as the first round of checks may take, which runs beside it; on a busy machine, a little

@@ -8,8 +8,8 @@ from contextlib import suppress
 from io import BytesIO
 from typing import TYPE_CHECKING
 
+from rrdns.features.domain_sources.fetcher import MAX_OCTETS, FetchError, Trouble
 from rrdns.model.texts import in_utf_8
-from rrdns.sources.fetcher import MAX_OCTETS, FetchError, Trouble
 
 if TYPE_CHECKING:
     from aiohttp import ClientResponse

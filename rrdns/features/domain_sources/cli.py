@@ -8,10 +8,10 @@ from rrdns.config.lists.claims import merged
 from rrdns.config.lists.listed import read_texts
 from rrdns.config.lists.taken import taken_by
 from rrdns.config.lists.websites import about_websites, websites
+from rrdns.features.domain_sources.fetcher import FetchError, Kind, fetcher_for
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
-from rrdns.sources.fetcher import FetchError, Kind, fetcher_for
 from rrdns.sources.files import Loaded
 
 

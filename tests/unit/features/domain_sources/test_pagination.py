@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from rrdns.sources.webpages import Next, following, next_link, on_same_host
+from rrdns.features.domain_sources.pagination import Next, following, next_link, on_same_host
 
 PAGE = "https://panel.example:8443/api/domains?page=1"
 

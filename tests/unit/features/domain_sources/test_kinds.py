@@ -9,10 +9,11 @@ from support.waiting import until
 from support.worlds.tables import rcode
 
 from rrdns.config import fields
-from rrdns.config.lists.origins import Here
+from rrdns.features.domain_sources import kinds
+from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Kind, Texts, Trouble
 from rrdns.model.errors import ConfigError
-from rrdns.sources import files, kinds
-from rrdns.sources.fetcher import Fetcher, FetchError, Kind, Texts, Trouble
+from rrdns.sources import files
 from rrdns.sources.files import load
 
 

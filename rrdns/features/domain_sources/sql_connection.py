@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, unquote
 
 from rrdns.config import urls
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
 from rrdns.model.patterns import pattern
-from rrdns.sources.fetcher import FetchError, Trouble, read_secret
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection

@@ -6,12 +6,18 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config.lists.origins import ApiDomains
+from rrdns.features.domain_sources.command import Command, CommandFetcher
+from rrdns.features.domain_sources.config import ApiDomains
+from rrdns.features.domain_sources.fetcher import (
+    FetchError,
+    Trouble,
+    fetcher_for,
+    in_thread,
+    read_secret,
+)
+from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
+from rrdns.features.domain_sources.url import WebFetcher, WebPage
 from rrdns.model.sources import Source
-from rrdns.sources.command import Command, CommandFetcher
-from rrdns.sources.fetcher import FetchError, Trouble, fetcher_for, in_thread, read_secret
-from rrdns.sources.sql import SqlFetcher, SqlQuery
-from rrdns.sources.url import WebFetcher, WebPage
 
 ORIGINS = {
     SqlFetcher: SqlQuery(url="postgresql://u:secret@db/x", query="select 1"),

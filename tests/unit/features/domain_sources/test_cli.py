@@ -4,7 +4,7 @@ from pathlib import Path
 
 from support.servers.sources import REST
 
-from rrdns.cli.configlists import FetchedList, not_asked
+from rrdns.features.domain_sources.cli import FetchedList, not_asked
 from rrdns.sources.files import load
 
 URL = "url: {url: 'http://127.0.0.1:1/'}"

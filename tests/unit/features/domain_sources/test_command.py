@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from support.waiting import until
 
-from rrdns.sources import command as module
-from rrdns.sources.command import Command, CommandFetcher
-from rrdns.sources.fetcher import FetchError, Texts, Trouble
+from rrdns.features.domain_sources import command as module
+from rrdns.features.domain_sources.command import Command, CommandFetcher
+from rrdns.features.domain_sources.fetcher import FetchError, Texts, Trouble
 
 
 async def _fetch(*run: str, timeout: float = 30) -> Texts | None:  # noqa: ASYNC109

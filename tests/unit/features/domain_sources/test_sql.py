@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from rrdns.sources import sql
-from rrdns.sources.fetcher import FetchError, Texts, Trouble, in_thread
-from rrdns.sources.sql import SqlFetcher, SqlQuery
+from rrdns.features.domain_sources import sql
+from rrdns.features.domain_sources.fetcher import FetchError, Texts, Trouble, in_thread
+from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 
 
 async def _ask(url: str, query: str) -> Texts | None:

@@ -5,8 +5,8 @@ import json
 from secrets import token_hex
 from typing import TYPE_CHECKING, Any
 
-from rrdns.sources.fetcher import FetchError, OnChange, Trouble
-from rrdns.sources.sqlconnection import CONNECT_SECONDS, parameters, reason
+from rrdns.features.domain_sources.fetcher import FetchError, OnChange, Trouble
+from rrdns.features.domain_sources.sql_connection import CONNECT_SECONDS, parameters, reason
 
 if TYPE_CHECKING:
     from psycopg import AsyncConnection

@@ -2,9 +2,9 @@
 
 import pytest
 
-from rrdns.sources.fetcher import FetchError, Trouble
-from rrdns.sources.sqlconnection import read_address
-from rrdns.sources.sqllisten import listen, names_of
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.sql_connection import read_address
+from rrdns.features.domain_sources.sql_notifications import listen, names_of
 
 
 @pytest.mark.parametrize(

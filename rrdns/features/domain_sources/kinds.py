@@ -7,9 +7,9 @@ from importlib import import_module
 from typing import Annotated, Any
 
 from rrdns.config.fields import read_by
-from rrdns.config.lists.origins import ApiDomains, api_domains
 from rrdns.config.models import Read, WrapValidator
 from rrdns.config.schema import DomainsModel
+from rrdns.features.domain_sources.config import ApiDomains, api_domains
 
 
 class _Later:
@@ -20,7 +20,7 @@ class _Later:
 
     def _made(self) -> Any:
         module, name = self._place
-        return getattr(import_module(f"rrdns.sources.{module}"), name)
+        return getattr(import_module(f"rrdns.features.domain_sources.{module}"), name)
 
     @property
     def model_fields(self) -> Any:

@@ -1,7 +1,7 @@
 """The file with the headers of requests: a header a line, as people write or copy it."""
 
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
 from rrdns.model.patterns import pattern
-from rrdns.sources.fetcher import FetchError, Trouble, read_secret
 
 # As curl's manual has it: -H "Authorization: Bearer ...", perhaps with a backslash at the end.
 _OPTION = pattern(r"""(?:-H|--header)[\s=]*(["']?)(.*)\1""")

@@ -11,10 +11,10 @@ import pytest
 from aiohttp import web
 from support.smtp.tls import context, issued, trusted
 
-from rrdns.sources import url as module
-from rrdns.sources import webreply
-from rrdns.sources.fetcher import FetchError, Trouble
-from rrdns.sources.url import WebFetcher, WebPage
+from rrdns.features.domain_sources import http_response as webreply
+from rrdns.features.domain_sources import url as module
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.url import WebFetcher, WebPage
 
 Handler = Callable[[web.BaseRequest], Awaitable[web.StreamResponse]]
 

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from rrdns.config.document import Scalar
-from rrdns.config.jsonpath import find, first_list, path
+from rrdns.features.domain_sources.jsonpath import find, first_list, path
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 import sqlalchemy
 
-from rrdns.sources.fetcher import FetchError, Trouble
-from rrdns.sources.sqlconnection import (
+from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.sql_connection import (
     connected,
     is_wal_at_rest,
     parameters,
@@ -117,8 +117,8 @@ def test_a_database_in_wal_mode_is_at_rest_when_nobody_has_it_open(tmp_path: Pat
 TOGETHER = """
 from concurrent.futures import ThreadPoolExecutor
 from rrdns.model.sources import Source
-from rrdns.sources.fetcher import FetchError, fetcher_for
-from rrdns.sources.sql import SqlQuery
+from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
+from rrdns.features.domain_sources.sql import SqlQuery
 
 def fetch(scheme):
     query = SqlQuery(url=f"{scheme}://127.0.0.1:1/panel", query="select 1")

@@ -12,12 +12,12 @@ from hashlib import sha256
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, NamedTuple, Self
 from urllib.parse import unquote, urljoin
 
-from rrdns.config import fields, jsonpath, scalars, urls
+from rrdns.config import fields, scalars, urls
 from rrdns.config.lists.domains import written_lines
 from rrdns.config.lists.filekind import is_json, is_markup
-from rrdns.config.lists.origins import Here
-from rrdns.process.authorities import unread_authorities
-from rrdns.sources.fetcher import (
+from rrdns.features.domain_sources import jsonpath
+from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.fetcher import (
     MAX_OCTETS,
     Fetcher,
     FetchError,
@@ -27,9 +27,8 @@ from rrdns.sources.fetcher import (
     check_text,
     in_thread,
 )
-from rrdns.sources.webheaders import read_headers
-from rrdns.sources.webpages import Next, following, next_link, on_same_host
-from rrdns.sources.webreply import (
+from rrdns.features.domain_sources.http_headers import read_headers
+from rrdns.features.domain_sources.http_response import (
     again_after,
     in_charset,
     read_body,
@@ -37,6 +36,8 @@ from rrdns.sources.webreply import (
     unpacked,
     validators,
 )
+from rrdns.features.domain_sources.pagination import Next, following, next_link, on_same_host
+from rrdns.process.authorities import unread_authorities
 
 if TYPE_CHECKING:
     from ssl import SSLContext

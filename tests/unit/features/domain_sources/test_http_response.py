@@ -7,9 +7,14 @@ from email.utils import formatdate
 
 import pytest
 
-from rrdns.sources import webreply
-from rrdns.sources.fetcher import FetchError
-from rrdns.sources.webreply import again_after, in_charset, unpacked, validators
+from rrdns.features.domain_sources import http_response as webreply
+from rrdns.features.domain_sources.fetcher import FetchError
+from rrdns.features.domain_sources.http_response import (
+    again_after,
+    in_charset,
+    unpacked,
+    validators,
+)
 
 TEXT = b"".join(b"customer%d.test\n" % number for number in range(300))
 PACKED = gzip.compress(TEXT)

@@ -12,10 +12,8 @@ from pathlib import Path
 from typing import ClassVar, Self
 
 from rrdns.config import fields
-from rrdns.config.lists.origins import Here
-from rrdns.model.texts import in_utf_8
-from rrdns.process.programs import how_ended, why_not_started
-from rrdns.sources.fetcher import (
+from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.fetcher import (
     MAX_OCTETS,
     Fetcher,
     FetchError,
@@ -25,6 +23,8 @@ from rrdns.sources.fetcher import (
     check_text,
     in_thread,
 )
+from rrdns.model.texts import in_utf_8
+from rrdns.process.programs import how_ended, why_not_started
 
 _PIECE_OCTETS = 1 << 16
 _SHOWN_CHARACTERS = 200

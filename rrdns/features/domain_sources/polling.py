@@ -9,9 +9,9 @@ from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
 
+from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Texts, Trouble, fetcher_for
 from rrdns.model.sources import Source, SourceState
 from rrdns.process.aside import aside, in_background
-from rrdns.sources.fetcher import Fetcher, FetchError, Texts, Trouble, fetcher_for
 
 _log = logging.getLogger("rrdns.sources")
 
