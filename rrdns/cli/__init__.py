@@ -47,7 +47,7 @@ VERBS = {
     "node": ("cli.node", "node", "Overrule the checks of a node: down, up, or auto again."),
     "domain": ("cli.domain", "domain", "Add, remove, list and show filtered domains."),
     "reload": ("cli.status", "reload", "Make the running server read its configuration again."),
-    "dnssec": ("cli.dnssec", "dnssec", "Signed zones: state, DS records, new keys."),
+    "dnssec": ("features.dnssec.cli", "dnssec", "Signed zones: state, DS records, new keys."),
     "acme": ("features.acme.cli", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
     "tlsa": ("features.dane.cli", "tlsa", "Compare TLSA records with the nodes' certificates."),
     "records": ("cli.records", "records", "Print the MX records to hand to a customer."),

@@ -7,10 +7,10 @@ from dataclasses import replace
 import click
 
 from rrdns.cli.configreaders import missing, read_later, unreadable
-from rrdns.cli.keycheck import about_keys
 from rrdns.cli.options import config_option
 from rrdns.config.lists.shrinking import Held, why_held_back
 from rrdns.features.audit.cli_domains import about_files
+from rrdns.features.dnssec.cli_key_check import about_keys
 from rrdns.features.domain_sources.cli import count_domains, fetch_lists, not_asked
 from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
 from rrdns.model.domains import NO_DOMAINS

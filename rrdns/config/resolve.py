@@ -6,7 +6,6 @@ from collections.abc import Collection, Mapping
 from dataclasses import field
 
 from rrdns.config.advice import advise
-from rrdns.config.dnssec import lint_signatures, read_settings, still_signed
 from rrdns.config.hostnames import absolute, check_hostname
 from rrdns.config.hosts import HostMaker
 from rrdns.config.lint import World, lint
@@ -33,6 +32,7 @@ from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.audit.config import audit_settings
 from rrdns.features.cluster.config import cluster_settings
 from rrdns.features.dane.config import CertificateFile, KeyDigest, TlsaReader
+from rrdns.features.dnssec.config import lint_signatures, read_settings, still_signed
 from rrdns.features.domain_sources.config import read_sources
 from rrdns.features.mta_sts.config import announce
 from rrdns.model.dataclasses import dataclass

@@ -18,7 +18,8 @@ from rrdns.dns.places import (
     rrsets_at,
     source_of,
 )
-from rrdns.dns.signatures import nsec_of, signature_of
+from rrdns.features.dnssec.model import Signed
+from rrdns.features.dnssec.rrsets import nsec_of, signature_of
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix, is_below
@@ -40,7 +41,6 @@ from rrdns.model.rrtypes import (
     YXDOMAIN,
     A,
 )
-from rrdns.model.signed import Signed
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset, Soa
 

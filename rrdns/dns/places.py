@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 
+from rrdns.features.dnssec.model import Signed
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import DS
-from rrdns.model.signed import Signed
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, RRset
 

@@ -11,8 +11,8 @@ from rrdns.dns.chaos import chaos
 from rrdns.dns.lookup import Kind, Outcome, Rotation
 from rrdns.dns.message import MAX_MESSAGE_OCTETS, Reply, encode_records, finish
 from rrdns.dns.options import EDE_NOT_AUTHORITATIVE, Asker, Transport, reply_options
-from rrdns.dns.proofs import signed_lookup
 from rrdns.dns.query import OPCODE_NOTIFY, OPCODE_QUERY, OPCODE_UPDATE, Query, limit_octets, scan
+from rrdns.features.dnssec.proofs import signed_lookup
 from rrdns.model.rrtypes import (
     AXFR,
     CLASS_CH,

@@ -12,8 +12,8 @@ from rrdns.dns.lookup import Rotation
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import HEADER_OCTETS, Query, scan
 from rrdns.dns.responder import failure, respond_to
-from rrdns.executor.unsealed import Unsealed
 from rrdns.features.acme.updates import Update
+from rrdns.features.dnssec.on_demand_signing import Unsealed
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot

@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
+from rrdns.features.dnssec.routes import SignedZones
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web.app import Backend
 from rrdns.web.domains import DomainBackend
-from rrdns.web.signing import SignedZones
 from rrdns.web.view import View
 
 T = TypeVar("T")

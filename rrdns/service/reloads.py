@@ -12,7 +12,7 @@ from functools import partial
 from rrdns.config.changes import changes
 from rrdns.config.lists.shrinking import Counts
 from rrdns.config.wholezones.replacing import with_last_good, with_packed
-from rrdns.dnssec.changes import has_lost_its_key, key_changes
+from rrdns.features.dnssec.changes import has_lost_its_key, key_changes
 from rrdns.features.mta_sts.config import lost_names
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.settings import Config

@@ -21,6 +21,9 @@ from rrdns.features.audit.store import AuditFile
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.features.cluster.store import SharedOverridesFile
 from rrdns.features.dane.service import TlsaAges
+from rrdns.features.dnssec.presigning_service import DomainSeals
+from rrdns.features.dnssec.rollover_service import Rollovers
+from rrdns.features.dnssec.service import Signing
 from rrdns.features.peers.model import OtherServer
 from rrdns.features.peers.service import Others
 from rrdns.features.peers.store import OthersFile
@@ -51,11 +54,8 @@ from rrdns.service.primaries import Primaries
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
-from rrdns.service.rollover import Rollovers
-from rrdns.service.seals import DomainSeals
 from rrdns.service.secondaries import Secondaries
 from rrdns.service.serials import ZoneSerials
-from rrdns.service.signing import Signing
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.service.zonecache import ZoneCache

@@ -14,7 +14,7 @@ from rrdns.config.shape import Checked, check
 from rrdns.config.sources import SourceFile
 from rrdns.dns.rdata import parse_rdata
 from rrdns.dns.recordsfile import parse_zone_file
-from rrdns.dnssec import memory
+from rrdns.features.dnssec import signed_zone_list as memory
 from rrdns.features.domain_sources.kinds import Item
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import NO_DOMAINS, DomainMap

@@ -11,6 +11,8 @@ from operator import attrgetter, is_
 
 from rrdns.dns.places import find_place
 from rrdns.dns.query import HEADER_OCTETS
+from rrdns.features.dnssec.table_domains import sealed_node
+from rrdns.features.dnssec.table_proofs import alone_signed, signed_entry, signed_node
 from rrdns.model.domains import have_same_blocks, newer_domains
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DS, A
@@ -18,8 +20,6 @@ from rrdns.model.shards import Shards, differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
 from rrdns.model.zonemap import other_names, own_zones, packed_zones
 from rrdns.model.zones import Profile, Zone
-from rrdns.table.domains import sealed_node
-from rrdns.table.proofs import alone_signed, signed_entry, signed_node
 from rrdns.table.table import NO_DOMAIN, NO_ROTOR, UNKNOWN, Entry, Node, Rotor, Table, tally
 from rrdns.table.templates import (
     absent_type,

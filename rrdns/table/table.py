@@ -4,12 +4,12 @@ from bisect import bisect_right
 from collections.abc import Mapping, Set
 from dataclasses import field
 
+from rrdns.features.dnssec.presigned_answers import Sealed
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, sort_key
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, TYPE_MNEMONICS, type_label
 from rrdns.model.shards import Shards
 from rrdns.model.snapshot import Snapshot
-from rrdns.table.sealed import Sealed
 
 # Counters are numbered, so that an executor counts an answer with one addition to a list:
 # (type label, RCODE) -> the first of four places, one for each protocol and family.

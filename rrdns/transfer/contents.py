@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from rrdns.dns.places import Place, cut_above, find_place, rrsets_at
-from rrdns.dns.signatures import nsec_of, signature_of
+from rrdns.features.dnssec.model import Signed
+from rrdns.features.dnssec.rrsets import nsec_of, signature_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import AAAA, NS, SOA, A
 from rrdns.model.serials import at_time, is_newer
-from rrdns.model.signed import Signed
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
 from rrdns.transfer.serials import floor_of

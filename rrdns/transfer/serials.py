@@ -11,6 +11,7 @@ from functools import lru_cache, partial
 from hashlib import blake2b
 
 from rrdns.config.wholezones.recover import renewed as renewed_whole
+from rrdns.features.dnssec.model import Signed
 from rrdns.model import packedzones
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
@@ -19,7 +20,6 @@ from rrdns.model.packedzones import PackedSets
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.serials import at_time, at_time_after, floor_above, following, is_newer
 from rrdns.model.shards import differing
-from rrdns.model.signed import Signed
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
 from rrdns.model.zonemap import own_zones, with_own
 from rrdns.model.zones import Contents, Zone

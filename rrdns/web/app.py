@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from rrdns.features.audit import web as audit_module
+from rrdns.features.dnssec.routes import SignedZones, add_routes
 from rrdns.features.mta_sts.web import add_mta_sts_routes
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web import page
@@ -18,7 +19,6 @@ from rrdns.web.explain import explanation
 from rrdns.web.kept import KEPT_SECONDS, Kept
 from rrdns.web.replies import Reply, error_reply, json_reply, text_reply, with_headers
 from rrdns.web.routes import Request, Routes
-from rrdns.web.signing import SignedZones, add_routes
 from rrdns.web.status import hosts, nodes, summary
 from rrdns.web.view import View
 

@@ -14,10 +14,10 @@ from typing import Any, Final
 
 from rrdns import __version__
 from rrdns.features.dane import web as tlsa
+from rrdns.features.dnssec import web as signedzones
 from rrdns.features.peers import web as others
 from rrdns.health.history import SEGMENTS, History
 from rrdns.model.targets import Health, endpoint_text
-from rrdns.web import signedzones
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import Headline, headline
 from rrdns.web.hosts import breakable, card

@@ -21,9 +21,9 @@ from support.waiting import until, wait_until
 from support.worlds.signing import make_key
 from support.worlds.views import cluster
 
-from rrdns.dnssec.algorithms import ECDSAP256SHA256, ED25519
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions
+from rrdns.features.dnssec.algorithms import ECDSAP256SHA256, ED25519
 from rrdns.model.names import from_text
 
 FILTERS = {f"filter{number}": f"10.25.0.{number}" for number in (1, 2, 3)}

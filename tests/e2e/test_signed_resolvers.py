@@ -17,8 +17,8 @@ from support.servers.signed_root import ADDRESS, signed_root
 from support.servers.validators import VALIDATORS, validator
 from support.worlds.signing import make_key
 
+from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.model.names import from_text
-from rrdns.store.keys import KeyDirectory
 
 SERVER, OTHER = "198.18.1.1", "198.18.1.2"
 # Resolvers answer for "test." themselves.

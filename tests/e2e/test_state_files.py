@@ -16,11 +16,11 @@ from support.waiting import wait_until
 
 from rrdns.features.audit.report import Report
 from rrdns.features.audit.store import AuditFile
-from rrdns.model.seals import NO_SEALS
+from rrdns.features.dnssec.presignature_store import SealFile
+from rrdns.features.dnssec.presignatures import NO_SEALS
 from rrdns.store.journals import JournalFile
 from rrdns.store.jsonfiles import write_json
 from rrdns.store.primaries import PrimariesFile
-from rrdns.store.seals import SealFile
 from rrdns.store.zonecache import ZoneCacheFile
 
 BASE = """\

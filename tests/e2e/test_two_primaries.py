@@ -21,10 +21,10 @@ from support.servers.serving import RRDNS, nodes_at, rrdns
 from support.waiting import wait_until
 from support.wire.validating import dns as validating
 
-from rrdns.dnssec.algorithms import ECDSAP256SHA256
-from rrdns.dnssec.keys import Timing
+from rrdns.features.dnssec.algorithms import ECDSAP256SHA256
+from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.keys import Timing
 from rrdns.model.names import from_text
-from rrdns.store.keys import KeyDirectory
 
 # Each machine has an address of its own: they tell each other apart by it.
 OURS = ("127.0.0.51", "127.0.0.52")

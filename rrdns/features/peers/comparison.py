@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.rdata import rdata_text
 from rrdns.dns.responder import respond
-from rrdns.dnssec.keys import tag_of
+from rrdns.features.dnssec.keys import tag_of
 from rrdns.features.peers.model import Kind
 from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.model.domains import DomainMap

@@ -4,11 +4,11 @@ import time
 from contextlib import AsyncExitStack
 from pathlib import Path
 
+from rrdns.features.dnssec.presigning_service import DomainSeals
+from rrdns.features.dnssec.service import Signing
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.service.publisher import Inputs, Publisher
-from rrdns.service.seals import DomainSeals
-from rrdns.service.signing import Signing
 from rrdns.service.statedirectory import StateDirectory
 from rrdns.sources.files import load
 

@@ -9,7 +9,7 @@ from aiohttp import ClientSession, UnixConnector
 
 from rrdns.config.lists.claims import Lists, merged
 from rrdns.config.lists.listed import ListChange
-from rrdns.dnssec.rollover import UnsafeError
+from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import RrdnsError

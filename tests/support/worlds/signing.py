@@ -4,14 +4,14 @@ from collections.abc import Collection
 from dataclasses import replace
 from hashlib import sha256
 
-from rrdns.dnssec.algorithms import ECDSAP256SHA256
-from rrdns.dnssec.keys import Key, Timing
-from rrdns.dnssec.signing import Windows
-from rrdns.dnssec.zones import Holder, World, sign_all
+from rrdns.features.dnssec.algorithms import ECDSAP256SHA256
+from rrdns.features.dnssec.keys import Key, Timing
+from rrdns.features.dnssec.presignatures import NO_SEALS
+from rrdns.features.dnssec.presigner import Sealer
+from rrdns.features.dnssec.signer import Windows
+from rrdns.features.dnssec.zones import Holder, World, sign_all
 from rrdns.model.names import Name, from_text, suffix_offsets
-from rrdns.model.seals import NO_SEALS
 from rrdns.model.snapshot import Snapshot
-from rrdns.table.seals import Sealer
 
 NOW = 1_800_000_000
 DAY = 86400

@@ -6,12 +6,12 @@ from support.wire.queries import make_query, opt
 from support.worlds.signing import signed
 from support.worlds.tables import TCP4, UDP4, UDP6, expected, rcode, usual
 
+from rrdns.features.dnssec.presigner import Task
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import BADVERS, FORMERR, NOERROR, NXDOMAIN, SERVFAIL
 from rrdns.server import misses as misses_module
 from rrdns.server.misses import Misses
 from rrdns.table.compiler import compile_table
-from rrdns.table.seals import Task
 
 _, SNAPSHOT, _ = usual()
 

@@ -11,6 +11,7 @@ import pytest
 from support.waiting import until
 from support.worlds.tables import CONFIGURATION
 
+from rrdns.features.dnssec.key_directory import KeyFileError
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.packedzones import contents_of
@@ -21,7 +22,6 @@ from rrdns.service import serials as module
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.serials import ZoneSerials, resumed
 from rrdns.sources.files import load
-from rrdns.store.keys import KeyFileError
 
 APEX, OTHER = from_text("example.com"), from_text("wild.example")
 TRANSFERS = """\

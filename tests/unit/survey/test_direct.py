@@ -7,7 +7,7 @@ import dns.message
 import dns.rrset
 from support.machines.ports import free_port
 
-from rrdns.dnssec.keys import tag_of
+from rrdns.features.dnssec.keys import tag_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import DNSKEY, SOA
 from rrdns.model.settings import Endpoint

@@ -1,0 +1,261 @@
+"""The verbs of signed zones: their state, the DS for the parent, new keys, the way back."""
+
+import json
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+import click
+
+from rrdns.cli import client
+from rrdns.cli.options import DomainName, config_option
+from rrdns.features.dnssec.algorithms import ALGORITHMS
+from rrdns.features.dnssec.export import have_no_zsk, state_text, steps
+from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.key_import import import_file, read_file_name
+from rrdns.features.dnssec.key_timing import lasting
+from rrdns.features.dnssec.keys import Timing
+from rrdns.features.dnssec.rollover import Phase, UnsafeError, first_timing, phase
+from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
+from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
+from rrdns.model.errors import RrdnsError
+from rrdns.model.names import to_text
+from rrdns.model.settings import Config
+from rrdns.sources.files import load
+
+
+class HolderName(DomainName):
+    """A domain name, or profile:PROFILE; its value is the text that the server knows it by."""
+
+    def convert(  # type: ignore[override]
+        self, value: object, param: click.Parameter | None, ctx: click.Context | None
+    ) -> str:
+        """Return the text."""
+        text = str(value)
+        if text.startswith("profile:"):
+            return text
+        return holder_text(super().convert(text.strip(), param, ctx))
+
+
+@click.group()
+@config_option()
+def dnssec() -> None:
+    """Look after the signed zones of the running server.
+
+    NAME is a zone, or profile:PROFILE for the domains of a profile, which share a key.
+
+    \b
+    Examples: rrdns dnssec status
+              rrdns dnssec ds example.com
+              rrdns dnssec roll example.com
+    """
+
+
+@dnssec.command(short_help="Keys, signatures, the DS at the parent, what happens next.")
+@click.argument("name", required=False, type=HolderName())
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@config_option()
+@click.pass_obj
+def status(path: str, name: str | None, as_json: bool) -> None:
+    """Show the keys of signed zones, and what happens next with them."""
+    found = client.fetch_signed(client.find_server(path), name)
+    zones = found["zones"] if name is None else [found]
+    if as_json:
+        click.echo(json.dumps(found, indent=1))
+        return
+    for trouble in (*found.get("troubles", ()), *found.get("others", ())):
+        click.echo(trouble)
+    if not zones and not found.get("troubles"):
+        click.echo("no zone is signed: set dnssec: true at a zone or profile")
+    for zone in zones:
+        for line in _lines(zone):
+            click.echo(line)
+
+
+@dnssec.command(short_help="The records to hand to the parent zone.")
+@click.argument("name", required=False, type=HolderName())
+@click.option("--digest", type=click.Choice(["sha256", "sha384"]), default="sha256")
+@click.option("--format", "form", type=click.Choice(["ds", "dnskey", "cds"]), default="ds")
+@config_option()
+@click.pass_obj
+def ds(path: str, name: str | None, digest: str, form: str) -> None:
+    """Print the DS records of a zone or domain, as the parent zone or the registrar wants them.
+
+    Without NAME: those of all signed zones. Each domain of a profile has a DS of its own.
+    """
+    server = client.find_server(path)
+    found = client.fetch_signed(server, name)
+    kind = "dnskey" if form == "dnskey" else digest
+    if name is not None and kind not in found["records"]:
+        raise click.UsageError("each domain of a profile has a DS of its own: name the domain")
+    zones = found["zones"] if name is None else [found]
+    _warn(found)
+    for zone in zones:
+        for rdata in zone["records"].get(kind, ()):
+            click.echo(f"{name or zone['zone']}. IN {form.upper()} {rdata}")
+
+
+def _warn(found: dict[str, Any]) -> None:
+    """Tell what must be mended before a DS is handed in."""
+    for trouble in (*found.get("troubles", ()), *found.get("others", ())):
+        click.echo(f"warning: {trouble}", err=True)
+
+
+@dnssec.command(short_help="Replace the key.")
+@click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
+@click.option("--ds-seen", is_flag=True, help="Confirm that the parent has only the new DS.")
+@config_option()
+@click.pass_obj
+def roll(path: str, name: str, ds_seen: bool) -> None:
+    """Replace the key of a zone, or of all domains of a profile.
+
+    The new key signs beside the old one until the parent has its DS and the old DS is in no cache.
+    With dnssec.parent_resolver the server sees that by itself; else say it with --ds-seen.
+    """
+    _change(path, name, "roll", confirmed=ds_seen)
+
+
+@dnssec.command(short_help="Make a zone unsigned, safely.")
+@click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
+@click.option("--ds-gone", is_flag=True, help="Confirm that the parent has no DS.")
+@config_option()
+@click.pass_obj
+def withdraw(path: str, name: str, ds_gone: bool) -> None:
+    """Make a zone unsigned once its DS is gone from the parent and from all caches.
+
+    CDS asks the parent to remove the DS (RFC 8078); many registrars want to be told by hand.
+    """
+    _change(path, name, "withdraw", confirmed=ds_gone)
+
+
+@dnssec.command(short_help="Make a new key for a zone whose key is lost.")
+@click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
+@config_option()
+@click.pass_obj
+def generate(path: str, name: str) -> None:
+    """Write a new key into dnssec.keys, for a zone whose key is lost, or was withdrawn.
+
+    The server makes the first key of a zone itself. This is for the day on which no backup has it.
+    Remove the DS at the parent, and wait for its TTL. Then run this and rrdns reload, and hand in
+    the new DS.
+    """
+    config = load(path, tolerant=True).config
+    directory, holder = _directory(config), _holder(config, name)
+    if holder not in config.signed:
+        raise click.UsageError(f"{name} is not to be signed: set dnssec: true first")
+    owner, now = owner_of(holder), int(time.time())
+    for key in lasting(directory.read([owner])[owner], now):
+        if key.is_published(now):
+            file, hint = f"{key.file_stem}.private", f"rrdns dnssec roll {name} replaces it"
+            raise RrdnsError(f"{directory.path / file}: there is a key of {name}: {hint}")
+    timing = first_timing(contents_of(config, holder), now)
+    key = directory.generate(owner, ALGORITHMS[config.dnssec.algorithm], timing)
+    click.echo(f"{directory.path}/{key.file_stem}.private: key {key.tag}")
+
+
+@dnssec.command("import", short_help="Take over a key from another server.")
+@click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
+@click.argument("file", type=click.Path(exists=True, dir_okay=False))
+@click.option("--zsk", is_flag=True, help="The key signs the zone's records, and not its keys.")
+@config_option()
+@click.pass_obj
+def import_(path: str, name: str, file: str, zsk: bool) -> None:
+    """Write the key of a private file into dnssec.keys, before the zone is signed here.
+
+    FILE is a PEM file of Knot's keys directory, or what `pdnsutil export-zone-key` prints. Files of
+    BIND need no import: copy them there.
+    """
+    now = int(time.time())
+    timing = Timing(created=now, publish=now, activate=now, sync_publish=now)
+    config = load(path, tolerant=True).config
+    directory = _directory(config)
+    try:
+        holder, told = _holder(config, name), read_file_name(Path(file).name)
+        if isinstance(holder, bytes) and told is not None and told.owner != holder:
+            raise ValueError(f"by its name, this is a key of {to_text(told.owner)}")
+        owner = owner_of(holder)
+        key = import_file(Path(file).name, Path(file).read_bytes(), owner, timing, zsk=zsk)
+    except ValueError as error:
+        raise click.UsageError(f"{file}: {error}") from None
+    directory.write(key)
+    click.echo(f"{directory.path}/{key.file_stem}.private: key {key.tag}")
+
+
+@dnssec.command(short_help="Write the keys for BIND, Knot or PowerDNS.")
+@click.argument("name", type=HolderName())
+@click.argument("directory", type=click.Path(file_okay=False))
+@config_option()
+@click.pass_obj
+def export(path: str, name: str, directory: str) -> None:
+    """Write the keys of a zone into DIRECTORY, for another server that goes on signing with them.
+
+    Prints what BIND, Knot and PowerDNS need beside the files.
+
+    \b
+    Example: rrdns dnssec export example.com /root/keys
+    """
+    source = _directory(load(path, tolerant=True).config)
+    now, apex = int(time.time()), holder_of(name)
+    if isinstance(apex, str):
+        raise click.UsageError("each domain of a profile takes a copy of its key: name the domain")
+    owner = apex
+    if not source.read([apex])[apex]:
+        # The server knows the profile of a domain, whatever list it is on.
+        found = client.fetch_signed(client.find_server(path), name)
+        owner = owner_of(holder_of(found["zone"]))
+    read = lasting(source.read([owner])[owner], now)
+    keys = [replace(key, owner=apex) for key in read if key.is_published(now)]
+    if not keys:
+        raise RrdnsError(f"{source.path} has no key of {name}")
+    if (state := phase(keys, now)) is not Phase.SIGNED:
+        raise UnsafeError(f"a change is under way ({state}): wait for its end, see dnssec status")
+    target = KeyDirectory(Path(directory))
+    for key in keys:
+        target.write(key, state_text(key, now, is_single=have_no_zsk(keys)))
+    for server, lines in steps(name, str(target.path.absolute()), keys).items():
+        click.echo(f"{server}:")
+        for line in lines:
+            click.echo(f"  {line}")
+
+
+def _holder(config: Config, name: str) -> Holder:
+    """Return whose key a verb names; a domain of a profile has none."""
+    holder = holder_of(name)
+    profile = config.domains.get(holder) if isinstance(holder, bytes) else None
+    if profile is not None and holder not in config.zones:
+        shared = f"the key of the profile {profile.name} signs all its domains"
+        raise click.UsageError(f"{shared}: remove the DS of {name} before its move")
+    return holder
+
+
+def _directory(config: Config) -> KeyDirectory:
+    if config.dnssec.keys is None:
+        raise click.UsageError("there is no place for keys: set dnssec.keys")
+    return KeyDirectory(Path(config.dnssec.keys))
+
+
+def _change(path: str, name: str, verb: str, *, confirmed: bool) -> None:
+    found = client.post_signed(client.find_server(path), name, verb, confirmed=confirmed)
+    for line in _lines(found):
+        click.echo(line)
+
+
+def _counts(parent: dict[str, Any]) -> str:
+    counts = [f"{count} {state}" for state, count in parent.get("domains", {}).items()]
+    return f" (domains: {', '.join(counts)})" if counts else ""
+
+
+def _lines(zone: dict[str, Any]) -> Iterator[str]:
+    days = (zone["expires"] - time.time()) / 86400
+    yield f"{zone['zone']}: {zone['state']}, signatures for {days:.1f} days or longer"
+    for key in zone["keys"]:
+        does = "signs" if key["active"] else "published" if key["published"] else "not in use"
+        yield f"  key {key['tag']} (algorithm {key['algorithm']}, flags {key['flags']}): {does}"
+    why = f": {zone['parent']['why']}" if "why" in zone["parent"] else ""
+    yield f"  DS at the parent: {zone['parent']['state']}{_counts(zone['parent'])}{why}"
+    at = zone["next"]["at"]
+    when = "" if at is None else f", at {datetime.fromtimestamp(at).astimezone():%Y-%m-%d %H:%M:%S}"
+    yield f"  next: {zone['next']['text']}{when}"

@@ -1,0 +1,91 @@
+"""The section `dnssec`, and a check that no signed zone becomes unsigned by mistake."""
+
+import posixpath
+from collections.abc import Collection, Iterable, Mapping
+
+from rrdns.config.report import Report
+from rrdns.config.schema import RootModel
+from rrdns.config.zones import Made
+from rrdns.features.dnssec.model import INCEPTION_SECONDS
+from rrdns.model.errors import Problem
+from rrdns.model.names import Name
+from rrdns.model.settings import DnssecSettings
+
+
+def read_settings(
+    report: Report, root: RootModel, directory: str, state_directory: str | None
+) -> DnssecSettings:
+    """Return the settings; paths are relative to `directory`, that of the configuration."""
+    model = root.dnssec
+    keys = None if model.keys is None else posixpath.join(directory, model.keys)
+    if keys is None and state_directory is not None:
+        keys = posixpath.join(state_directory, "keys")
+    if model.validity - model.refresh <= INCEPTION_SECONDS:
+        message = "must be more than an hour under validity: signatures begin an hour in the past"
+        report.error(report.at("dnssec", "refresh"), message)
+    for section, models in (("zones", root.zones), ("profiles", root.profiles)):
+        for key, signed in models.items():
+            if signed.dnssec and keys is None:
+                message = "needs a place for its key: set dnssec.keys or server.state_directory"
+                report.error(report.at(section, key, "dnssec"), message)
+            # By default it ends in time.
+            is_long = "expire" in signed.soa.model_fields_set and signed.soa.expire > model.refresh
+            if signed.dnssec and root.transfers.secondaries and is_long:
+                message = (
+                    "without this server, secondaries would answer with expired signatures:"
+                    " at most dnssec.refresh is safe"
+                )
+                report.warning(report.at(section, key, "soa", "expire"), message)
+    return DnssecSettings(
+        keys=keys,
+        algorithm=model.algorithm,
+        validity_seconds=model.validity,
+        refresh_seconds=model.refresh,
+        generate=model.generate,
+        cds=model.cds,
+        parent_resolver=model.parent_resolver,
+    )
+
+
+def lint_signatures(
+    report: Report, settings: DnssecSettings, made: Iterable[Made], signed: Collection[Name | str]
+) -> None:
+    """Warn of signatures that end before a secondary stops answering with them."""
+    for each in made:
+        holder = each.path[1] if each.apex is None else each.apex
+        if holder in signed and each.contents.soa.expire_seconds > settings.refresh_seconds:
+            message = (
+                "soa.expire is over dnssec.refresh: without this server, secondaries answer with"
+                " signatures that have ended before they stop, and resolvers refuse those"
+            )
+            report.warning(report.at(*each.path, "soa", "expire"), message)
+
+
+def still_signed(
+    report: Report,
+    root: RootModel,
+    zones: Mapping[Name, Made],
+    signed_before: Collection[Name | str],
+) -> tuple[Collection[Name | str], list[Problem]]:
+    """Return which zones (apexes) and profiles (names) are signed, and who may not stop that.
+
+    A zone that was signed, and whose parent may still have a DS, is bogus without signatures. So
+    `dnssec: false` is an error there, and a tolerant start continues to sign.
+    """
+    signed: set[Name | str] = {name for name, model in root.profiles.items() if model.dnssec}
+    signed |= {apex for apex, made in zones.items() if root.zones[made.path[1]].dnssec}
+    problems = []
+    paths: dict[Name | str, tuple[str, str]] = {name: ("profiles", name) for name in root.profiles}
+    paths |= {apex: ("zones", made.path[1]) for apex, made in zones.items()}
+    for holder in signed_before:
+        if holder in paths and holder not in signed:
+            section, key = paths[holder]
+            name = key if section == "zones" else f"profile:{key}"
+            message = (
+                "this was signed, and without signatures it is bogus while the parent has a DS:"
+                f" set it to true, run rrdns dnssec withdraw {name}, and wait until that is through"
+            )
+            place = report.at(section, key, "dnssec")
+            problems.append(Problem(place.file, place.line, place.column, place.path, message))
+            signed.add(holder)
+    return signed, problems

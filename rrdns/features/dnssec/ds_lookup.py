@@ -1,0 +1,37 @@
+"""The DS records of a zone at its parent, as a resolver sees them."""
+
+from rrdns.features.dnssec.rollover import Parent
+from rrdns.model.names import Name
+from rrdns.model.rrtypes import DS, NOERROR, NXDOMAIN, RCODE_MNEMONICS, RRSIG, SOA
+from rrdns.survey.asker import Asker, CannotAskError
+from rrdns.survey.replies import records
+
+# In the RDATA of an RRSIG: the type that it covers, and that RRset's original TTL.
+_COVERED, _TTL = slice(0, 2), slice(4, 8)
+
+
+async def ask_parent(asker: Asker, apex: Name, now: int) -> Parent:
+    """Return the DS at the parent; raises CannotAskError where the resolver does not know.
+
+    The TTL is the one that the parent gives: a cache counts it down, but the signature has it
+    (RFC 4034, section 3.1.4).
+    """
+    reply = await asker.ask(apex, DS, validated=False, dnssec_ok=True)
+    if reply is None:
+        raise CannotAskError(f"the resolver {asker.resolver} gives no answer")
+    if reply.rcode not in (NOERROR, NXDOMAIN):
+        # That it knows nothing does not mean that there is no DS.
+        rcode = RCODE_MNEMONICS.get(reply.rcode, reply.rcode)
+        raise CannotAskError(f"the resolver {asker.resolver} answers {rcode}")
+    if records(reply, SOA, apex, authority=True):
+        # It is that of the zone itself, which knows nothing of its DS (RFC 4035, section 3.1.4.1).
+        whom = f"the resolver {asker.resolver} asks the zone's own name servers for its DS"
+        raise CannotAskError(f"{whom}, not the parent's: set dnssec.parent_resolver to another one")
+    found = records(reply, DS, apex)
+    ttls = [ttl for _, ttl in found]
+    ttls += [
+        int.from_bytes(rdata[_TTL], "big")
+        for rdata, _ in records(reply, RRSIG, apex)
+        if found and rdata[_COVERED] == DS.to_bytes(2, "big")
+    ]
+    return Parent(frozenset(rdata for rdata, _ in found), max(ttls, default=0), now)

@@ -1,0 +1,74 @@
+"""What other name servers need to go on signing with a key of rrdns.
+
+All of them read the two files of BIND. But only PowerDNS takes a key with the flags 257 for one
+that signs everything: the others have to be told.
+"""
+
+from collections.abc import Sequence
+
+from rrdns.features.dnssec.algorithms import ECDSAP256SHA256, MNEMONICS
+from rrdns.features.dnssec.keys import Key
+from rrdns.features.dnssec.timestamps import stamp
+from rrdns.model.names import to_text
+
+_BITS = 256
+
+
+def state_text(key: Key, now: int, *, is_single: bool) -> str:
+    """Return the .state file with which BIND continues with a key, instead of making a new one.
+
+    `is_single` tells that the zone has no ZSK, so that this one signs its records, too.
+    """
+    signs_keys, signs_rest = key.is_entry_point, is_single or not key.is_entry_point
+    since, at = key.timing.activate or now, stamp(now)
+    lines = [
+        f"; This is the state of key {key.tag}, for {to_text(key.owner)}",
+        f"Algorithm: {key.algorithm}",
+        f"Length: {_BITS}",
+        "Lifetime: 0",
+        f"KSK: {'yes' if signs_keys else 'no'}",
+        f"ZSK: {'yes' if signs_rest else 'no'}",
+        f"Generated: {stamp(key.timing.created or since)}",
+        f"Published: {stamp(key.timing.publish or since)}",
+        f"Active: {stamp(since)}",
+    ]
+    kinds = ["DNSKEY", *["ZRRSIG"] * signs_rest, *["KRRSIG", "DS"] * signs_keys]
+    lines += [f"{kind}Change: {at}" for kind in kinds]
+    lines += [f"{kind}State: omnipresent" for kind in kinds]
+    return "\n".join([*lines, "GoalState: omnipresent"]) + "\n"
+
+
+def have_no_zsk(keys: Sequence[Key]) -> bool:
+    """Return whether each key of a zone signs everything (CSK)."""
+    return all(key.is_entry_point for key in keys)
+
+
+def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]]:
+    """Return by server what to do with the exported files; `zone` is its name without a dot."""
+    algorithm = MNEMONICS[keys[0].algorithm].lower()
+    files = [f"{directory}/{key.file_stem}" for key in keys]
+    are_single = have_no_zsk(keys)
+    knot = [f"keymgr {zone} import-bind {file}.key" for file in files]
+    if are_single:
+        knot += [f"keymgr {zone} set {key.tag} ksk=yes zsk=yes" for key in keys]
+    single = " and single-type-signing: on" if are_single else ""
+    kinds = {key.file_stem: "ksk" if key.is_entry_point else "zsk" for key in keys}
+    policy = f"a dnssec-policy for {algorithm} without a lifetime, such as default"
+    if len(keys) > 1 or keys[0].algorithm != ECDSAP256SHA256:
+        # BIND's default has one key of this algorithm, and would replace any others.
+        each = "".join(
+            f" {'csk' if are_single else kind} lifetime unlimited algorithm {algorithm};"
+            for kind in kinds.values()
+        )
+        policy = f"a dnssec-policy with keys {{{each} }};"
+    return {
+        "BIND": [
+            f"# into the zone's key-directory, and readable for BIND: {directory}/K*",
+            f"# in named.conf: {policy}",
+        ],
+        "Knot": [*knot, f"# in its policy: algorithm: {algorithm}{single}"],
+        "PowerDNS": [
+            f"pdnsutil import-zone-key {zone} {directory}/{stem}.private {kind} active published"
+            for stem, kind in kinds.items()
+        ],
+    }

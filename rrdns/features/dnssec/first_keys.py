@@ -1,0 +1,266 @@
+"""The first key of a zone: it is made only if the zone is not signed with another one already.
+
+The parent may have the DS of that other key, and then answers that are signed with ours are bogus.
+`may_be_made` blocks for some seconds: it is for the threads that prepare a configuration.
+"""
+
+import asyncio
+import logging
+import time
+from collections import ChainMap
+from collections.abc import Collection, Iterable, Mapping, Set
+from contextlib import suppress
+
+from rrdns.features.dnssec.algorithms import ALGORITHMS
+from rrdns.features.dnssec.ds_lookup import ask_parent
+from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.keys import Key, file_stem, tag_of
+from rrdns.features.dnssec.peer_key_lookup import Company, Seen, ask_keys, company, secondaries
+from rrdns.features.dnssec.rollover import first_timing, has_ds
+from rrdns.features.dnssec.shared_keys import Keys, like_others, profile_of, take
+from rrdns.features.dnssec.signed_zone_list import holder_text
+from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
+from rrdns.model.exampleaddresses import is_example
+from rrdns.model.names import to_text
+from rrdns.model.settings import Config, Endpoint
+from rrdns.survey.asker import Asker, CannotAskError
+
+_log = logging.getLogger("rrdns")
+
+# A start is held up for so long at most, and only before the first key of a zone.
+_START_SECONDS = 0.5
+_SECONDS = 1.5
+# Of servers that begin to sign at the same moment, the first in `nameservers` makes the key.
+_TURN_SECONDS = 3.0
+_QUESTIONS_PER_SECOND = 100.0
+_IF_LOST = ". If nobody has them, see rrdns dnssec generate --help"
+
+
+class FirstKeyError(KeyFileError):
+    """The first key of a zone cannot be written: so the zone never was signed."""
+
+
+class OtherKeyError(KeyFileError):
+    """The zone is signed with a key that is not here."""
+
+
+class UndecidedError(KeyFileError):
+    """It is not known yet whether the zone is signed with another key."""
+
+
+def first_keys(
+    config: Config,
+    directory: KeyDirectory,
+    holders: Collection[Holder],
+    now: int,
+    *,
+    is_start: bool,
+    known: Mapping[Holder, Keys] | None = None,
+) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
+    """Make the first keys of zones and profiles; return them, and why others get none now.
+
+    `known` has the keys of all others: profiles and their whole zones sign with the same. A profile
+    gets its key with its first domain: before that, nobody can be asked about it.
+    """
+    keys: dict[Holder, Keys] = {}
+    found = ChainMap(keys, dict(known or {}))
+    shared = {holder: like_others(config, holder, found, now) for holder in holders}
+    asked, refusals = _asked(config, directory, shared)
+    more, silent = _company(config, asked, shared, is_start=is_start)
+    refusals |= more
+    for holder, each in asked.items():
+        profile = profile_of(config, holder)
+        if profile is not None and profile not in found:
+            text = f"profile:{profile} has no key yet, and its whole zones begin with that one"
+            refusals[holder] = refusals.get(profile) or OtherKeyError(text)
+        if holder in refusals or (each.apex is None and each.others):
+            continue
+        name, like = holder_text(holder), like_others(config, holder, found, now)
+        timing = first_timing(contents_of(config, holder), now)
+        try:
+            keys[holder] = take(directory, holder, like) or (
+                directory.generate(owner_of(holder), ALGORITHMS[config.dnssec.algorithm], timing),
+            )
+        except KeyFileError as error:
+            refusals[holder] = FirstKeyError(f"{error}; {name} is not signed before that works")
+            continue
+        line, doubts = "event=key_made zone=%s key=%d file=%s", unasked(holder, each)
+        if silent.get(holder):
+            doubts = f"{silent[holder]} did not answer; if it signs this zone, use its key instead"
+        key, doubts = keys[holder][0], None if like else doubts
+        _log.log(
+            logging.WARNING if doubts else logging.INFO,
+            f"{line}: {doubts}" if doubts else line,
+            name,
+            key.tag,
+            key.file_stem,
+        )
+    return keys, refusals
+
+
+def _asked(
+    config: Config, directory: KeyDirectory, shared: Mapping[Holder, Keys]
+) -> tuple[dict[Holder, Company], dict[Holder, KeyFileError]]:
+    """Return what to ask about each zone and profile, and which may get no key."""
+    asked: dict[Holder, Company] = {}
+    refusals: dict[Holder, KeyFileError] = {}
+    whole = {profile_of(config, holder): holder for holder in shared if isinstance(holder, bytes)}
+    for holder, keys in shared.items():
+        each = company(config, holder, secondaries(config))
+        if each.apex is None:
+            each = each._replace(apex=whole.get(str(holder)))
+        # Those who sign with a key that is there need not agree on who makes one.
+        asked[holder] = each._replace(place=0) if keys else each
+        if not (keys or config.dnssec.generate or profile_of(config, holder)):
+            refusals[holder] = directory.lacks(holder_text(holder))
+    return asked, refusals
+
+
+def _company(
+    config: Config,
+    asked: Mapping[Holder, Company],
+    shared: Mapping[Holder, Keys],
+    *,
+    is_start: bool,
+) -> tuple[dict[Holder, KeyFileError], dict[Holder, str]]:
+    """Return why zones get no key now; and the servers that did not answer, for the others."""
+    asked = {
+        holder: each
+        for holder, each in asked.items()
+        if each.apex is not None and (each.others or config.dnssec.parent_resolver is not None)
+    }
+    refusals: dict[Holder, KeyFileError] = {}
+    silent: dict[Holder, str] = {}
+    while asked:
+        begun, seconds = time.monotonic(), _START_SECONDS if is_start else _SECONDS
+        seen, parents = asyncio.run(_ask(config, asked, shared, seconds))
+        for holder, each in seen.items():
+            why = _strange_key(config, holder, each, shared[holder]) or parents.get(holder)
+            if why is not None:
+                refusals[holder] = OtherKeyError(why)
+            silent[holder] = ", ".join(one.address for one, keys in each.items() if keys is None)
+        # One that is not there is known at once; one that says nothing in time may be slow.
+        is_late = is_start and time.monotonic() - begun >= seconds
+        asked = {
+            holder: each._replace(place=0)
+            for holder, each in asked.items()
+            if holder not in refusals and (each.place or (is_late and silent[holder]))
+        }
+        if is_start:
+            text = "is not signed yet: its other name servers are asked for their keys first"
+            refusals |= {each: UndecidedError(f"{holder_text(each)} {text}") for each in asked}
+            break
+        if asked:
+            time.sleep(_TURN_SECONDS)
+    return refusals, silent
+
+
+def _strange_key(config: Config, holder: Holder, seen: Seen, ours: Keys) -> str | None:
+    """Say which server signs with none of the keys that a zone or profile is to get."""
+    known = {key.dnskey for key in ours}
+    strange = {one: keys for one, keys in seen.items() if keys and known.isdisjoint(keys)}
+    return told_key(config, holder, strange, ())
+
+
+async def _ask(
+    config: Config,
+    asked: Mapping[Holder, Company],
+    shared: Mapping[Holder, Keys],
+    seconds: float,
+) -> tuple[dict[Holder, Seen], dict[Holder, str]]:
+    """Return what the name servers of each say, and for which the parent has a DS."""
+    resolver, parents = config.dnssec.parent_resolver, dict[Holder, str]()
+
+    async def ask_parents(asker: Asker) -> None:
+        for holder in asked:
+            if isinstance(holder, bytes):
+                found = await ask_parent(asker, holder, 0)
+                if any(has_ds(holder, key, found) for key in shared[holder]):
+                    continue
+                for rdata in found.rdatas:
+                    tag = int.from_bytes(rdata[:2], "big")
+                    why = f"the parent of {holder_text(holder)} has the DS of the key {tag}"
+                    where = _missing(config, holder, rdata[2], tag)
+                    parents[holder] = f"{why}, {where}{_IF_LOST}"
+
+    looking = None
+    if resolver is not None and not is_example(resolver.address):
+        looking = asyncio.create_task(ask_parents(Asker(resolver, _QUESTIONS_PER_SECOND)))
+    found = await ask_keys(asked.values(), seconds)
+    if looking is not None:
+        with suppress(CannotAskError, TimeoutError):
+            await asyncio.wait_for(looking, seconds)
+    return dict(zip(asked, found, strict=True)), parents
+
+
+def unasked(holder: Holder, found: Company) -> str | None:
+    """Say which name servers cannot be asked for their keys; None if all can."""
+    if not found.unknown:
+        return None
+    names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
+    return (
+        f"the addresses of {names} are unknown here, so nobody asks them for their keys: each name"
+        f" server of {holder_text(holder)} needs the same one. Name the others in other_servers"
+    )
+
+
+def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) -> str | None:
+    """Say which server has other keys than ours, which are `keys`; None if nobody has."""
+    known, now, name = list(keys), int(time.time()), holder_text(holder)
+    ours = {key.dnskey for key in known if key.is_published(now)}
+    ended = {key.dnskey for key in known} - ours
+    for server, theirs in seen.items():
+        if theirs is None or theirs == ours:
+            continue
+        if ours and not theirs:
+            text = "without signatures: sign it there, with the same keys, before the parent has"
+            return f"{server.address} answers {name} {text} the DS"
+        if old := theirs & ended:
+            text = "which has ended here: copy the key files there, and reload"
+            return f"{server.address} has the key {tag_of(min(old))} of {name}, {text}"
+        if ours & theirs:
+            return _half_told(config, holder, server, known, theirs - ours, ours - theirs)
+        # The one that a DS points to, if the zone has others for its records.
+        rdata = max(theirs, key=lambda rdata: rdata[1] & 1)
+        tag = tag_of(rdata)
+        if ours:
+            return (
+                f"{server.address} signs {name} with another key ({tag}): copy the key files of"
+                " one server to the other, and remove those of the other key there"
+            )
+        where = _missing(config, holder, rdata[3], tag)
+        return f"{server.address} signs {name} with the key {tag}, {where}{_IF_LOST}"
+    return None
+
+
+def _half_told(
+    config: Config,
+    holder: Holder,
+    server: Endpoint,
+    known: Iterable[Key],
+    theirs: Set[bytes],
+    ours: Set[bytes],
+) -> str:
+    """Say which key one of two servers lacks: one is being replaced, and was not copied yet.
+
+    `theirs` are the keys that only the other one has, and `ours` those that it lacks.
+    """
+    name = holder_text(holder)
+    if theirs:
+        rdata = min(theirs)
+        where = _missing(config, holder, rdata[3], tag_of(rdata))
+        return f"{server.address} has the key {tag_of(rdata)} of {name}, {where}"
+    key = min((key for key in known if key.dnskey in ours), key=lambda key: key.tag)
+    if key.timing.sync_delete is not None:
+        text = "has ended: copy the key files of that server here, and reload"
+        return f"at {server.address}, the key {key.tag} of {name} {text}"
+    text = f"copy {key.file_stem}.* there, and reload"
+    return f"{server.address} lacks the key {key.tag} of {name}: {text}"
+
+
+def _missing(config: Config, holder: Holder, algorithm: int, tag: int) -> str:
+    stem = file_stem(owner_of(holder), algorithm, tag)
+    return (
+        f"which is not here: copy {stem}.key and {stem}.private from the server that has them to"
+        f" {config.dnssec.keys}, and run rrdns reload"
+    )

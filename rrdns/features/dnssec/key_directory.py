@@ -1,0 +1,296 @@
+"""The directory of DNSSEC keys: two files for each key, as BIND has them."""
+
+import math
+import os
+import pwd
+import secrets
+import stat
+import threading
+import time
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from datetime import datetime
+from functools import cached_property
+from pathlib import Path
+
+from rrdns.features.dnssec.key_import import (
+    KeyFileName,
+    is_over,
+    read_file_name,
+    read_key,
+    read_private,
+)
+from rrdns.features.dnssec.key_timing import lasting, too_early
+from rrdns.features.dnssec.keys import Key, Timing
+from rrdns.features.dnssec.signed_zone_list import holder_text
+from rrdns.features.dnssec.stray_keys import StrayKeys, start_of
+from rrdns.features.dnssec.zones import Holder, owner_of
+from rrdns.model.errors import RrdnsError
+from rrdns.model.names import Name
+from rrdns.store.files import replace_file
+
+_KINDS = (".key", ".private")
+_OF_OTHERS = stat.S_IRWXG | stat.S_IRWXO
+# By directory: a step of a rollover and a renewal may write one key at once, in two threads.
+_writing: dict[str, threading.Lock] = {}
+
+
+class KeyFileError(RrdnsError):
+    """Unusable key files: a line for each, with the file's name and what to do."""
+
+
+class KeyDirectory:
+    """The key files of one directory. `read` lists them each time, and `find` once for all.
+
+    `known` has keys that were read before, by the name of their files and what these were like.
+    """
+
+    def __init__(self, path: Path, known: "dict[str, tuple[object, Key]] | None" = None) -> None:
+        self.path = path
+        self._known = {} if known is None else known
+        self._strays = StrayKeys(path)
+        # What `find` noticed although the keys of a zone or profile can be used.
+        self.remarks: dict[Holder, str] = {}
+        # And of files that others could read.
+        self.exposed: list[str] = []
+        # The errors of needed files that cannot be read, by file name.
+        self.unreadable: dict[str, str] = {}
+
+    def read(self, owners: Collection[Name]) -> Mapping[Name, tuple[Key, ...]]:
+        """Return the keys of each owner, in the order of their tags; an owner without any has none.
+
+        Raises KeyFileError with all errors; files of other owners are ignored.
+        """
+        listed = _by_owner(self.files())
+        found, errors = dict[Name, tuple[Key, ...]](), list[str]()
+        for owner in owners:
+            try:
+                found[owner] = self._read(listed.get(owner, {}), int(time.time()))
+            except KeyFileError as error:
+                errors.append(str(error))
+        if errors:
+            raise KeyFileError("\n".join(errors))
+        return found
+
+    def _read(self, files: Mapping[str, KeyFileName], now: int) -> tuple[Key, ...]:
+        found, errors, is_needed = list[Key](), dict[str, str](), False
+        for name, told in files.items():
+            try:
+                found.append(self._known_key(name, told))
+                self._look_at_mode(self.path / f"{name}.private")
+                continue
+            except OSError as error:
+                errors[f"{name}.private"] = f"{error.filename}: {_why_unreadable(error)}"
+            except ValueError as error:
+                errors[f"{name}.private"] = f"{self.path / name}.private: {error}"
+            is_needed |= not self._is_over(name, now)
+        if errors and (is_needed or not found):
+            self.unreadable |= errors
+            raise KeyFileError("\n".join(errors.values()))
+        return tuple(sorted(found, key=lambda key: key.tag))
+
+    def _look_at_mode(self, private: Path) -> None:
+        if private.stat().st_mode & _OF_OTHERS:
+            # A copy or a restored backup has such modes, and without its key a zone is down.
+            text = "group or others may use this file: run chmod 600"
+            self.exposed.append(f"{private}: {text} {private}")
+
+    def _is_over(self, stem: str, now: int) -> bool:
+        """Return whether nobody needs a key that cannot be used: old servers keep such files."""
+        for kind in _KINDS:
+            with suppress(OSError):
+                if is_over(start_of(self.path / f"{stem}{kind}"), now):
+                    return True
+        return False
+
+    @cached_property
+    def _listed(self) -> Mapping[Name, Mapping[str, KeyFileName]]:
+        return _by_owner(self.files())
+
+    def find(
+        self, holder: Holder, now: int, *, was_signed: bool, may_be_made: bool
+    ) -> tuple[Key, ...] | None:
+        """Return the keys of a zone or profile, none if it was withdrawn; None if it needs a first.
+
+        `was_signed` tells that it had one. Raises KeyFileError.
+        """
+        owner, name = owner_of(holder), holder_text(holder)
+        read = self._read(self._listed.get(owner, {}), now)
+        early, found = too_early(read, now), lasting(read, now)
+        if early is not None:
+            since, at = (_clock(each) for each in (early.timing.activate or 0, now))
+            text = f"signs from {since}, and this machine's clock says {at}"
+            hint = f"if that is right, {self._renewal(name, early)}"
+            self.remarks[holder] = f"the key {early.tag} of {name} {text}: {hint}"
+        if any(key.is_active(now) for key in found):
+            if not any(key.is_entry_point for key in found):
+                text = f"the key {found[0].tag} of {name} is a ZSK, and no DS belongs to it"
+                self.remarks[holder] = f"{self.path}: {text}: copy the KSK of {name}, too"
+            return found
+        if found and all((key.timing.delete or math.inf) <= now for key in found):
+            return ()  # withdrawn
+        if found:
+            message = f"none of the keys of {name} signs now: see the times in their files"
+            if all(key.timing.activate is None for key in found):
+                # dnssec-keygen -G, or a key that was made to lie ready.
+                message = f"no key of {name} is to sign: {self._renewal(name, found[0])}"
+            raise KeyFileError(f"{self.path}: {message}")
+        if was_signed:
+            message = f"the key of {name} is gone: put its files back, the zone is bogus without it"
+            message += ". If nobody has them, see rrdns dnssec generate --help"
+            raise KeyFileError(f"{self.path}: {message}")
+        stray = self._strays.why_not(owner, name)
+        if stray is not None:
+            raise KeyFileError(stray)
+        if not may_be_made:
+            raise self.lacks(name)
+        return None
+
+    def lacks(self, name: str) -> KeyFileError:
+        """Return the error for a zone or profile that may get no key here."""
+        message = f"there is no key of {name}: put its files there, or set dnssec.generate"
+        return KeyFileError(f"{self.path}: {message}")
+
+    def _renewal(self, name: str, key: Key) -> str:
+        """Return how a key gets the times of one that signs from now on."""
+        return f"run rrdns dnssec import {name} {self.path / key.file_stem}.private"
+
+    def files(self) -> Mapping[str, KeyFileName]:
+        """Return the names of the key files, without .key or .private, and the fields in them."""
+        try:
+            names = {entry.name for entry in self.path.iterdir()}
+        except FileNotFoundError:
+            return {}
+        except OSError as error:
+            # Whoever copied the directory as root copied what is in it, too.
+            why = _why_unreadable(error, "chown -R")
+            message = f"{self.path}: the directory of keys {why}"
+            self.unreadable["."] = message
+            raise KeyFileError(message) from error
+        # A private key alone counts as well: its name has all that the public file would add.
+        found = {Path(name).stem: read_file_name(name) for name in names if name.endswith(_KINDS)}
+        return {stem: told for stem, told in sorted(found.items()) if told is not None}
+
+    def _known_key(self, stem: str, told: KeyFileName) -> Key:
+        """Return a key, which is read again only if its files have changed."""
+        files = [_stamp(self.path / f"{stem}{kind}") for kind in _KINDS]
+        path = str(self.path / stem)
+        if path not in self._known or self._known[path][0] != files:
+            self._known[path] = files, self._key(stem, told)
+        return self._known[path][1]
+
+    def _key(self, stem: str, told: KeyFileName) -> Key:
+        private = self.path / f"{stem}.private"
+        secret = start_of(private)
+        try:
+            public = start_of(self.path / f"{stem}.key")
+        except OSError:
+            return read_private(told, secret)
+        try:
+            key = read_key(public, secret)
+        except ValueError:
+            # A copy may have ended halfway: the name has all that the public file would add.
+            with suppress(ValueError):
+                return read_private(told, secret)
+            raise
+        if (key.owner, key.algorithm, key.tag) != (told.owner, told.algorithm, told.tag):
+            raise ValueError(f"the file has another name than its key: {key.file_stem}")
+        return key
+
+    def write(self, key: Key, state: str | None = None) -> None:
+        """Write both files of a key atomically, and BIND's `state`; on return they are on the disk.
+
+        Raises KeyFileError, also if another key has the same tag: their files would have one name.
+        """
+        with _writing.setdefault(str(self.path), threading.Lock()):
+            self._write(key, state)
+
+    def _write(self, key: Key, state: str | None) -> None:
+        private = self.path / f"{key.file_stem}.private"
+        with suppress(OSError, ValueError):
+            other = read_private(KeyFileName(key.owner, key.algorithm, key.tag), start_of(private))
+            if other.private != key.private:
+                text = f"another key has the tag {key.tag}, too, and so the name of this file"
+                message = f"{private}: {text}: let the old server replace one of them first"
+                raise KeyFileError(message)
+        texts = {"private": key.private_text(), "key": key.public_text()}
+        if state is not None:
+            texts["state"] = state
+        try:
+            self._make_directory()
+            for kind, text in texts.items():
+                mode = 0o600 if kind == "private" else 0o666
+                replace_file(self.path / f"{key.file_stem}.{kind}", text, mode=mode)
+            if os.geteuid() == 0:
+                # A verb that root runs must not lock the service out.
+                owner = self.path.stat()
+                for kind in texts:
+                    file = self.path / f"{key.file_stem}.{kind}"
+                    os.chown(file, owner.st_uid, owner.st_gid, follow_symlinks=False)
+        except OSError as error:
+            message = f"{self.path}: cannot write the key {key.file_stem}: {error.strerror}"
+            raise KeyFileError(message) from error
+
+    def _make_directory(self) -> None:
+        """Make the directory for whoever has the one above: mostly, that is the service's user."""
+        with suppress(FileExistsError):
+            self.path.parent.mkdir(parents=True, exist_ok=True)
+            self.path.mkdir(mode=0o700)
+            if os.geteuid() == 0:
+                above = self.path.parent.stat()
+                # That user could put a link in its place.
+                os.chown(self.path, above.st_uid, above.st_gid, follow_symlinks=False)
+
+    def generate(self, owner: Name, algorithm: int, timing: Timing) -> Key:
+        """Make a key and write it; raises KeyFileError."""
+        tags = {told.tag for told in self.files().values() if told.owner == owner}
+        key = self.make(owner, algorithm, timing, tags)
+        self.write(key)
+        return key
+
+    @staticmethod
+    def make(owner: Name, algorithm: int, timing: Timing, tags: Collection[int] = ()) -> Key:
+        """Return a new key that signs everything (CSK), with none of `tags`; it is not written."""
+        while True:
+            # One number in 2^32 is not a valid key of the curve.
+            with suppress(ValueError):
+                key = Key(owner, 257, algorithm, secrets.token_bytes(32), timing)
+                if key.tag not in tags:
+                    return key
+
+
+def _by_owner(files: Mapping[str, KeyFileName]) -> Mapping[Name, Mapping[str, KeyFileName]]:
+    found: dict[Name, dict[str, KeyFileName]] = {}
+    for stem, told in files.items():
+        found.setdefault(told.owner, {})[stem] = told
+    return found
+
+
+def _stamp(path: Path) -> tuple[int, ...]:
+    """Return what is another one after any change of a file; nothing if there is none."""
+    try:
+        found = path.stat()
+    except OSError:
+        return ()
+    return found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns
+
+
+def _why_unreadable(error: OSError, command: str = "chown") -> str:
+    if isinstance(error, PermissionError):
+        # The server's own process says this, so it is the user who has to be able to read it.
+        return f"cannot be read: {error.strerror}: run {command} {_user()} {error.filename}"
+    if isinstance(error, FileNotFoundError):
+        return f"cannot be read: {error.strerror}: copy it, too, or take it from the backup"
+    return f"cannot be read: {error.strerror}"
+
+
+def _clock(unix_time: int) -> str:
+    return f"{datetime.fromtimestamp(unix_time).astimezone():%Y-%m-%d %H:%M}"
+
+
+def _user() -> str:
+    """Return the name of this process's user, or its number."""
+    try:
+        return pwd.getpwuid(os.geteuid()).pw_name
+    except KeyError:
+        return str(os.geteuid())

@@ -1,0 +1,203 @@
+"""Reads keys as others write them: BIND's two files, Knot's PEM files, what PowerDNS exports."""
+
+import base64
+import binascii
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import fields
+
+from rrdns.features.dnssec.algorithms import PRIVATE_OCTETS, check_algorithm
+from rrdns.features.dnssec.keys import TAGS, Key, Timing
+from rrdns.features.dnssec.timestamps import from_stamp
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.names import Name, from_text
+from rrdns.model.patterns import pattern
+from rrdns.model.texts import in_utf_8
+
+KSK, ZSK = 257, 256
+_PROTOCOL = 3
+_REVOKED = 0x0080
+_FILE_NAME = pattern(r"K(.*\.)\+(\d{3})\+(\d{5})\.(key|private)")
+# From this number on, BIND has the secrets of TSIG in such files.
+_FIRST_HMAC = 157
+_ALGORITHM = pattern(rb"^Algorithm: *(\d{1,3})\b", re.MULTILINE)
+_DELETE = pattern(rb"^(?:; *)?Delete: *(\d{14})\b", re.MULTILINE)
+
+
+@dataclass(frozen=True, slots=True)
+class KeyFileName:
+    """What the name of a key file tells."""
+
+    owner: Name
+    algorithm: int
+    tag: int
+
+
+def read_file_name(name: str) -> KeyFileName | None:
+    """Return what a file's name tells; None for a file that is no key's."""
+    found = _FILE_NAME.fullmatch(name)
+    if found is None or int(found[2]) >= _FIRST_HMAC:
+        return None
+    try:
+        owner = from_text(re.sub(r"%([0-9a-fA-F]{2})", _escaped, found[1]))
+    except ValueError:
+        return None
+    return KeyFileName(owner, int(found[2]), int(found[3]))
+
+
+def _escaped(found: re.Match[str]) -> str:
+    return f"\\{int(found[1], 16):03}"
+
+
+def read_key(public: bytes, private: bytes) -> Key:
+    """Return the key of a .key file and its .private file.
+
+    Raises ValueError with what is wrong; no message has a part of the secret.
+    """
+    owner, flags, algorithm, octets = _read_public(_text(public))
+    check_algorithm(algorithm)
+    fields_found = _private_fields(_text(private))
+    if _algorithm(fields_found) != algorithm:
+        raise ValueError("the .private file has another algorithm than the .key file")
+    key = Key(owner, flags, algorithm, _private_octets(fields_found), _timing(fields_found))
+    if key.dnskey[4:] != octets:
+        text = "the .key and the .private file are not of the same key, or damaged"
+        raise ValueError(f"{text}: copy both again")
+    return key
+
+
+def is_secret(data: bytes) -> bool:
+    """Return whether a file of any name has the private key of a zone, and not that of TSIG."""
+    text = in_utf_8(data)
+    found = _ALGORITHM.search(text) if b"Private-key-format:" in text else None
+    return b"PRIVATE KEY-----" in text or (found is not None and int(found[1]) < _FIRST_HMAC)
+
+
+def is_over(data: bytes, now: int) -> bool:
+    """Return whether a file says that its key is revoked, or was to go before now."""
+    with suppress(ValueError):
+        if _public_fields(_text(data))[1] & _REVOKED:
+            return True
+    found = _DELETE.search(data)
+    return found is not None and from_stamp(found[1].decode()) <= now
+
+
+def read_private(told: KeyFileName, private: bytes) -> Key:
+    """Return the key of a .private file alone; its name tells whether it is a KSK or a ZSK.
+
+    Raises ValueError as `read_key` does.
+    """
+    fields_found = _private_fields(_text(private))
+    algorithm = _algorithm(fields_found)
+    check_algorithm(algorithm)
+    octets, timing = _private_octets(fields_found), _timing(fields_found)
+    for flags in (KSK, ZSK):
+        key = Key(told.owner, flags, algorithm, octets, timing)
+        if key.tag == told.tag:
+            return key
+    raise ValueError("its .key file is missing, and the name is not that of this key: copy both")
+
+
+def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:
+    """Return the key of a private file of any name: PEM as Knot keeps it, or PowerDNS' export.
+
+    Raises ValueError.
+    """
+    if b"-----BEGIN" in in_utf_8(data):
+        from rrdns.features.dnssec.key_pairs import read_pem
+
+        return Key(owner, flags, *read_pem(in_utf_8(data)), timing)
+    found = _private_fields(_text(data))
+    algorithm = _algorithm(found)
+    check_algorithm(algorithm)
+    return Key(owner, flags, algorithm, _private_octets(found), timing)
+
+
+def import_file(name: str, data: bytes, owner: Name, timing: Timing, *, zsk: bool) -> Key:
+    """Return the key of a private file; the names of BIND's tell whether it is a ZSK.
+
+    Raises ValueError.
+    """
+    key, told = import_key(data, owner, ZSK if zsk else KSK, timing), read_file_name(name)
+    if told is not None and told.tag != key.tag:
+        other = import_key(data, owner, KSK if zsk else ZSK, timing)
+        return other if told.tag == other.tag else key
+    return key
+
+
+def _text(data: bytes) -> str:
+    try:
+        return in_utf_8(data).decode()
+    except UnicodeDecodeError:
+        raise ValueError("this is no text: restore the file from a backup") from None
+
+
+def _read_public(text: str) -> tuple[Name, int, int, bytes]:
+    owner, flags, algorithm, octets = _public_fields(text)
+    if flags not in (KSK, ZSK):
+        raise ValueError(f"a key with the flags {flags} signs no zone: they are 256 or 257")
+    return owner, flags, algorithm, octets
+
+
+def _public_fields(text: str) -> tuple[Name, int, int, bytes]:
+    lines = (line.partition(";")[0] for line in text.splitlines())
+    words = " ".join(lines).replace("(", " ").replace(")", " ").split()
+    if words.count("DNSKEY") != 1:
+        raise ValueError("the .key file needs one DNSKEY record")
+    rest = words[words.index("DNSKEY") + 1 :]
+    try:
+        flags, protocol, algorithm = map(int, rest[:3])
+        octets = base64.b64decode("".join(rest[3:]), validate=True)
+        owner = from_text(words[0])
+    except (ValueError, binascii.Error) as error:
+        raise ValueError("the DNSKEY record of the .key file is damaged") from error
+    if protocol != _PROTOCOL:
+        raise ValueError(f"the DNSKEY record of the .key file has the protocol {protocol}, not 3")
+    return owner, flags, algorithm, octets
+
+
+def _private_fields(text: str) -> Mapping[str, str]:
+    """Return the fields of a private key in BIND's format, which PowerDNS exports too."""
+    pairs = (line.partition(":") for line in text.splitlines())
+    found = {name.strip(): value.strip() for name, colon, value in pairs if colon}
+    if "DNSKEY" in text and "PrivateKey" not in found:
+        raise ValueError("this is the public part of a key: the secret is in its .private file")
+    if not found.get("Private-key-format", "").startswith("v1."):
+        raise ValueError("this is no private key in BIND's format (Private-key-format: v1.3)")
+    return found
+
+
+def _algorithm(found: Mapping[str, str]) -> int:
+    number = found.get("Algorithm", "").partition(" ")[0]
+    if not number.isdecimal():
+        raise ValueError("the private key has no Algorithm")
+    return int(number)
+
+
+def _private_octets(found: Mapping[str, str]) -> bytes:
+    """Return the secret of a private key's fields; leading zero octets may be left out (BIND)."""
+    if "Label" in found and "PrivateKey" not in found:
+        raise ValueError(
+            "the secret is in a hardware module (PKCS#11), not in this file: let the old server"
+            " replace this key by one in files first, or go on signing"
+        )
+    try:
+        octets = base64.b64decode(found.get("PrivateKey", ""), validate=True)
+    except binascii.Error:
+        octets = b""
+    if not 1 <= len(octets) <= PRIVATE_OCTETS:
+        raise ValueError("PrivateKey is missing or damaged: restore the file from a backup")
+    return octets.rjust(PRIVATE_OCTETS, b"\0")
+
+
+def _timing(found: Mapping[str, str]) -> Timing:
+    times = {}
+    for each in fields(Timing):
+        text = found.get(TAGS[each.name])
+        if text is not None:
+            try:
+                times[each.name] = from_stamp(text)
+            except ValueError as error:
+                raise ValueError(f"{TAGS[each.name]}: {error}") from error
+    return Timing(**times)

@@ -1,0 +1,193 @@
+"""Looks at the parents of signed zones: which DS records they have, and for how long caches do.
+
+Zones below a signed zone of this server have their parent here. For all others the resolver of the
+configuration is asked, slowly.
+"""
+
+import asyncio
+import logging
+import time
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
+
+from rrdns.features.dnssec.ds_lookup import ask_parent
+from rrdns.features.dnssec.rollover import (
+    PROPAGATION_SECONDS,
+    UNKNOWN_TTL_SECONDS,
+    Parent,
+    ParentState,
+    Phase,
+    compare,
+    phase,
+    propagation_seconds,
+)
+from rrdns.features.dnssec.service import Signing
+from rrdns.features.dnssec.signed_zone_list import holder_text
+from rrdns.features.dnssec.zones import Holder
+from rrdns.model.names import Name, suffix_offsets
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.survey.asker import Asker, CannotAskError
+
+_log = logging.getLogger("rrdns")
+
+_LOOK_SECONDS = 300.0
+# While a key is being changed.
+_LOOK_SOON_SECONDS = 2.0
+_COUNT_SECONDS = 3600.0
+_QUESTIONS_PER_SECOND = 2.0
+
+
+class Parents(Part):
+    """Owns what was last seen at the parents.
+
+    `parents` has it by zone, and `unknown` why it is not known of others. `follow` gets each zone,
+    what its parent has now, and for how many seconds caches may have the DS that were there before.
+    """
+
+    def __init__(
+        self,
+        publisher: Publisher,
+        signing: Signing,
+        follow: Callable[[Name, Parent, int], Awaitable[None]],
+    ) -> None:
+        self.parents: dict[Name, Parent] = {}
+        self.unknown: dict[Name, str] = {}
+        self._of_domains: dict[str, Counter[ParentState]] = {}
+        self._of_whole_zones: dict[str, Counter[ParentState]] = {}
+        self._publisher = publisher
+        self._signing = signing
+        self._follow = follow
+        # Set when a key is being changed: then its parent is of interest at once.
+        self.wake = asyncio.Event()
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Begin to look."""
+        for work in (self._keep_looking, self._keep_counting):
+            task = asyncio.create_task(work(), name=work.__name__)
+            stack.callback(task.cancel)
+
+    def counted(self, profile: str) -> Counter[ParentState]:
+        """Return how many domains of a profile have which DS, as far as they were looked at."""
+        none = Counter[ParentState]()
+        return self._of_domains.get(profile, none) + self._of_whole_zones.get(profile, none)
+
+    def old_ds_seconds(self, holder: Holder) -> int:
+        """Return for how long after a change anybody may still get or have the DS of a zone.
+
+        Other servers of the parent may have the old one for a while.
+        """
+        found = self.parents.get(holder) if isinstance(holder, bytes) else None
+        ttl = UNKNOWN_TTL_SECONDS if found is None or not found.ttl_seconds else found.ttl_seconds
+        config, above = self._publisher.config, None
+        if isinstance(holder, bytes):
+            above = self._apex_above(holder)
+        if above is None:
+            return ttl + PROPAGATION_SECONDS
+        served = config.zones.get(above) or config.domains[above]
+        return ttl + propagation_seconds(served.contents)
+
+    async def look_again(self, apex: Name) -> Parent | None:
+        """Return what a parent has now, None if that cannot be known."""
+        try:
+            return await self._see(self._asker(), apex)
+        except CannotAskError:
+            return None
+
+    def _asker(self) -> Asker | None:
+        resolver = self._publisher.config.dnssec.parent_resolver
+        return None if resolver is None else Asker(resolver, _QUESTIONS_PER_SECOND)
+
+    async def _see(self, asker: Asker | None, apex: Name) -> Parent | None:
+        now = int(time.time())
+        parent = self._parent_here(apex, now)
+        if parent is None and asker is not None:
+            parent = await ask_parent(asker, apex, now)
+        if parent is None:
+            self.parents.pop(apex, None)
+            return None
+        if not parent.rdatas and apex in self.parents:
+            # Once the DS are gone, the TTL that they had is still of interest.
+            parent = replace(parent, ttl_seconds=self.parents[apex].ttl_seconds)
+        self.parents[apex] = parent
+        return parent
+
+    def _parent_here(self, apex: Name, now: int) -> Parent | None:
+        """Return the DS in the parent zone if that is a signed one of this server."""
+        above = self._apex_above(apex)
+        if above is None:
+            return None
+        found = self._signing.current.signed[above].delegations[apex[: -len(above)]]
+        if found is None:
+            return Parent(frozenset(), 0, now)
+        return Parent(frozenset(found.rdatas), found.ttl_seconds, now)
+
+    def _apex_above(self, apex: Name) -> Name | None:
+        """Return the signed zone or domain of this server that delegates a zone."""
+        for offset in suffix_offsets(apex):
+            above = self._signing.current.signed.get(apex[offset:])
+            if offset and above is not None and apex[:offset] in above.delegations:
+                return apex[offset:]
+        return None
+
+    # --- zones --------------------------------------------------------------------------------
+
+    async def _keep_looking(self) -> None:
+        while True:
+            self.wake.clear()
+            asker, is_changing = self._asker(), False
+            counts: dict[str, Counter[ParentState]] = {}
+            for apex in [each for each in self._signing.current.keys if isinstance(each, bytes)]:
+                try:
+                    is_changing |= await self._look(asker, apex, counts)
+                    self.unknown.pop(apex, None)
+                except Exception as error:
+                    self.unknown[apex] = str(error)
+                    _log.warning("event=parent_unknown zone=%s: %s", holder_text(apex), error)
+            self._of_whole_zones = counts
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_LOOK_SOON_SECONDS if is_changing else _LOOK_SECONDS):
+                    await self.wake.wait()
+
+    async def _look(
+        self, asker: Asker | None, apex: Name, counts: dict[str, Counter[ParentState]]
+    ) -> bool:
+        """Look at one parent, and count a whole zone; return whether its key is being changed."""
+        before = self.old_ds_seconds(apex)
+        parent = await self._see(asker, apex)
+        if parent is None:
+            return False
+        await self._follow(apex, parent, before)
+        keys, zone = (
+            self._signing.current.keys.get(apex, ()),
+            self._publisher.config.zones.get(apex),
+        )
+        if zone is not None and zone.whole is not None:
+            counts.setdefault(zone.whole.profile, Counter())[compare(apex, keys, parent)] += 1
+        return phase(keys, parent.at) is not Phase.SIGNED
+
+    # --- domains ------------------------------------------------------------------------------
+
+    async def _keep_counting(self) -> None:
+        """Ask for the DS of all domains of signed profiles, one after the other."""
+        while True:
+            asker = self._asker()
+            for holder in tuple(self._signing.current.keys):
+                if asker is not None and isinstance(holder, str):
+                    await self._count(asker, holder)
+            await asyncio.sleep(_COUNT_SECONDS if self._of_domains else _LOOK_SOON_SECONDS)
+
+    async def _count(self, asker: Asker, profile: str) -> None:
+        found: Counter[ParentState] = Counter()
+        # The first count can be seen while it grows.
+        self._of_domains.setdefault(profile, found)
+        for apex, own in self._publisher.config.domains.items():
+            keys = self._signing.current.keys.get(profile)
+            if own.name != profile or keys is None:
+                continue
+            with suppress(Exception):
+                parent = await ask_parent(asker, apex, int(time.time()))
+                found[compare(apex, keys, parent)] += 1
+        self._of_domains[profile] = found

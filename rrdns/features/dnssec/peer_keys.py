@@ -1,0 +1,105 @@
+"""Looks whether the other name servers of a zone sign with the keys that are here."""
+
+import asyncio
+import itertools
+import logging
+import time
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import AsyncExitStack
+
+from rrdns.features.dnssec.first_keys import told_key, unasked
+from rrdns.features.dnssec.peer_key_lookup import ask_keys, company
+from rrdns.features.dnssec.rollover import NEW_SECONDS
+from rrdns.features.dnssec.service import Signing
+from rrdns.features.dnssec.zones import Holder
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+
+_log = logging.getLogger("rrdns")
+
+_ASK_SECONDS = 1.0
+# For a day, a new key is compared with those of the others: a server may have been away when it was
+# made, or have made one at the same moment.
+_OFTEN_SECONDS = 86400
+_LOOK_SECONDS = 15.0
+# All keys are compared in one of so many rounds: a server that was restored from its backup has
+# those from before a roll.
+_ROUNDS = 40
+
+
+class OtherKeys(Part):
+    """Owns what is known of the others' keys; `told` has a sentence for each zone that differs.
+
+    `postpone` is called again and again while that is so.
+    """
+
+    def __init__(
+        self,
+        publisher: Publisher,
+        signing: Signing,
+        postpone: Callable[[Holder], Awaitable[None]],
+    ) -> None:
+        self.told: dict[Holder, str] = {}
+        self._postpone = postpone
+        self._publisher = publisher
+        self._signing = signing
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Begin to look."""
+        looking = asyncio.create_task(self._keep_looking(), name="other-keys")
+        stack.callback(looking.cancel)
+
+    def of_zones(self) -> list[Holder]:
+        """Return the signed zones and profiles, without the whole zones of domains."""
+        zones = self._publisher.config.zones
+        return [
+            holder
+            for holder in self._signing.current.keys
+            if isinstance(holder, str) or holder not in zones or zones[holder].whole is None
+        ]
+
+    async def ask(self, holders: Iterable[Holder]) -> dict[Holder, str]:
+        """Ask the other name servers now; it may be called on any event loop."""
+        config, keys = self._publisher.config, self._signing.current.keys
+        asked = {holder: company(config, holder) for holder in holders if holder in keys}
+        seen = await ask_keys(asked.values(), _ASK_SECONDS)
+        told = {}
+        for holder, each in zip(asked, seen, strict=True):
+            if text := told_key(config, holder, each, keys[holder]):
+                told[holder] = text
+        return told
+
+    def unasked(self, holders: Iterable[Holder]) -> list[str]:
+        """Say which name servers cannot be asked, of zones with new keys."""
+        since, keys = time.time() - NEW_SECONDS, self._signing.current.keys
+        new = [
+            each for each in holders if any((key.timing.created or 0) > since for key in keys[each])
+        ]
+        config = self._publisher.config
+        return [text for each in new if (text := unasked(each, company(config, each)))]
+
+    async def _keep_looking(self) -> None:
+        before: dict[Holder, str] = {}
+        for number in itertools.count():
+            await asyncio.sleep(_LOOK_SECONDS)
+            since = time.time() - _OFTEN_SECONDS
+            keys = self._signing.current.keys
+            asked = [
+                holder
+                for holder in self.of_zones()
+                if number % _ROUNDS == 0
+                or holder in before
+                or any((key.timing.created or 0) > since for key in keys[holder])
+            ]
+            try:
+                found = await self.ask(asked)
+                # A secondary has a new key some seconds later: what is told twice counts.
+                told = {each: text for each, text in found.items() if before.get(each) == text}
+                for holder, text in told.items():
+                    if self.told.get(holder) != text:
+                        _log.warning("event=other_key %s", text)
+                before, self.told = found, told
+                for holder in told:
+                    await self._postpone(holder)
+            except Exception:
+                _log.exception("event=other_key_failed")

@@ -1,0 +1,68 @@
+"""The file with the signatures that were made ahead for filtered domains."""
+
+from collections.abc import Iterator
+from hashlib import blake2b
+from pathlib import Path
+
+from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, NO_SEALS, Seals
+from rrdns.store.files import replace_file
+from rrdns.store.guard import guard
+
+FILE_NAME = "seals"
+_FORMAT = b"rrdns seals 1\n"
+_DIGEST_OCTETS = 16
+_LENGTH_OCTETS = 2
+
+
+class SealFile:
+    """The file `seals` of a state directory: the records of `model.seals`, and a digest."""
+
+    def __init__(self, directory: Path) -> None:
+        self.path = directory / FILE_NAME
+
+    def load(self, unix_time: int) -> Seals:
+        """Return the seals whose signatures are valid at this time and later.
+
+        If the file is unreadable, there are none, and all domains are signed again.
+        """
+        body = guard(self.path).load(self._read, log_event="event=seals_unreadable")
+        if body is None:
+            return NO_SEALS
+        records = [record for record in _records(body) if _end(record) > unix_time]
+        return Seals.of(records, len(records))
+
+    def _read(self) -> bytes:
+        content = self.path.read_bytes()
+        body = content[:-_DIGEST_OCTETS]
+        if not content.startswith(_FORMAT) or content[len(body) :] != _digest(body):
+            raise ValueError("it is damaged")
+        return body
+
+    def save(self, seals: Seals) -> None:
+        """Replace the file. Raises OSError."""
+        # There is one copy in memory, and no other beside it.
+        content = bytearray(_FORMAT)
+        for record in seals:
+            content += len(record).to_bytes(_LENGTH_OCTETS, "big")
+            content += record
+        content += _digest(content)
+        with guard(self.path).writing(self._read):
+            replace_file(self.path, content)
+
+
+def _digest(body: bytes | bytearray) -> bytes:
+    return blake2b(body, digest_size=_DIGEST_OCTETS).digest()
+
+
+def _records(body: bytes) -> Iterator[bytes]:
+    start = len(_FORMAT)
+    while start < len(body):
+        end = start + _LENGTH_OCTETS + int.from_bytes(body[start : start + _LENGTH_OCTETS], "big")
+        yield body[start + _LENGTH_OCTETS : end]
+        start = end
+
+
+def _end(record: bytes) -> int:
+    """Return when the signatures of a record expire, in unix seconds."""
+    start = record.index(0) + 1 + LAYOUT_OCTETS
+    return int.from_bytes(record[start : start + 4], "big")

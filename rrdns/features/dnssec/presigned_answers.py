@@ -1,0 +1,175 @@
+"""Answers that the domains of a signed profile share, but for their names and signatures.
+
+RRSIG and NSEC have the apex in full (RFC 4034, sections 3.1.7 and 4.1.1), so what follows them has
+another place in each answer. Such an answer is a list of steps: octets, and what a domain has
+behind them. The responder is asked for a sample, and more samples show that the steps are right.
+"""
+
+from collections.abc import Iterator, Sequence
+from enum import IntEnum
+
+from rrdns.dns.message import Encoded
+from rrdns.dns.query import HEADER_OCTETS, MAX_POINTER, POINTER, pointer_to
+from rrdns.features.dnssec.presignatures import FIRST_SIGNATURE, LAYOUT_OCTETS, SIGNATURE_OCTETS
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.names import MAX_NAME_OCTETS, Name, labels
+from rrdns.model.rrtypes import NSEC, RRSIG
+
+# Type, class, TTL, and the length of the RDATA.
+_RECORD_OCTETS = 10
+# In the RDATA of an RRSIG (RFC 4034, section 3.1).
+_LABELS_AT, _TIMES_AT, _SIGNER_AT = 3, 8, 18
+
+
+class Kind(IntEnum):
+    """What a step writes behind its octets; `value` is explained for each."""
+
+    END = 0  # nothing
+    APEX = 1  # the apex
+    SEAL = 2  # a number of octets of the seal (`value` >> 16), from an offset on (the rest)
+    LENGTH = 3  # two octets: `value` and the length of the apex
+    LABELS = 4  # one octet: `value` and the number of the apex's labels
+    OWN = 5  # a pointer to an octet of the body: `value` without the apexes before that
+    QNAME = 6  # a pointer into the QNAME, to a number of octets before the apex
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """Some octets and what is written behind them; for OWN, `apexes` are before the target."""
+
+    octets: bytes
+    kind: Kind
+    value: int = 0
+    apexes: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Sealed:
+    """The records of an answer of a signed domain. `layout` is that of the seals that fit.
+
+    `octets` is the length of the body, with apexes of no length; it has `apexes` of them.
+    """
+
+    layout: bytes
+    steps: tuple[Step, ...]
+    octets: int
+    apexes: int
+
+    def at(self, name_octets: int, apex: Name, seal: bytes) -> bytes | None:
+        """Return the body for a QNAME of this length below or at an apex; None for another seal."""
+        if not seal.startswith(self.layout):
+            return None
+        body_start, apex_at = HEADER_OCTETS + name_octets + 4, HEADER_OCTETS + name_octets
+        apex_at -= len(apex)
+        body = bytearray()
+        for step in self.steps:
+            body += step.octets
+            kind, value = step.kind, step.value
+            if kind is Kind.SEAL:
+                start = value & 0xFFFF
+                body += seal[start : start + (value >> 16)]
+            elif kind is Kind.APEX:
+                body += apex
+            elif kind is Kind.LENGTH:
+                body += (value + len(apex)).to_bytes(2, "big")
+            elif kind is Kind.LABELS:
+                body.append(value + len(labels(apex)))
+            elif kind is Kind.OWN:
+                target = body_start + value + step.apexes * len(apex)
+                body += pointer_to(target)
+            elif kind is Kind.QNAME:
+                body += pointer_to(apex_at - value)
+        return bytes(body)
+
+
+@dataclass(frozen=True, slots=True)
+class Sample:
+    """One answer of the responder: for a QNAME, of a domain with this apex and seal."""
+
+    name: Name
+    apex: Name
+    seal: bytes
+    encoded: Encoded
+
+    @property
+    def body_start(self) -> int:
+        """Where the records begin."""
+        return HEADER_OCTETS + len(self.name) + 4
+
+
+def sealed(samples: Sequence[Sample]) -> Sealed | None:
+    """Return what makes all these answers; None if the domains differ in more, or in a signature
+    that their seals do not have.
+    """
+    found = _read(samples[0])
+    if found is None:
+        return None
+    for sample in samples:
+        body = found.at(len(sample.name), sample.apex, sample.seal)
+        if body != sample.encoded.wire[sample.body_start :]:
+            return None
+    longest = HEADER_OCTETS + 2 * MAX_NAME_OCTETS + found.octets + found.apexes * MAX_NAME_OCTETS
+    return found if longest <= MAX_POINTER else None
+
+
+# What is written at an offset of the message, and how many octets it takes there.
+_Mark = tuple[int, int, Kind, int, int]
+
+
+def _read(sample: Sample) -> Sealed | None:
+    wire, start, apex_octets = sample.encoded.wire, sample.body_start, len(sample.apex)
+    marks: list[_Mark] = []
+    for rrtype, rdata, end in _records(wire, start):
+        if rrtype not in (RRSIG, NSEC):
+            continue
+        depth = len(labels(sample.apex))
+        marks.append((rdata - 2, 2, Kind.LENGTH, end - rdata - apex_octets, 0))
+        if rrtype == NSEC:
+            marks.append((wire.index(sample.apex, rdata), apex_octets, Kind.APEX, 0, 0))
+            continue
+        place = _place(sample.seal, wire[end - SIGNATURE_OCTETS : end])
+        if place is None:
+            return None
+        times = 8 << 16 | LAYOUT_OCTETS
+        ours = SIGNATURE_OCTETS << 16 | place
+        marks += (
+            (rdata + _LABELS_AT, 1, Kind.LABELS, wire[rdata + _LABELS_AT] - depth, 0),
+            (rdata + _TIMES_AT, 8, Kind.SEAL, times, 0),
+            (rdata + _SIGNER_AT, apex_octets, Kind.APEX, 0, 0),
+            (end - SIGNATURE_OCTETS, SIGNATURE_OCTETS, Kind.SEAL, ours, 0),
+        )
+    apexes = sorted(offset for offset, _, kind, _, _ in marks if kind is Kind.APEX)
+    apex_at = HEADER_OCTETS + len(sample.name) - apex_octets
+    for offset in sample.encoded.pointers:
+        target = int.from_bytes(wire[offset : offset + 2], "big") & MAX_POINTER
+        if target >= start:
+            before = sum(each < target for each in apexes)
+            value = target - start - before * apex_octets
+            marks.append((offset, 2, Kind.OWN, value, before))
+        elif target > HEADER_OCTETS:
+            marks.append((offset, 2, Kind.QNAME, apex_at - target, 0))
+    steps, end = [], start
+    for offset, size, kind, value, before in sorted(marks):
+        steps.append(Step(wire[end:offset], kind, value, before))
+        end = offset + size
+    steps.append(Step(wire[end:], Kind.END))
+    octets = len(wire) - start - len(apexes) * apex_octets
+    return Sealed(sample.seal[:LAYOUT_OCTETS], tuple(steps), octets, len(apexes))
+
+
+def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
+    """Yield the type of each record, and where its RDATA begins and ends."""
+    while start < len(wire):
+        while 0 < wire[start] < POINTER:
+            start += 1 + wire[start]
+        start += 2 if wire[start] else 1
+        rdata = start + _RECORD_OCTETS
+        end = rdata + int.from_bytes(wire[rdata - 2 : rdata], "big")
+        yield int.from_bytes(wire[start : start + 2], "big"), rdata, end
+        start = end
+
+
+def _place(seal: bytes, signature: bytes) -> int | None:
+    """Return where a signature is in a seal."""
+    places = range(FIRST_SIGNATURE, len(seal), SIGNATURE_OCTETS)
+    return next((place for place in places if seal.startswith(signature, place)), None)

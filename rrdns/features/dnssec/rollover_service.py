@@ -1,0 +1,260 @@
+"""The commands for signed zones: reports, new keys, and the way back to an unsigned zone.
+
+The times of all steps are written into the files of the keys, and `Signing` acts by those. Where
+the parent's DS can be looked up (`Parents`), what waits for them continues by itself.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from rrdns.features.dnssec.algorithms import ALGORITHMS
+from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.keys import Key
+from rrdns.features.dnssec.parent_watch import Parents
+from rrdns.features.dnssec.peer_keys import OtherKeys
+from rrdns.features.dnssec.report import describe, records
+from rrdns.features.dnssec.rollover import (
+    Parent,
+    ParentState,
+    UnsafeError,
+    begin_roll,
+    begin_withdrawal,
+    check_gone,
+    follow_parent,
+    note_ds_gone,
+    note_ds_seen,
+    outdated_seconds,
+    postponed,
+)
+from rrdns.features.dnssec.service import Signing
+from rrdns.features.dnssec.shared_keys import profile_of
+from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
+from rrdns.features.dnssec.signer import Signer
+from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
+from rrdns.model.names import Name
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.web.view import SignedView
+
+_log = logging.getLogger("rrdns")
+
+# Returns the keys of a zone or profile that change at a time (unix seconds); raises UnsafeError.
+Step = Callable[[Holder, Sequence[Key], int], Sequence[Key]]
+
+# The state of a profile is the worst of its domains'.
+_WORST_FIRST = (ParentState.FOREIGN, ParentState.MISSING, ParentState.MATCH)
+
+
+class Rollovers(Part):
+    """Carries out the verbs of `rrdns dnssec`; `looking` knows the parents."""
+
+    def __init__(self, publisher: Publisher, signing: Signing) -> None:
+        self.looking = Parents(publisher, signing, self._follow)
+        self._others = OtherKeys(publisher, signing, self._postpone)
+        self._publisher = publisher
+        self._signing = signing
+        self._changing = asyncio.Lock()
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Begin to look at the parents and at the other name servers."""
+        await self.looking.start(stack)
+        await self._others.start(stack)
+
+    # --- telling ------------------------------------------------------------------------------
+
+    def view(self) -> SignedView:
+        """Return what pages and metrics show; whole zones count for their profile."""
+        shown = [self._describe(each) for each in self._others.of_zones()]
+        return SignedView(shown, self._signing.signatures, self._signing.failures)
+
+    def describe(self) -> list[dict[str, Any]]:
+        """Return all signed zones and profiles as JSON takes them."""
+        return [self._describe(holder) for holder in self._signing.current.keys]
+
+    def unusable(self) -> list[str]:
+        """Describe the zones that are to be signed and are not: they are in no other list."""
+        ended = [
+            f"{name} was withdrawn, and has no signatures: set dnssec: false there. To sign it"
+            f" again, run rrdns dnssec generate {name}, and reload"
+            for name in map(holder_text, self._signing.current.ended)
+        ]
+        return [*self._signing.troubles(), *ended]
+
+    def describe_one(self, name: str) -> dict[str, Any]:
+        """Return one zone or profile; a filtered domain is told as its profile, with its own DS.
+
+        Raises UnsafeError for what is not signed here.
+        """
+        holder, apex = self._find(name)
+        found = self._describe(holder)
+        if apex is not None:
+            now = int(time.time())
+            found["records"] = records(apex, self._signing.current.keys[holder], now)
+        remark = self._signing.current.remarks.get(holder)
+        return found | {"troubles": [] if remark is None else [remark]}
+
+    async def other_keys(self, name: str | None) -> list[str]:
+        """Ask the other name servers of a zone, or of all own ones: who has another key?
+
+        It may be called on any event loop.
+        """
+        holders = self._others.of_zones() if name is None else [self._find(name)[0]]
+        return [*(await self._others.ask(holders)).values(), *self._others.unasked(holders)]
+
+    def _describe(self, holder: Holder) -> dict[str, Any]:
+        now = int(time.time())
+        signings = self._signing.current
+        signer = signings.signed[holder].signer
+        expires = 0
+        if isinstance(signer, Signer):
+            windows = signer.terms.windows
+            expires = (
+                windows.earliest_expiration(now)
+                if isinstance(holder, str)
+                else signer.expiration(holder)
+            )
+        parent = self.looking.parents.get(holder) if isinstance(holder, bytes) else None
+        found = describe(holder, signings.keys[holder], expires, parent, now)
+        if parent is None and holder in self.looking.unknown:
+            found["parent"]["why"] = self.looking.unknown[holder]
+        if holder in self._others.told:
+            found["next"] = {"text": self._others.told[holder], "at": None}
+        counted = self.looking.counted(holder) if isinstance(holder, str) else None
+        if counted:
+            found["parent"]["state"] = str(next(state for state in _WORST_FIRST if counted[state]))
+            found["parent"]["domains"] = {str(state): counted[state] for state in _WORST_FIRST}
+        found["trouble"] = self._others.told.get(holder)
+        if found["parent"]["state"] == ParentState.FOREIGN:
+            whose = f"{counted[ParentState.FOREIGN]} domains of " if counted else ""
+            text = "the DS of another key is at the parent: see rrdns dnssec ds"
+            found["trouble"] = f"{whose}{found['zone']}: {text}"
+        return found
+
+    def _find(self, name: str) -> tuple[Holder, Name | None]:
+        """Return who has the keys of what a verb names, and the apex for which a DS can be told."""
+        try:
+            holder = holder_of(name)
+        except ValueError as error:
+            raise UnsafeError(str(error)) from None
+        apex = None if isinstance(holder, str) else holder
+        profile = None if apex is None else self._publisher.config.domains.get(apex)
+        if profile is not None:
+            holder = profile.name
+        current = self._signing.current
+        if holder in current.keys:
+            return holder, apex
+        if holder in current.refusals:
+            state = "answered with SERVFAIL" if holder in current.withheld else "not signed yet"
+            raise UnsafeError(f"{name} is {state}:\n{current.refusals[holder]}")
+        raise UnsafeError(f"{name} is not signed here: see rrdns dnssec status")
+
+    # --- changing -----------------------------------------------------------------------------
+
+    async def roll(self, name: str, *, ds_seen: bool = False) -> dict[str, Any]:
+        """Begin to replace the key, or go on since the parent has the new DS; raises RrdnsError."""
+        if ds_seen:
+            return await self._go_on(name, note_ds_seen)
+        return await self._change(name, self._begin_roll)
+
+    async def withdraw(self, name: str, *, ds_gone: bool = False) -> dict[str, Any]:
+        """Begin to make a zone unsigned, or go on since its DS is gone; raises RrdnsError."""
+        if ds_gone:
+            return await self._go_on(name, note_ds_gone, is_for_all=True)
+        return await self._change(
+            name, lambda _, keys, now: begin_withdrawal(keys, now), is_for_all=True
+        )
+
+    async def _go_on(
+        self,
+        name: str,
+        step: Callable[[Sequence[Key], int, int], Sequence[Key]],
+        *,
+        is_for_all: bool = False,
+    ) -> dict[str, Any]:
+        """Go on by what an operator says of the parent, unless that can be seen to be wrong."""
+        holder, _ = self._find(name)
+        parent = await self.looking.look_again(holder) if isinstance(holder, bytes) else None
+
+        def checked(holder: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
+            if isinstance(holder, bytes) and parent is not None:
+                check_gone(holder, keys, parent, now)
+            return step(keys, self.looking.old_ds_seconds(holder), now)
+
+        return await self._change(name, checked, is_for_all=is_for_all)
+
+    async def _change(self, name: str, step: Step, *, is_for_all: bool = False) -> dict[str, Any]:
+        """Take a step with the keys of a zone, or of a profile and its whole zones.
+
+        Whole zones that have other keys than the profile take it only if it `is_for_all`.
+        """
+        holder, _ = self._find(name)
+        if isinstance(holder, str) and not name.startswith("profile:"):
+            message = f"{name} shares its key with all domains of its profile"
+            raise UnsafeError(f"{message}: name {holder_text(holder)}")
+        async with self._changing:
+            keys = self._signing.current.keys[holder]
+            now = int(time.time())
+            changed = step(holder, keys, now)
+            others = self._whole_zones(holder, step if is_for_all else None, changed, now)
+            await self._write([*changed, *others])
+        for tag in {key.tag for key in changed} - {key.tag for key in keys}:
+            _log.info("event=key_roll zone=%s new_key=%d", holder_text(holder), tag)
+        self.looking.wake.set()
+        return self._describe(holder) if holder in self._signing.current.keys else {}
+
+    def _whole_zones(
+        self, holder: Holder, step: Step | None, changed: Sequence[Key], now: int
+    ) -> Iterator[Key]:
+        """Yield what changes in the whole zones of a profile, where `changed` does.
+
+        Those that have other keys take a `step` of their own.
+        """
+        config, current = self._publisher.config, self._signing.current.keys
+        for apex, keys in current.items():
+            if isinstance(apex, str) or profile_of(config, apex) != holder:
+                continue
+            if {key.dnskey for key in keys} == {key.dnskey for key in current[holder]}:
+                yield from (replace(key, owner=apex) for key in changed)
+            elif step is not None:
+                with suppress(UnsafeError):
+                    yield from step(apex, keys, now)
+
+    async def _write(self, changed: Sequence[Key]) -> None:
+        directory = KeyDirectory(Path(self._publisher.config.dnssec.keys or ""))
+        for key in changed:
+            await asyncio.to_thread(directory.write, key)
+        await self._signing.renew()
+
+    async def _postpone(self, holder: Holder) -> None:
+        """Tell the parent later of a new key that another name server lacks."""
+        async with self._changing:
+            keys, now = self._signing.current.keys.get(holder, ()), int(time.time())
+            changed = postponed(keys, self._outdated_seconds(holder), now)
+            if changed:
+                # Who may only read the files has told which server lacks the key, and goes on.
+                with suppress(KeyFileError):
+                    await self._write([*changed, *self._whole_zones(holder, None, changed, now)])
+
+    def _outdated_seconds(self, holder: Holder) -> int:
+        return outdated_seconds(contents_of(self._publisher.config, holder))
+
+    def _begin_roll(self, holder: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
+        timing, changed = begin_roll(keys, self._outdated_seconds(holder), now)
+        algorithm = ALGORITHMS[self._publisher.config.dnssec.algorithm]
+        tags = {key.tag for key in keys}
+        return [KeyDirectory.make(owner_of(holder), algorithm, timing, tags), *changed]
+
+    async def _follow(self, apex: Name, parent: Parent, ttl_seconds: int) -> None:
+        """Do what waited for the parent."""
+        async with self._changing:
+            keys = self._signing.current.keys.get(apex, ())
+            changed = follow_parent(apex, keys, parent, ttl_seconds, int(time.time()))
+            if changed:
+                _log.info("event=parent_followed zone=%s", holder_text(apex))
+                await self._write(changed)

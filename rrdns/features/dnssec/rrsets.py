@@ -1,0 +1,29 @@
+"""The RRsets that signing a zone makes: RRSIG and NSEC."""
+
+from rrdns.dns.places import Place
+from rrdns.features.dnssec.model import Link, Signed
+from rrdns.model.names import Prefix
+from rrdns.model.rrtypes import AAAA, NSEC, RRSIG, A
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zones import RRset
+
+
+def signature_of(
+    place: Place, signed: Signed, owner: Prefix, rrset: RRset, ttl_seconds: int | None = None
+) -> RRset:
+    """Return the RRSIG records that cover an RRset, which has `ttl_seconds` in this answer."""
+    ttl = rrset.ttl_seconds if ttl_seconds is None else ttl_seconds
+    return RRset(RRSIG, ttl, signed.signer.sign(place.apex, owner + place.apex, rrset))
+
+
+def nsec_of(snapshot: Snapshot, place: Place, link: Link) -> RRset:
+    """Return the NSEC record of a link; that of a host has the families in its present answers."""
+    host = place.contents.hosts.get(link.owner)
+    families = 0
+    if host is not None:
+        families = sum(
+            bit
+            for bit, family in ((1, A), (2, AAAA))
+            if snapshot.answers[host.name, family].variants
+        )
+    return RRset(NSEC, link.ttl_seconds, (link.rdata(place.apex, families),))

@@ -1,0 +1,355 @@
+"""Signing: the keys of signed zones and profiles, and their present signatures.
+
+Every snapshot asks for it. Signatures are renewed by putting the same configuration in force again:
+so all that takes long is done in a thread, and all that is published goes one way.
+"""
+
+import asyncio
+import logging
+import math
+import time
+from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import AsyncExitStack, suppress
+from dataclasses import field, replace
+from functools import cache, partial
+from itertools import chain
+from pathlib import Path
+
+from rrdns.features.dnssec.first_keys import (
+    FirstKeyError,
+    OtherKeyError,
+    UndecidedError,
+    first_keys,
+)
+from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.keys import Key, changes
+from rrdns.features.dnssec.model import Signed
+from rrdns.features.dnssec.presignatures import NO_SEALS, Seals
+from rrdns.features.dnssec.shared_keys import following, profile_of, with_earlier_keys
+from rrdns.features.dnssec.signed_zone_list import holder_text
+from rrdns.features.dnssec.signer import Signer, Windows
+from rrdns.features.dnssec.store import SignedFile
+from rrdns.features.dnssec.zones import Holder, World, sign_all
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.index import Index
+from rrdns.model.settings import Config
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.state_files import StateFileProblem
+from rrdns.process.aside import Patience, aside
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.service.statedirectory import StateDirectory
+from rrdns.store.guard import guard
+from rrdns.store.saver import Saver
+
+_log = logging.getLogger("rrdns")
+
+_RETRY_SECONDS = 50
+# For the files of one zone, also on a slow file server.
+_READ_SECONDS = 5.0
+# A machine that slept may answer with signatures that have ended.
+_CLOCK_SECONDS = 5
+
+
+@dataclass(frozen=True)
+class Signings:
+    """What signs the zones of one configuration at one time; see `model.snapshot.Snapshot`.
+
+    `keys` has the keys of each zone (apex) and profile (name) that is signed, and `remarks` what is
+    odd about them. `refusals` says why others are not signed: those in `withheld` are answered with
+    SERVFAIL. Those in `ended` were withdrawn. All of it was made at the time `made_at`, and changes
+    at `until` (unix seconds).
+    """
+
+    signed: Mapping[Holder, Signed] = field(default_factory=dict)
+    withheld: frozenset[Holder] = frozenset()
+    keys: Mapping[Holder, tuple[Key, ...]] = field(default_factory=dict)
+    refusals: Mapping[Holder, str] = field(default_factory=dict)
+    remarks: Mapping[Holder, str] = field(default_factory=dict)
+    ended: tuple[Holder, ...] = ()
+    made_at: float = 0.0
+    until: float = math.inf
+    unreadable_keys: tuple[StateFileProblem, ...] = ()
+
+    @property
+    def troubles(self) -> tuple[str, ...]:
+        """All that somebody has to look at."""
+        return tuple(dict.fromkeys((*self.refusals.values(), *self.remarks.values())))
+
+    def is_due(self, now: float) -> bool:
+        """Return whether to sign again: when due, after the clock went back, or for a trouble."""
+        is_retry = bool(self.troubles) and now >= self.made_at + _RETRY_SECONDS
+        return is_retry or not self.made_at <= now < self.until
+
+
+def _last_accepted(config: Config) -> Config | None:
+    # Most starts make no key, and need not load it.
+    from rrdns.service.acceptedstart import last_accepted
+
+    return last_accepted(config)
+
+
+def _profiles_first(holder: Holder) -> tuple[bool, str]:
+    """Sort zones behind profiles: whole zones begin with the keys of theirs."""
+    return isinstance(holder, bytes), holder_text(holder)
+
+
+class Signing(Part):
+    """Owns the keys, and what is signed with them.
+
+    `failures` counts how often keys could not be used, for the metrics. `seals` returns what was
+    signed ahead for a snapshot that is signed like its argument.
+    """
+
+    def __init__(
+        self,
+        publisher: Publisher,
+        state_directory: StateDirectory,
+        seals: Callable[[Mapping[Holder, Signed]], Seals] = lambda _: NO_SEALS,
+    ) -> None:
+        self.failures = 0
+        self._seals = seals
+        self._made_before = 0
+        self._exposed: set[str] = set()
+        self.current = Signings()
+        self._config: Config | None = None
+        self._prepared: tuple[Config, Signings] | None = None
+        # The list of signed zones is kept apart: a lost key must not make a zone unsigned.
+        self._signed_once: frozenset[Holder] = frozenset()
+        self._publisher = publisher
+        self._state_directory = state_directory
+        self._saver: Saver[frozenset[Holder]] | None = None
+        self._are_keys_lost = False
+        self._adopted = asyncio.Event()
+        self._patience = Patience()
+        self._read: dict[str, tuple[object, Key]] = {}
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Read the keys. A zone whose key cannot be used is answered with SERVFAIL.
+
+        One that had no key so far, and for which none can be written, is answered unsigned.
+        """
+        file = self._state_directory.file(SignedFile)
+        if file is not None:
+            self._signed_once = await asyncio.to_thread(file.load)
+            self._saver = Saver(file.path, lambda: self._signed_once, partial(self._save, file))
+            self._saver.start(stack)
+            guard(file.path).reread = partial(self._reread, file, self._saver)
+        config = self._publisher.config
+        self.current = await asyncio.to_thread(
+            self._make, config, self._publisher.index, tolerant=True
+        )
+        self._config = config
+        self._remember()
+        self._tell(())
+        renewing = asyncio.create_task(self._keep_renewing(), name="signing")
+        stack.callback(renewing.cancel)
+
+    async def _reread(self, file: SignedFile, saver: Saver[frozenset[Holder]]) -> None:
+        """Use the list of signed zones again after it was changed or removed."""
+        in_file = await aside(file.load)
+        self._signed_once |= in_file
+        saver.note_change()
+        if self._publisher.config.signed:
+            await self.renew()
+
+    def _save(self, file: SignedFile, signed: frozenset[Holder]) -> None:
+        """Save the list of signed zones, and the keys in use if the state directory was emptied."""
+        keys_path, state = self._publisher.config.dnssec.keys, file.path.parent
+        if keys_path is not None and Path(keys_path).is_relative_to(state) and state.is_dir():
+            self._are_keys_lost |= not (file.path.exists() or Path(keys_path).exists())
+            if self._are_keys_lost:
+                # Prefer the keys as they were read: those in use may have adjusted times.
+                as_read = {key.file_stem: key for _, key in self._read.copy().values()}
+                for key in chain.from_iterable(self.current.keys.values()):
+                    KeyDirectory(Path(keys_path)).write(as_read.get(key.file_stem, key))
+                self._are_keys_lost = False
+        file.save(signed)
+
+    def adopt(self, config: Config) -> None:
+        """Use the signatures that were prepared for this configuration."""
+        if self._prepared is not None and self._prepared[0] is config:
+            before, told = self._signers(), self.current.troubles
+            self.current = self._prepared[1]
+            self._made_before += sum(signer.made for signer in before - self._signers())
+            self._tell(told)
+        self._config, self._prepared = config, None
+        self._adopted.set()
+        self._remember()
+
+    def _tell(self, told: Collection[str]) -> None:
+        """Log the troubles that are new."""
+        withheld = {self.current.refusals[each] for each in self.current.withheld}
+        for trouble in self.current.troubles:
+            if trouble in told:
+                continue
+            if trouble in withheld:
+                _log.error("event=zone_withheld %s", trouble)
+            else:
+                _log.error("event=key_unusable %s", trouble)
+
+    @property
+    def signatures(self) -> int:
+        """The number of signatures since the start."""
+        return self._made_before + sum(signer.made for signer in self._signers())
+
+    def _signers(self) -> set[Signer]:
+        found = (signed.signer for signed in self.current.signed.values())
+        return {signer for signer in found if isinstance(signer, Signer)}
+
+    def troubles(self) -> Iterable[str]:
+        """Describe the zones whose keys are missing, or odd."""
+        return self.current.troubles
+
+    def sign(self, config: Config, index: Index, snapshot: Snapshot) -> Snapshot:
+        """Return the snapshot of a new configuration with what signs its zones.
+
+        This takes long, and runs in a thread. Raises KeyFileError.
+        """
+        if self._config is None:
+            return snapshot
+        # Other domains in the same configuration are no reason to refuse them for a key.
+        is_reload = config.dnssec is not self._config.dnssec
+        made = self._make(config, index, tolerant=not is_reload)
+        self._prepared = config, made
+        return self._with(made, snapshot)
+
+    def signed(self, snapshot: Snapshot) -> Snapshot:
+        """Return a snapshot of the configuration in force with its signatures; reads no file."""
+        return self._with(self.current, snapshot)
+
+    def _with(self, found: Signings, snapshot: Snapshot) -> Snapshot:
+        if not (found.signed or found.withheld):
+            return snapshot
+        seals = self._seals(found.signed)
+        return replace(snapshot, signed=found.signed, withheld=found.withheld, seals=seals)
+
+    # --- keys ---------------------------------------------------------------------------------
+
+    def _make(self, config: Config, index: Index, *, tolerant: bool) -> Signings:
+        if not config.signed or config.dnssec.keys is None:
+            return Signings()
+        now, before = int(time.time()), self._config
+        keys: dict[Holder, tuple[Key, ...]] = {}
+        troubles: dict[Holder, KeyFileError] = {}
+        without, ended = list[Holder](), list[Holder]()
+        settings = config.dnssec
+        directory = KeyDirectory(Path(config.dnssec.keys), self._read)
+        former = cache(lambda: _last_accepted(config) if before is None else before)
+        for holder in sorted(config.signed, key=_profiles_first):
+            try:
+                found = self._find(config, directory, holder, now)
+                if found is None or (before is not None and holder not in before.signed):
+                    found = with_earlier_keys(config, former(), directory, holder, found, keys)
+            except KeyFileError as error:
+                self.failures += 1
+                if holder in self.current.keys and tolerant:
+                    # The keys that were read before are still valid.
+                    directory.remarks[holder] = str(error)
+                    found = self.current.keys[holder]
+                else:
+                    troubles[holder] = error
+                    continue
+            if found:
+                keys[holder] = following(config, directory, holder, found, keys, now)
+            elif found is None or (before and holder not in before.signed):
+                # One that was withdrawn, and is to be signed again, needs a first key, too.
+                without.append(holder)
+            else:
+                ended.append(holder)
+        self._patience.close()
+        for text in set(directory.exposed) - self._exposed:
+            _log.warning("event=key_exposed %s", text)
+        self._exposed = set(directory.exposed)
+        if without and self._saver is not None and guard(self._saver.path).is_blocked:
+            # A zone may have lost its key, and a new one would not match the DS record. Whole
+            # zones only copy the key of their profile.
+            without = [holder for holder in without if profile_of(config, holder) in keys]
+        if without:
+            made, refusals = first_keys(
+                config, directory, without, now, is_start=before is None, known=keys
+            )
+            keys |= made
+            troubles |= refusals
+        refused = [each for each in troubles.values() if not isinstance(each, OtherKeyError)]
+        if refused and not tolerant:
+            raise KeyFileError("\n".join(dict.fromkeys(map(str, refused))))
+        windows = Windows(settings.validity_seconds, settings.refresh_seconds)
+        world = World(config.zones, config.profiles, config.domains, index.ancestors.below)
+        signed = sign_all(world, keys, windows, now, cds=settings.cds, before=self.current.signed)
+        times = [time for own in keys.values() for time in changes(own) if time > now]
+        until = min([windows.next_step(now), *times])
+        if any(isinstance(error, UndecidedError) for error in troubles.values()):
+            until = now + 1
+        told = {holder: str(error) for holder, error in troubles.items()}
+        withheld = self._withheld(troubles)
+        remarks, ended_ones = directory.remarks, tuple(ended)
+        unreadable = tuple(
+            StateFileProblem(str(Path(directory.path.name, name)), "unreadable", message)
+            for name, message in directory.unreadable.items()
+        )
+        return Signings(signed, withheld, keys, told, remarks, ended_ones, now, until, unreadable)
+
+    def _find(
+        self, config: Config, directory: KeyDirectory, holder: Holder, now: int
+    ) -> tuple[Key, ...] | None:
+        """Return what `KeyDirectory.find` does, which may hang if other servers share the files."""
+        # A start takes a lost copy from the profile again.
+        has_copy = profile_of(config, holder) is not None and holder not in self.current.keys
+        known = holder in self._signed_once and not has_copy
+        if not self._patience.hangs:
+            with suppress(TimeoutError):
+                return self._patience.run(
+                    _READ_SECONDS, directory.find, holder, now, was_signed=known, may_be_made=True
+                )
+        raise KeyFileError(f"{directory.path}: cannot be read: its disk or file server is silent")
+
+    def _withheld(self, troubles: Mapping[Holder, KeyFileError]) -> frozenset[Holder]:
+        """Return what is answered with SERVFAIL, because unsigned answers may be bogus.
+
+        What was answered unsigned before another server signed it stays so.
+        """
+        return frozenset(
+            holder
+            for holder, error in troubles.items()
+            if not isinstance(error, FirstKeyError)
+            and not (isinstance(error, OtherKeyError) and self._is_unsigned(holder))
+        )
+
+    def _is_unsigned(self, holder: Holder) -> bool:
+        """Return whether a zone or profile is answered without signatures now."""
+        if self._config is None or holder in self.current.withheld | self.current.keys.keys():
+            return False
+        if isinstance(holder, str):
+            return holder in self._config.profiles
+        return holder in self._config.zones or holder in self._config.domains
+
+    def _remember(self) -> None:
+        """Save the list of signed zones for a restart."""
+        signed = frozenset(self.current.keys) | self.current.withheld & self._signed_once
+        if signed != self._signed_once:
+            self._signed_once = signed
+            if self._saver is not None:
+                self._saver.note_change()
+
+    # --- renewing -----------------------------------------------------------------------------
+
+    async def renew(self) -> None:
+        """Read the keys again, and renew due signatures."""
+        await self._publisher.revise(replace)
+
+    async def _keep_renewing(self) -> None:
+        while True:
+            # A changed clock is noticed within seconds, and keys with new times at once.
+            self._adopted.clear()
+            seconds = min(max(self.current.until - time.time(), 0.1), _CLOCK_SECONDS)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await self._adopted.wait()
+            if self.current.is_due(time.time()):
+                try:
+                    await self.renew()
+                except Exception:
+                    _log.exception("event=signing_failed")
+                    self.failures += 1
+                    await asyncio.sleep(_RETRY_SECONDS)

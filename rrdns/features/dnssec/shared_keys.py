@@ -1,0 +1,121 @@
+"""Which zones and profiles sign with one key: a name that moves between them keeps its DS.
+
+The parent goes on pointing to the key that has signed a name so far. So if a name comes to another
+profile, or gets a zone of its own, that key goes with it, as a copy. And all profiles and their
+whole zones begin with one key: then later moves change none, and other servers have it already.
+"""
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.keys import Key
+from rrdns.features.dnssec.rollover import first_timing
+from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
+from rrdns.model.names import Name
+from rrdns.model.settings import Config
+
+Keys = tuple[Key, ...]
+
+
+def with_earlier_keys(
+    config: Config,
+    former: Config | None,
+    directory: KeyDirectory,
+    holder: Holder,
+    own: Keys | None,
+    known: Mapping[Holder, Keys],
+) -> Keys | None:
+    """Return the keys of a zone or profile that is new, with those that signed its names before.
+
+    `own` are the keys that it has itself, and `known` has those of the profiles that are still
+    there. Without any earlier ones, `own` is returned. Raises KeyFileError.
+    """
+    earlier: dict[bytes, Key] = {}
+    for profile in () if former is None else _profiles_before(config, former, holder):
+        keys = known.get(profile)
+        if keys is None:
+            # The files of a profile outlive it.
+            owner = owner_of(profile)
+            keys = directory.read([owner])[owner]
+        earlier |= {key.dnskey: key for key in keys}
+    if not earlier or any(key.dnskey in earlier for key in own or ()):
+        return own
+    all_keys = (*(own or ()), *take(directory, holder, earlier.values()))
+    # As a later start reads them: another order would sign everything anew.
+    return tuple(sorted(all_keys, key=lambda key: key.tag))
+
+
+def _profiles_before(config: Config, former: Config, holder: Holder) -> list[str]:
+    """Return the other profiles that signed what a zone or profile has now."""
+    names: Iterable[Name] = ()
+    if isinstance(holder, str):
+        names = (name for name, own in config.domains.items() if own.name == holder)
+    elif holder not in former.zones:
+        names = (holder,)
+    found = {profile.name for name in names if (profile := former.domains.get(name))}
+    return sorted(found & former.signed - {holder})
+
+
+def following(
+    config: Config,
+    directory: KeyDirectory,
+    holder: Holder,
+    own: Keys,
+    known: Mapping[Holder, Keys],
+    now: int,
+) -> Keys:
+    """Return the keys of a zone; one that signs with a key of its profile has all of its changes.
+
+    Whoever copies the new keys of a profile to another server leaves out those of its whole zones.
+    """
+    profile = profile_of(config, holder)
+    theirs = {key.dnskey: key for key in known.get(profile or "", ())}
+    if not any(key.dnskey in theirs and key.is_active(now) for key in own):
+        return own
+    ours = {key.dnskey: key for key in own}
+    newer = {
+        dnskey: replace(key, owner=owner_of(holder))
+        for dnskey, key in theirs.items()
+        if dnskey not in ours or _ends(key) > _ends(ours[dnskey])
+    }
+    if not newer:
+        return own
+    with suppress(KeyFileError):
+        take(directory, holder, newer.values())
+    return tuple(sorted((ours | newer).values(), key=lambda key: key.tag))
+
+
+def _ends(key: Key) -> int:
+    """Return how far a key is on its way out."""
+    return (key.timing.sync_delete is not None) + (key.timing.delete is not None)
+
+
+def profile_of(config: Config, holder: Holder) -> str | None:
+    """Return the profile of a whole zone, None for anything else."""
+    whole = None if isinstance(holder, str) else config.zones[holder].whole
+    return None if whole is None else whole.profile
+
+
+def like_others(config: Config, holder: Holder, found: Mapping[Holder, Keys], now: int) -> Keys:
+    """Return the keys with which a new profile or whole zone begins; none if it needs its own.
+
+    `found` has the keys of the others.
+    """
+    if isinstance(holder, str):
+        profile = min((each for each in found if isinstance(each, str)), default=None)
+    else:
+        profile = profile_of(config, holder)
+    keys = () if profile is None else found.get(profile, ())
+    timing = first_timing(contents_of(config, holder), now)
+    staying = [key for key in keys if key.timing.sync_delete is None] or keys
+    return tuple(replace(key, timing=timing) for key in staying)
+
+
+def take(directory: KeyDirectory, holder: Holder, keys: Iterable[Key]) -> Keys:
+    """Write copies of keys for a zone or profile, and return them; raises KeyFileError."""
+    copies = tuple(replace(key, owner=owner_of(holder)) for key in keys)
+    for key in copies:
+        directory.write(key)
+    return copies

@@ -1,0 +1,31 @@
+"""The file with the zones and profiles that are signed, even if their keys are lost."""
+
+from pathlib import Path
+
+from rrdns.features.dnssec import signed_zone_list as memory
+from rrdns.store.files import replace_file
+from rrdns.store.guard import guard
+
+
+class SignedFile:
+    """The file dnssec.json of a state directory."""
+
+    def __init__(self, directory: Path) -> None:
+        self.path = directory / memory.FILE_NAME
+
+    def load(self) -> frozenset[bytes | str]:
+        """Return the signed zones and profiles.
+
+        If the file is unreadable, there are none, and `save` raises until a later load succeeds.
+        """
+        signed = guard(self.path).load(
+            lambda: memory.read_memory(self.path.read_bytes()),
+            at_stake="the list of signed zones (zones without a key stay unsigned)",
+            log_event="event=signed_zones_unreadable",
+        )
+        return signed or frozenset()
+
+    def save(self, signed: frozenset[bytes | str]) -> None:
+        """Replace the file. Raises OSError."""
+        with guard(self.path).writing():
+            replace_file(self.path, memory.write_memory(signed))

@@ -1,0 +1,69 @@
+"""What the domains of a signed profile answer to queries with the DO bit: sealed answers."""
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Final
+
+from rrdns.features.dnssec.model import Signed
+from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS
+from rrdns.features.dnssec.presigned_answers import Kind, Sample, Sealed, Step, sealed
+from rrdns.features.dnssec.presigner import Sealer
+from rrdns.features.dnssec.table_denial import denial_of
+from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix
+from rrdns.model.rrtypes import DNSKEY
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zones import Profile
+from rrdns.table.table import UNKNOWN, Branch, Entry, Node, tally
+from rrdns.table.templates import SAMPLE_APEXES, absent_type, ask, heads_of, type_and_class
+
+# No seal has this layout: the responder answers.
+_MISS: Final = Entry(
+    0, (bytes(10),) * 4, sealed=Sealed(bytes(LAYOUT_OCTETS), (Step(b"", Kind.END),), 0, 0)
+)
+
+
+def sealed_node(profile: Profile, signed: Signed, plain: Node) -> Node:
+    """Return the signed twin of the node for the apexes of a profile's domains."""
+    sealer = Sealer(profile, signed)
+    if sealer.layout is None or plain.branch is None:
+        return UNKNOWN
+    stage = Snapshot(
+        {}, {profile.name: profile}, dict.fromkeys(SAMPLE_APEXES, profile), {},
+        signed={profile.name: signed},
+    )  # fmt: skip
+    apexes = [(apex, sealer.seal(apex)) for apex in SAMPLE_APEXES]
+    nodes = {
+        prefix: _node(stage, apexes, prefix, node) for prefix, node in plain.branch.nodes.items()
+    }
+    denial = denial_of(profile.contents, signed, partial(_entry, stage, apexes))
+    branch = Branch(plain.branch.prefixes, nodes, plain.branch.cuts, {}, None, denial)
+    return Node(nodes[b""].entries, nodes[b""].nodata, branch)
+
+
+def _node(
+    stage: Snapshot, apexes: Sequence[tuple[Name, bytes]], prefix: Prefix, plain: Node
+) -> Node:
+    types = [int.from_bytes(key[:2], "big") for key in plain.entries]
+    types += [] if prefix else [DNSKEY]
+    entries = {
+        type_and_class(rrtype): _entry(stage, apexes, prefix, rrtype) or _MISS for rrtype in types
+    }
+    if plain.nodata is None:
+        return Node(entries, None)
+    return Node(entries, _entry(stage, apexes, prefix, absent_type(set(types))))
+
+
+def _entry(
+    stage: Snapshot, apexes: Sequence[tuple[Name, bytes]], prefix: Prefix, rrtype: int
+) -> Entry | None:
+    """Return what a name in all domains answers; None for a miss."""
+    samples = [
+        Sample(prefix + apex, apex, seal, ask(stage, prefix + apex, rrtype, 0, dnssec_ok=True))
+        for apex, seal in apexes
+        if len(prefix + apex) <= MAX_NAME_OCTETS
+    ]
+    found = sealed(samples) if samples else None
+    if found is None:
+        return None
+    wire = samples[0].encoded.wire
+    return Entry(tally(rrtype, wire[3]), heads_of(wire), sealed=found)

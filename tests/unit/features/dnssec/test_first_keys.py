@@ -1,0 +1,148 @@
+"""A first key is made only if no other name server shows one, and the parent has no DS."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from support.servers.fake_resolver import FakeResolver, fake_resolver
+from support.worlds.signing import make_key
+
+from rrdns.features.dnssec import first_keys as firstkeys
+from rrdns.features.dnssec import peer_key_lookup as otherkeys
+from rrdns.features.dnssec.first_keys import OtherKeyError, UndecidedError, first_keys, told_key
+from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.keys import Timing
+from rrdns.model.names import from_text
+from rrdns.model.settings import Config
+from rrdns.sources.files import load
+
+ZONE = from_text("example.com.")
+KEY = make_key(ZONE)
+RECORD = KEY.public_text().splitlines()[-1].replace("IN", "60", 1)
+TEXT = """\
+server: {{listen: ["127.0.0.9:5399"], state_directory: .}}
+dnssec: {{{dnssec}}}
+nodes: {{server1: {{primary: 192.0.2.11}}}}
+zones:
+  example.com: {{dnssec: true, nameservers: {{{nameservers}}}}}
+profiles:
+  default: {{dnssec: true, nameservers: [ns1.example.com., ns2.example.com.], mx: none}}
+"""
+FIRST, SECOND = "ns1: 127.0.0.9, ns2: 127.0.0.1", "ns1: 127.0.0.1, ns2: 127.0.0.9"
+
+
+@pytest.fixture
+def other(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeResolver]:
+    """The other name server, at 127.0.0.1."""
+    with fake_resolver(RECORD) as server:
+        monkeypatch.setattr(otherkeys, "_PORT", server.endpoint.port)
+        monkeypatch.setattr(firstkeys, "_TURN_SECONDS", 0.01)
+        yield server
+
+
+def config_path(directory: Path) -> Path:
+    return directory / "rrdns.yaml"
+
+
+def configured(directory: Path, nameservers: str = FIRST, dnssec: str = "") -> Config:
+    config_path(directory).write_text(TEXT.format(nameservers=nameservers, dnssec=dnssec))
+    return load(config_path(directory)).config
+
+
+@pytest.mark.parametrize("is_start", [True, False])
+def test_no_key_is_made_while_another_server_signs(
+    tmp_path: Path, other: FakeResolver, is_start: bool
+) -> None:
+    config, directory = configured(tmp_path), KeyDirectory(tmp_path / "keys")
+    keys, refusals = first_keys(config, directory, [ZONE], 5, is_start=is_start)
+    assert (keys, isinstance(refusals[ZONE], OtherKeyError)) == ({}, True)
+    assert f"127.0.0.1 signs example.com with the key {KEY.tag}, which is" in str(refusals[ZONE])
+    assert f"{KEY.file_stem}.private" in str(refusals[ZONE])
+    assert not directory.files()
+
+
+def test_of_two_servers_that_begin_the_first_one_makes_the_key(
+    tmp_path: Path, other: FakeResolver
+) -> None:
+    other.clear()
+    directory = KeyDirectory(tmp_path / "keys")
+    _, refusals = first_keys(configured(tmp_path, SECOND), directory, [ZONE], 5, is_start=True)
+    assert isinstance(refusals[ZONE], UndecidedError)
+    assert other.asked["example.com."] == 1
+    # It looks again after its turn, and finds that nobody else has made one.
+    keys, _ = first_keys(configured(tmp_path, SECOND), directory, [ZONE], 5, is_start=False)
+    assert other.asked["example.com."] == 3
+    # The parent is told after an hour for caches and an hour for the other server.
+    assert keys[ZONE][0].timing.sync_publish == 5 + 7202
+    directory = KeyDirectory(tmp_path / "more")
+    assert first_keys(configured(tmp_path), directory, [ZONE], 5, is_start=True)[0]
+
+
+def test_a_server_that_is_silent_holds_up_nothing_for_long(
+    tmp_path: Path,
+    other: FakeResolver,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    monkeypatch.setattr(firstkeys, "_START_SECONDS", 0.01)
+    monkeypatch.setattr(firstkeys, "_SECONDS", 0.01)
+    other.silent.add("example.com.")
+    config, directory = configured(tmp_path), KeyDirectory(tmp_path / "keys")
+    _, refusals = first_keys(config, directory, [ZONE], 5, is_start=True)
+    assert isinstance(refusals[ZONE], UndecidedError)
+    keys, _ = first_keys(config, directory, [ZONE], 5, is_start=False)
+    assert keys
+    assert "127.0.0.1 did not answer; if it signs this zone, use its key instead" in caplog.text
+
+
+def test_a_key_is_made_with_a_warning_beside_servers_that_nobody_can_ask(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    config = configured(tmp_path, "ns1: 127.0.0.9, ns2.example.net.: []")
+    assert first_keys(config, KeyDirectory(tmp_path / "keys"), [ZONE], 5, is_start=True)[0]
+    assert "the addresses of ns2.example.net are unknown here" in caplog.text
+
+
+def test_a_profile_gets_its_key_with_its_first_domain(tmp_path: Path, other: FakeResolver) -> None:
+    config, directory = configured(tmp_path), KeyDirectory(tmp_path / "keys")
+    assert first_keys(config, directory, ["default"], 5, is_start=True) == ({}, {})
+    with config_path(tmp_path).open("a") as file:
+        file.write("domains: [{profile: default, names: [customer.test]}]\n")
+    config = load(config_path(tmp_path)).config
+    assert first_keys(config, directory, ["default"], 5, is_start=True)[0]
+    assert other.asked["customer.test."] == 1
+
+
+def test_no_key_is_made_while_the_parent_has_a_ds(tmp_path: Path) -> None:
+    with fake_resolver("example.com. 60 DS 9369 13 2 " + "ab" * 32) as parent:
+        config = configured(
+            tmp_path, "ns1: 127.0.0.9, ns2: 192.0.2.1", f"parent_resolver: '{parent.endpoint}'"
+        )
+        directory = KeyDirectory(tmp_path / "keys")
+        _, refusals = first_keys(config, directory, [ZONE], 5, is_start=True)
+    assert "the parent of example.com has the DS of the key 9369" in str(refusals[ZONE])
+
+
+def test_a_server_with_another_key_than_ours_is_told(tmp_path: Path) -> None:
+    config = configured(tmp_path)
+    other = make_key(ZONE, flags=256)
+    seen = {config.server.listen[0]: frozenset({KEY.dnskey})}
+    assert told_key(config, ZONE, seen, [KEY]) is None
+    lacks = told_key(config, ZONE, seen, [KEY, other]) or ""
+    assert f"127.0.0.9 lacks the key {other.tag} of example.com: copy {other.file_stem}.*" in lacks
+    both = {config.server.listen[0]: frozenset({KEY.dnskey, other.dnskey})}
+    has = told_key(config, ZONE, both, [KEY]) or ""
+    assert f"127.0.0.9 has the key {other.tag} of example.com, which is not here" in has
+    assert "with another key" in (told_key(config, ZONE, seen, [other]) or "")
+    # The one that was not copied to has the older files.
+    gone, leaving = (
+        make_key(ZONE, Timing(1, 1, 1, **times))
+        for times in ({"delete": 2, "inactive": 2, "sync_delete": 1}, {"sync_delete": 1})
+    )
+    both = {config.server.listen[0]: frozenset({KEY.dnskey, gone.dnskey})}
+    has = told_key(config, ZONE, both, [KEY, gone]) or ""
+    assert "which has ended here: copy the key files there" in has
+    lacks = told_key(config, ZONE, seen, [KEY, leaving]) or ""
+    assert f"at 127.0.0.9, the key {leaving.tag} of example.com has ended: copy" in lacks
+    unsigned = told_key(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""
+    assert "127.0.0.9 answers example.com without signatures: sign it there" in unsigned

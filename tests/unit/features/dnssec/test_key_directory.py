@@ -1,0 +1,208 @@
+"""The directory of keys: what is read, what is refused with which words, what is written how."""
+
+import os
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import pytest
+from support.worlds.signing import USED, make_key
+
+from rrdns.features.dnssec.algorithms import ED25519
+from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.keys import Key, Timing
+from rrdns.model.names import from_text
+
+ZONE_TEXT = "example.com."
+ZONE, OTHER = from_text(ZONE_TEXT), from_text("other.test.")
+
+
+@pytest.fixture
+def directory(tmp_path: Path) -> KeyDirectory:
+    return KeyDirectory(tmp_path / "keys")
+
+
+def test_keys_are_read_as_they_were_written(directory: KeyDirectory) -> None:
+    assert directory.read([ZONE]) == {ZONE: ()}
+    keys = {make_key(ZONE), make_key(ZONE, algorithm=ED25519), directory.generate(ZONE, 13, USED)}
+    for key in keys:
+        directory.write(key)
+    directory.write(make_key(OTHER))
+    (directory.path / "notes.txt").write_text("x")
+    found = directory.read([ZONE])
+    assert set(found[ZONE]) == keys
+    assert [key.tag for key in found[ZONE]] == sorted(key.tag for key in keys)
+
+
+def test_a_private_key_is_ours_alone(directory: KeyDirectory) -> None:
+    key = directory.generate(ZONE, 13, USED)
+    assert directory.path.stat().st_mode & 0o777 == 0o700
+    assert (directory.path / f"{key.file_stem}.private").stat().st_mode & 0o777 == 0o600
+
+
+def test_what_root_writes_is_for_the_service(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    given = []
+
+    def chown(path: Path, uid: int, gid: int, *, follow_symlinks: bool) -> None:
+        assert not follow_symlinks
+        given.append((path.name.partition(".")[0], uid, gid))
+
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    monkeypatch.setattr(os, "chown", chown)
+    KeyDirectory(tmp_path / "keys").write(make_key(ZONE))
+    above = tmp_path.stat()
+    names = ["keys", "Kexample", "Kexample"]
+    assert given == [(name, above.st_uid, above.st_gid) for name in names]
+
+
+def _torn(private: Path, _public: Path) -> None:
+    private.write_text(private.read_text()[:60])
+
+
+def _binary(private: Path, _public: Path) -> None:
+    private.write_bytes(b"\xff")
+
+
+def _gone(private: Path, _public: Path) -> None:
+    private.unlink()
+
+
+@pytest.mark.parametrize(
+    ("harm", "message"),
+    [
+        (_torn, r"\.private: "),
+        (_binary, "this is no text"),
+        (_gone, "cannot be read: No such file"),
+    ],
+)
+def test_a_key_that_cannot_be_used_is_named(
+    directory: KeyDirectory, harm: Callable[[Path, Path], None], message: str
+) -> None:
+    stem = directory.path / directory.generate(ZONE, 13, USED).file_stem
+    harm(Path(f"{stem}.private"), Path(f"{stem}.key"))
+    with pytest.raises(KeyFileError, match=message):
+        directory.read([ZONE])
+    # Others' files are not looked at.
+    assert directory.read([OTHER]) == {OTHER: ()}
+
+
+def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDirectory) -> None:
+    stem = directory.path / directory.generate(ZONE, 13, USED).file_stem
+    find = partial(directory.find, ZONE, 2_000_000_000, was_signed=True, may_be_made=True)
+    # A copy that ended halfway, with the modes of a restored backup.
+    Path(f"{stem}.key").write_text("")
+    Path(f"{stem}.private").chmod(0o640)
+    other = f"{ZONE_TEXT} IN DNSKEY {{}} 3 8 AwEAAQ==\n"
+    for number, text in enumerate(
+        ("; Delete: 20300101000000 (x)\n" + other.format(257), other.format(385))
+    ):
+        (directory.path / f"Kexample.com.+008+0000{number}.key").write_text(text)
+        (directory.path / f"Kexample.com.+008+0000{number}.private").write_text("Algorithm: 8\n")
+    # The secret of TSIG.
+    (directory.path / "Kexample.com.+163+00007.private").write_text("Algorithm: 163\n")
+    (key,) = find() or ()
+    assert f"{key.file_stem}.private: group or others may use" in directory.exposed[0]
+    # One that may still sign is missed.
+    (directory.path / "Kexample.com.+008+00001.key").write_text(other.format(257))
+    with pytest.raises(KeyFileError, match="RSASHA256"):
+        find()
+
+
+@pytest.mark.parametrize(
+    ("timing", "message"),
+    [
+        (Timing(created=1, publish=1), "no key of example.com is to sign: run rrdns dnssec import"),
+        (Timing(created=1, publish=90, activate=5), "signs now: see the times in their files"),
+    ],
+)
+def test_a_key_that_does_not_sign_is_told_with_what_helps(
+    directory: KeyDirectory, timing: Timing, message: str
+) -> None:
+    directory.generate(ZONE, 13, timing)
+    with pytest.raises(KeyFileError, match=message):
+        directory.find(ZONE, 50, was_signed=False, may_be_made=True)
+
+
+def test_a_zone_without_the_key_that_its_ds_points_to_is_told(directory: KeyDirectory) -> None:
+    # The newest file of BIND's directory is mostly that of a ZSK.
+    zsk, ksk = make_key(ZONE, flags=256), make_key(ZONE)
+    directory.write(zsk)
+    assert directory.find(ZONE, 2, was_signed=False, may_be_made=True) == (zsk,)
+    assert "is a ZSK, and no DS belongs to it: copy the KSK" in directory.remarks[ZONE]
+    directory = KeyDirectory(directory.path)
+    directory.write(ksk)
+    assert directory.find(ZONE, 2, was_signed=False, may_be_made=True)
+    assert not directory.remarks
+
+
+def test_two_threads_may_write_one_key(directory: KeyDirectory) -> None:
+    key = directory.generate(ZONE, 13, USED)
+    with ThreadPoolExecutor(2) as threads:
+        list(threads.map(directory.write, [key] * 50))
+    assert directory.read([ZONE]) == {ZONE: (key,)}
+
+
+# Two keys of one tag.
+TWINS = [number.to_bytes(32, "big") for number in (31, 60)]
+
+
+def test_a_key_never_takes_the_file_of_another(
+    directory: KeyDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    one, other = (Key(ZONE, 257, 13, private, USED) for private in TWINS)
+    assert one.tag == other.tag
+    directory.write(one)
+    directory.write(one)
+    with pytest.raises(KeyFileError, match=f"another key has the tag {one.tag}, too"):
+        directory.write(other)
+    assert directory.read([ZONE])[ZONE] == (one,)
+    # A new one gets another tag.
+    made = iter([TWINS[1], b"\0" * 31 + b"\7"])
+    monkeypatch.setattr(
+        "rrdns.features.dnssec.key_directory.secrets.token_bytes", lambda _: next(made)
+    )
+    assert directory.generate(ZONE, 13, USED).private[-1] == 7
+    assert len(directory.read([ZONE])[ZONE]) == 2
+
+
+def test_a_file_has_the_name_of_its_key(directory: KeyDirectory) -> None:
+    stem = str(directory.path / directory.generate(ZONE, 13, USED).file_stem)
+    for kind in ("key", "private"):
+        Path(f"{stem}.{kind}").rename(f"{stem[:-5]}00000.{kind}")
+    with pytest.raises(KeyFileError, match="another name than its key: Kexample"):
+        directory.read([ZONE])
+
+
+def test_a_directory_that_root_copied_needs_its_owner_for_all_of_it(
+    directory: KeyDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(path: Path) -> None:
+        raise PermissionError(13, "Permission denied", str(path))
+
+    monkeypatch.setattr(Path, "iterdir", refuse)
+    with pytest.raises(KeyFileError, match=rf"denied: run chown -R \S+ {directory.path}$"):
+        directory.read([ZONE])
+
+
+def test_a_directory_that_cannot_be_used_is_named(tmp_path: Path) -> None:
+    (tmp_path / "file").write_text("")
+    directory = KeyDirectory(tmp_path / "file")
+    with pytest.raises(KeyFileError, match="the directory of keys cannot be read"):
+        directory.read([ZONE])
+    with pytest.raises(KeyFileError, match="cannot write the key"):
+        directory.write(make_key(ZONE))
+
+
+def test_a_key_is_read_again_only_after_a_change(directory: KeyDirectory) -> None:
+    key = directory.generate(ZONE, 13, USED)
+    known: dict[str, tuple[object, Key]] = {}
+    (first,) = KeyDirectory(directory.path, known).read([ZONE])[ZONE]
+    (again,) = KeyDirectory(directory.path, known).read([ZONE])[ZONE]
+    assert again is first
+    directory.write(replace(key, timing=Timing(created=1, publish=1, activate=2)))
+    (changed,) = KeyDirectory(directory.path, known).read([ZONE])[ZONE]
+    assert changed.timing.activate == 2

@@ -1,0 +1,106 @@
+"""The other name servers of a zone, and the keys that they show."""
+
+from pathlib import Path
+
+import pytest
+from support.servers.fake_resolver import fake_resolver
+from support.worlds.signing import make_key
+
+from rrdns.features.dnssec.peer_key_lookup import Company, ask_keys, company, secondaries
+from rrdns.model.names import from_text
+from rrdns.model.settings import Endpoint
+from rrdns.sources.files import load
+
+ZONE = from_text("example.com.")
+TEXT = """\
+server: {{listen: ["{listen}"], state_directory: null}}
+nodes: {{server1: {{primary: 192.0.2.11}}}}
+zones:
+  example.com:
+    nameservers: {{ns1: {first}, ns2: [127.0.0.8, "::1"], ns3: 198.51.100.53}}
+profiles:
+  default: &default {{nameservers: [ns1.example.com., ns2.example.com.], mx: none}}
+  empty: *default
+domains: [{{profile: default, names: [a.test]}}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("listen", "first", "others", "place"),
+    [
+        ("127.0.0.9:5399", "127.0.0.9", ["127.0.0.8", "::1"], 0),
+        ("127.0.0.8:5399", "127.0.0.9", ["127.0.0.9", "::1"], 1),
+        # Nobody has an address for documentation, and this machine has all of loopback.
+        ("0.0.0.0:5399", "192.0.2.1", [], 0),
+    ],
+)
+def test_the_others_are_in_the_configuration(
+    tmp_path: Path, listen: str, first: str, others: list[str], place: int
+) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(TEXT.format(listen=listen, first=first))
+    config = load(path).config
+    servers = tuple(Endpoint(address, 53) for address in others)
+    assert company(config, ZONE) == Company(ZONE, servers, place)
+    assert company(config, "default") == Company(from_text("a.test."), servers, place)
+    assert company(config, "empty") == Company(None, servers, place)
+    path.write_text(path.read_text() + "other_servers: ['127.0.0.7:5353']\n")
+    assert company(load(path).config, ZONE).others == (Endpoint("127.0.0.7", 5353), *servers)
+
+
+@pytest.mark.parametrize(
+    ("nameservers", "more", "unknown"),
+    [
+        (
+            "ns1.example.net.: [], ns2.example.net.: []",
+            "",
+            ["ns1.example.net.", "ns2.example.net."],
+        ),
+        ("ns1: 127.0.0.9, ns2.example.net.: []", "", ["ns2.example.net."]),
+        # The one without an address is this server, or the other one is named.
+        ("ns1: 127.0.0.8, ns2.example.net.: []", "", []),
+        ("ns1: 127.0.0.9, ns2.example.net.: []", "other_servers: [127.0.0.7]", []),
+    ],
+)
+def test_servers_with_names_in_other_zones_are_unknown(
+    tmp_path: Path, nameservers: str, more: str, unknown: list[str]
+) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(f"""\
+server: {{listen: ["127.0.0.9:5399"], state_directory: null}}
+nodes: {{server1: {{primary: 192.0.2.11}}}}
+zones: {{mx1.example.com: {{nameservers: {{{nameservers}}}}}}}
+{more}
+""")
+    found = company(load(path).config, from_text("mx1.example.com."))
+    assert found.unknown == tuple(map(from_text, unknown))
+
+
+def test_secondaries_still_have_the_keys_that_a_server_lost(tmp_path: Path) -> None:
+    path = tmp_path / "rrdns.yaml"
+    places = "[{address: 127.0.0.6, port: 5353}, {address: 192.0.2.1}, {network: 127.0.0.0/24}]"
+    text = TEXT.format(listen="127.0.0.8:53", first="127.0.0.9")
+    path.write_text(f"{text}transfers: {{secondaries: {places}}}\n")
+    config = load(path).config
+    more = list(secondaries(config))
+    assert more == [Endpoint("127.0.0.6", 5353)]
+    assert company(config, ZONE, more).others[-1:] == tuple(more)
+
+
+async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
+    key = make_key(ZONE)
+    record = key.public_text().splitlines()[-1].replace("IN", "60", 1)
+    with fake_resolver(record) as server:
+        asked = [
+            Company(name, (server.endpoint,)) for name in (ZONE, *map(from_text, ("b.test.", "c.")))
+        ]
+        server.failing.add("c.")
+        found = await ask_keys(asked, 30)
+        server.silent.add("example.com.")
+        found += await ask_keys(asked[:1], 0.01)
+    assert [each.get(server.endpoint, "no zone") for each in found] == [
+        {key.dnskey},
+        "no zone",
+        None,
+        None,
+    ]

@@ -1,0 +1,85 @@
+"""Other name servers with other keys are told, in the log and with the next step."""
+
+import time
+from contextlib import AsyncExitStack
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from support.servers.fake_resolver import fake_resolver
+from support.stages.signing import ZONE, SigningStage
+from support.waiting import until
+from support.worlds.signing import make_key
+
+from rrdns.features.dnssec import peer_keys as otherkeys
+from rrdns.features.dnssec import rollover_service as rollover
+from rrdns.features.dnssec.rollover_service import Rollovers
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+async def test_a_server_that_comes_back_with_another_key_is_told(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+    *,
+    is_new: bool,
+) -> None:
+    monkeypatch.setattr(otherkeys, "_LOOK_SECONDS", 0.01)
+    # An old key is compared, too: the other server may have that of a backup.
+    monkeypatch.setattr(otherkeys, "_OFTEN_SECONDS", 86400 if is_new else -86400)
+    key = make_key(ZONE)
+    record = key.public_text().splitlines()[-1].replace("IN", "60", 1)
+    async with AsyncExitStack() as stack:
+        stage = SigningStage(tmp_path, stack)
+        rollovers = Rollovers(await stage.start(), stage.signing)
+        await rollovers.start(stack)
+        with fake_resolver(record) as other:
+            with stage.path.open("a") as file:
+                file.write(f"other_servers: ['{other.endpoint}']\n")
+            await stage.reload()
+            said = f"127.0.0.1 signs example.com with another key ({key.tag})"
+            await until(lambda: said in rollovers.describe()[0]["next"]["text"])
+            assert [each[: len(said)] for each in await rollovers.other_keys(None)] == [said]
+            assert [each[: len(said)] for each in await rollovers.other_keys("example.com")] == [
+                said
+            ]
+            assert f"event=other_key {said}" in caplog.text
+            assert rollovers.describe()[0]["trouble"].startswith(said)
+            other.clear()
+            await until(lambda: said not in rollovers.describe()[0]["next"]["text"])
+
+
+async def test_the_parent_is_told_of_no_key_that_a_name_server_lacks(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(otherkeys, "_LOOK_SECONDS", 0.01)
+    later = SimpleNamespace(time=lambda: time.time() + 3600)
+    async with AsyncExitStack() as stack:
+        stage = SigningStage(tmp_path, stack)
+        rollovers = Rollovers(await stage.start(), stage.signing)
+        await rollovers.start(stack)
+        record = stage.files()[0].read_text().splitlines()[-1].replace("IN", "60", 1)
+        with fake_resolver(record) as other:
+            with stage.path.open("a") as file:
+                file.write(f"other_servers: ['{other.endpoint}']\n")
+            await stage.reload()
+            at = (await rollovers.roll("example.com"))["next"]["at"]
+            monkeypatch.setattr(rollover, "time", later)
+            await until(lambda: "lacks the key" in (rollovers.describe()[0]["trouble"] or ""))
+
+            def offered() -> int:
+                keys = stage.signing.current.keys[ZONE]
+                return max(key.timing.sync_publish or 0 for key in keys)
+
+            await until(lambda: offered() >= at + 3600)
+
+
+async def test_servers_that_nobody_can_ask_are_told(tmp_path: Path) -> None:
+    async with AsyncExitStack() as stack:
+        stage = SigningStage(tmp_path, stack)
+        text = stage.path.read_text()
+        outside = "ns1.example.net.: [], ns2.example.net.: []"
+        stage.path.write_text(text.replace("ns1: 198.51.100.53, ns2: 203.0.113.53", outside))
+        rollovers = Rollovers(await stage.start(), stage.signing)
+        (said,) = await rollovers.other_keys("example.com")
+        assert "each name server of example.com needs the same one" in said

@@ -1,0 +1,254 @@
+"""The verbs of signed zones over a real publisher, with a parent that the test decides on."""
+
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from pathlib import Path
+from types import SimpleNamespace
+
+import dns.message
+import dns.rdatatype
+import dns.rrset
+import pytest
+from support.stages.signing import ZONE, SigningStage
+from support.waiting import until
+from support.worlds.signing import make_key
+
+from rrdns.features.dnssec import parent_watch as parents
+from rrdns.features.dnssec import rollover_service as module
+from rrdns.features.dnssec import service as signing
+from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
+from rrdns.features.dnssec.rollover import UnsafeError
+from rrdns.features.dnssec.rollover_service import Rollovers
+from rrdns.features.dnssec.store import SignedFile
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.model.settings import Endpoint
+from rrdns.survey.replies import Reply, read_reply
+
+
+class Parent:
+    """A resolver's answers about the parent's DS: their texts, or None for silence."""
+
+    ds: list[str] | None = None
+
+    def __init__(self, resolver: Endpoint, _per_second: float) -> None:
+        self.resolver = resolver
+
+    async def ask(
+        self, name: Name, rrtype: int, *, validated: bool, dnssec_ok: bool
+    ) -> Reply | None:
+        assert (validated, dnssec_ok) == (False, True)
+        if Parent.ds is None:
+            return None
+        reply = dns.message.make_response(
+            dns.message.make_query("example.com.", dns.rdatatype.RdataType(rrtype))
+        )
+        if Parent.ds:
+            reply.answer = [dns.rrset.from_text(to_text(name), 5, "IN", "DS", *Parent.ds)]
+        return read_reply(reply.to_wire())
+
+
+@pytest.fixture
+async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
+    async with AsyncExitStack() as stack:
+        made = SigningStage(tmp_path, stack)
+        for room in (parents, module, signing):
+            monkeypatch.setattr(room, "time", SimpleNamespace(time=lambda: made.now))
+        monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
+        monkeypatch.setattr(parents, "_LOOK_SOON_SECONDS", 0.01)
+        monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
+        monkeypatch.setattr(parents, "Asker", Parent)
+        Parent.ds = None
+        yield made
+
+
+async def test_a_roll_goes_on_by_what_the_parent_has(world: SigningStage) -> None:
+    world.write("parent_resolver: 192.0.2.53")
+    rolling = Rollovers(await world.start(), world.signing)
+    await rolling.start(world.stack)
+    (found,) = rolling.describe()
+    assert (found["zone"], found["parent"]["state"]) == ("example.com", "not asked")
+    Parent.ds = found["records"]["sha256"]
+    rolling.looking.wake.set()
+    await until(lambda: rolling.describe()[0]["parent"]["state"] == "match")
+    (old,) = world.signing.current.keys[ZONE]
+    assert (await rolling.roll("example.com"))["state"] == "new key"
+    assert len(world.files()) == 4
+    # Caches have answers for an hour, and the other name server is late by as much.
+    world.now += 7203
+    await until(lambda: rolling.describe()[0]["state"] == "new DS")
+    Parent.ds = rolling.describe()[0]["records"]["sha256"]
+    await until(lambda: rolling.describe()[0]["state"] == "old key")
+    world.now += 3610
+    await until(lambda: rolling.describe()[0]["state"] == "signed")
+    assert not next(
+        key for key in world.signing.current.keys[ZONE] if key.tag == old.tag
+    ).is_active(int(world.now))
+    # And back to an unsigned zone.
+    assert (await rolling.withdraw("example.com"))["state"] == "withdrawing"
+    Parent.ds = []
+    await until(lambda: rolling.describe()[0]["state"] == "leaving")
+    world.now += 3610
+    await until(lambda: not world.publisher.table.snapshot.signed)
+    assert rolling.describe() == []
+    (told,) = rolling.unusable()
+    assert told.startswith("example.com was withdrawn, and has no signatures")
+
+
+async def test_a_zone_whose_key_is_gone_is_told_with_the_reason(world: SigningStage) -> None:
+    await world.start()
+    await until(lambda: SignedFile(world.directory).load() == {ZONE})
+    for path in world.files():
+        path.unlink()
+    rolling = Rollovers(await world.start(), world.signing)
+    assert rolling.describe() == []
+    (reason,) = rolling.unusable()
+    assert "the key of example.com is gone: put its files back" in reason
+    with pytest.raises(UnsafeError, match=r"answered with SERVFAIL:\n.* is gone"):
+        rolling.describe_one("example.com")
+
+
+async def test_the_key_of_one_zone_keeps_no_verb_from_the_others(world: SigningStage) -> None:
+    await world.start()
+    (private,) = (path for path in world.files() if path.suffix == ".private")
+    # A key of an algorithm that is not ours, and one that signs from a time to come.
+    stray = private.read_text().replace("Algorithm: 13", "Algorithm: 8")
+    (private.parent / "Kplain.test.+008+00001.private").write_text(stray)
+    private.write_text(private.read_text().replace("Activate: 20", "Activate: 21"))
+    text = world.path.read_text().replace("plain.test: {", "plain.test: {dnssec: true, ")
+    world.path.write_text(text)
+    rolling = Rollovers(await world.start(), world.signing)
+    with pytest.raises(UnsafeError, match=r"^plain.test is answered with SERVFAIL:\n.*\(RSASHA256"):
+        rolling.describe_one("plain.test")
+    found = rolling.describe_one("example.com")
+    assert (found["state"], len(found["records"]["sha256"])) == ("signed", 1)
+    (remark,) = found["troubles"]
+    assert "this machine's clock" in remark
+    assert (await rolling.roll("example.com"))["state"] == "new key"
+
+
+async def test_without_a_resolver_the_operator_says_what_the_parent_has(
+    world: SigningStage,
+) -> None:
+    rolling = Rollovers(await world.start(), world.signing)
+    with pytest.raises(UnsafeError, match="begin with dnssec roll"):
+        await rolling.roll("example.com", ds_seen=True)
+    await rolling.withdraw("example.com")
+    found = await rolling.withdraw("example.com", ds_gone=True)
+    # Nobody told the TTL of the DS: a day, and an hour for the parent's servers.
+    assert found["next"]["at"] == int(world.now) + 86400 + 3602
+
+
+async def test_what_can_be_seen_to_be_wrong_is_refused(world: SigningStage) -> None:
+    world.write("parent_resolver: 192.0.2.53")
+    rolling = Rollovers(await world.start(), world.signing)
+    Parent.ds = rolling.describe()[0]["records"]["sha256"]
+    await rolling.roll("example.com")
+    world.now += 7203
+    await world.signing.renew()
+    with pytest.raises(UnsafeError, match="the parent still has the DS of the old key"):
+        await rolling.roll("example.com", ds_seen=True)
+    # Nobody knows better than the operator.
+    Parent.ds = None
+    assert (await rolling.roll("example.com", ds_seen=True))["state"] == "old key"
+    assert (await rolling.roll("example.com", ds_seen=True))["state"] == "old key"
+
+
+async def test_a_zone_below_ours_has_its_parent_here(world: SigningStage) -> None:
+    with world.path.open("a") as file:
+        file.write("  sub.example.com: {dnssec: true, nameservers: {ns1.example.com.: []}}\n")
+    rolling = Rollovers(await world.start(), world.signing)
+    await rolling.start(world.stack)
+
+    def state() -> tuple[str, str]:
+        found = rolling.describe_one("sub.example.com")
+        return found["state"], found["parent"]["state"]
+
+    await until(lambda: state() == ("signed", "match"))
+    await rolling.roll("sub.example.com")
+    world.now += 3603
+    await until(lambda: state() == ("old key", "match"))
+    world.now += 7203
+    await until(lambda: state() == ("signed", "match"))
+
+
+@pytest.mark.parametrize("name", ["plain.test", "profile:none", "a..b"])
+async def test_what_is_not_signed_has_no_keys_to_change(world: SigningStage, name: str) -> None:
+    rolling = Rollovers(await world.start(), world.signing)
+    with pytest.raises(UnsafeError):
+        rolling.describe_one(name)
+    with pytest.raises(UnsafeError):
+        await rolling.roll(name)
+    assert rolling.describe_one("example.com")["zone"] == "example.com"
+
+
+async def test_the_parents_of_a_profile_are_counted(world: SigningStage) -> None:
+    world.write("parent_resolver: 192.0.2.53")
+    with world.path.open("a") as file:
+        file.write("""\
+profiles:
+  default: {dnssec: true, nameservers: [ns1.example.com.], mx: ["10 mx1.example.com."]}
+domains: [{profile: default, names: [a.test, b.test]}]
+""")
+    Parent.ds = []
+    rolling = Rollovers(await world.start(), world.signing)
+    await rolling.start(world.stack)
+    counted = {"foreign": 0, "missing": 2, "match": 0}
+    await until(lambda: rolling.describe_one("profile:default")["parent"].get("domains") == counted)
+    assert rolling.describe_one("profile:default")["parent"]["state"] == "missing"
+    Parent.ds = ["1 13 2 " + "ab" * 32]
+    await until(lambda: rolling.describe_one("profile:default")["parent"]["state"] == "foreign")
+    trouble = "2 domains of profile:default: the DS of another key is at the parent"
+    assert rolling.describe_one("profile:default")["trouble"].startswith(trouble)
+
+
+async def test_the_whole_zones_of_a_profile_change_their_keys_with_it(world: SigningStage) -> None:
+    with world.path.open("a") as file:
+        like = "{dnssec: true, nameservers: [ns1.example.com.], mx: ['10 mx1.example.com.']}"
+        file.write(f"profiles: {{default: {like}}}\n")
+        file.write("domains: [{profile: default, zone_files: '*.zone', names: [c.test]}]\n")
+    soa = "@ 60 SOA ns.a.test. a.a.test. 1 1 1 1 1\n@ 60 NS ns.a.test.\n"
+    for name in ("a.test", "b.test"):
+        (world.directory / f"{name}.zone").write_text(soa)
+    # One that was signed before it had a profile has another key.
+    KeyDirectory(world.directory / "keys").write(make_key(from_text("b.test.")))
+    rolling = Rollovers(await world.start(), world.signing)
+
+    def states() -> dict[str, tuple[str, int]]:
+        found = {each["zone"]: (each["state"], len(each["keys"])) for each in rolling.describe()}
+        return {name: found[name] for name in ("profile:default", "a.test", "b.test")}
+
+    await rolling.roll("profile:default")
+    rolled = ("new key", 2)
+    assert states() == {"profile:default": rolled, "a.test": rolled, "b.test": ("signed", 1)}
+    keys = world.signing.current.keys
+    assert {key.dnskey for key in keys[from_text("a.test.")]} == {
+        key.dnskey for key in keys["default"]
+    }
+    world.now += 10_000
+    await world.signing.renew()
+    await rolling.roll("profile:default", ds_seen=True)
+    world.now += 100_000
+    await world.signing.renew()
+    await rolling.withdraw("profile:default")
+    assert {state for state, _ in states().values()} == {"withdrawing"}
+    await rolling.withdraw("profile:default", ds_gone=True)
+    assert {state for state, _ in states().values()} == {"leaving"}
+
+
+async def test_a_server_that_may_only_read_its_keys_goes_on(
+    world: SigningStage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    rolling = Rollovers(await world.start(), world.signing)
+    await rolling.roll("example.com")
+    before = world.signing.current.keys[ZONE]
+    world.now += 3000
+
+    def refuse(*_: object) -> None:
+        raise KeyFileError("Read-only file system")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(KeyDirectory, "write", refuse)
+        await rolling._postpone(ZONE)
+        assert world.signing.current.keys[ZONE] == before
+    await rolling._postpone(ZONE)
+    assert world.signing.current.keys[ZONE] != before

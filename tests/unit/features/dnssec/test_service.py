@@ -1,0 +1,228 @@
+"""Signing as a part of the service: keys at the start, at a reload, and as the clock moves."""
+
+import os
+import shutil
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from support.stages.signing import ZONE, SigningStage
+from support.waiting import until
+
+from rrdns.features.dnssec import key_directory as keys
+from rrdns.features.dnssec import service as module
+from rrdns.features.dnssec.first_keys import OtherKeyError
+from rrdns.features.dnssec.key_directory import KeyFileError
+from rrdns.features.dnssec.store import SignedFile
+from rrdns.model.names import from_text
+from rrdns.transfer.contents import records, zone_at
+
+
+@pytest.fixture
+async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
+    async with AsyncExitStack() as stack:
+        made = SigningStage(tmp_path, stack)
+        monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: made.now))
+        yield made
+
+
+async def test_a_first_start_makes_a_key_and_signs(world: SigningStage) -> None:
+    publisher = await world.start()
+    snapshot = publisher.table.snapshot
+    assert (set(snapshot.signed), snapshot.withheld) == ({ZONE}, frozenset())
+    assert [path.suffix for path in world.files()] == [".key", ".private"]
+    await until(lambda: SignedFile(world.directory).load() == {ZONE})
+    # A verdict, other domains and a reload leave the signatures as they are.
+    publisher.note_change()
+    await publisher.revise(lambda config: replace(config, domains={}))
+    again = await world.reload()
+    assert again.signed[ZONE] is snapshot.signed[ZONE]
+
+
+async def test_a_key_that_vanished_makes_no_zone_unsigned(world: SigningStage) -> None:
+    await world.start()
+    await until(lambda: SignedFile(world.directory).load() == {ZONE})
+    kept = {path: path.read_bytes() for path in world.files()}
+    for path in kept:
+        path.unlink()
+    with pytest.raises(KeyFileError, match=r"the key of example\.com is gone: put its files back"):
+        await world.reload()
+    # Other domains have nothing to do with it, and what was read before goes on signing.
+    await world.publisher.revise(lambda config: replace(config, domains={}))
+    assert set(world.publisher.table.snapshot.signed) == {ZONE}
+    assert "is gone" in " ".join(world.signing.troubles())
+    assert world.signing.failures == 2
+    # A cold start has no key.
+    snapshot = (await world.start()).table.snapshot
+    assert snapshot.withheld == {ZONE}
+    assert not snapshot.signed
+    assert "is gone" in " ".join(world.signing.troubles())
+    for path, octets in kept.items():
+        path.write_bytes(octets)
+        path.chmod(0o600)
+    await world.signing.renew()
+    assert set(world.publisher.table.snapshot.signed) == {ZONE}
+    assert list(world.signing.troubles()) == []
+
+
+async def test_a_file_server_that_is_silent_holds_nothing_up(
+    world: SigningStage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await world.start()
+    private = world.files()[1]
+    text = private.read_text()
+    private.unlink()
+    os.mkfifo(private)
+    monkeypatch.setattr(module, "_READ_SECONDS", 0.01)
+    for _ in range(2):
+        await world.publisher.revise(lambda config: replace(config, domains={}))
+        assert set(world.publisher.table.snapshot.signed) == {ZONE}
+    (trouble,) = world.signing.troubles()
+    assert "its disk or file server is silent" in trouble
+    monkeypatch.setattr(module, "_READ_SECONDS", 30.0)
+    # Whoever waits for it gets what the file has.
+    private.write_text(text)
+    private.unlink()
+    private.write_text(text)
+    await until(lambda: not world.signing._patience.hangs)
+    await world.signing.renew()
+    assert all("silent" not in each for each in world.signing.troubles())
+
+
+async def test_without_generate_a_key_has_to_be_there(world: SigningStage) -> None:
+    world.write("generate: false")
+    snapshot = (await world.start()).table.snapshot
+    assert snapshot.withheld == {ZONE}
+    with pytest.raises(KeyFileError, match=r"there is no key of example\.com"):
+        await world.reload()
+
+
+async def test_no_time_in_a_file_takes_the_signatures_away(world: SigningStage) -> None:
+    await world.start()
+    private = world.files()[1]
+    text = private.read_text()
+    # A clock that is late: the key of the other server signs from then on.
+    private.write_text(text.replace("Activate: 20", "Activate: 21"))
+    assert set((await world.reload()).signed) == {ZONE}
+    (trouble,) = world.signing.troubles()
+    assert "and this machine's clock says" in trouble
+    # BIND writes such ends when it makes a key, because it will make the next one itself.
+    private.write_text(text + "Inactive: 20200101000000\nDelete: 20200102000000\n")
+    assert set((await world.reload()).signed) == {ZONE}
+    # A withdrawal ends it.
+    ends = ("Inactive", "Delete", "SyncDelete")
+    private.write_text(text + "".join(f"{end}: 20200101000000\n" for end in ends))
+    assert not (await world.reload()).signed
+    assert world.signing.current.ended == (ZONE,)
+    await until(lambda: not SignedFile(world.directory).load())
+    # Signed again, it gets another key.
+    text = world.path.read_text()
+    world.path.write_text(text.replace("dnssec: true", "dnssec: false"))
+    await world.reload()
+    world.path.write_text(text)
+    assert set((await world.reload()).signed) == {ZONE}
+    assert len(world.files()) == 4
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+async def test_a_key_of_another_server_is_waited_for(
+    world: SigningStage, monkeypatch: pytest.MonkeyPatch, *, is_new: bool
+) -> None:
+    other, starts = "192.0.2.54 signs example.com with the key 1", list[bool]()
+
+    def refuse(
+        _config: object,
+        _directory: object,
+        holders: list[bytes],
+        _now: int,
+        *,
+        is_start: bool,
+        known: object,
+    ) -> tuple[dict[bytes, object], dict[bytes, KeyFileError]]:
+        starts.append(is_start)
+        return {}, dict.fromkeys(holders, OtherKeyError(other))
+
+    monkeypatch.setattr(module, "first_keys", refuse)
+    if is_new:
+        # Unsigned answers may be bogus.
+        snapshot = (await world.start()).table.snapshot
+    else:
+        # What was answered unsigned stays so: the parent may have no DS yet.
+        text = world.path.read_text()
+        world.path.write_text(text.replace("dnssec: true", "dnssec: false"))
+        await world.start()
+        world.path.write_text(text)
+        snapshot = await world.reload()
+    assert (snapshot.signed, snapshot.withheld) == ({}, {ZONE} if is_new else frozenset())
+    assert list(world.signing.troubles()) == [other]
+    assert starts == [is_new]
+    # A zone or profile that comes later had no unsigned answers here.
+    like = "{dnssec: true, nameservers: [ns1.example.com.], mx: none}"
+    text = world.path.read_text().replace(
+        "zones:", "zones:\n  new.test: {dnssec: true, nameservers: {ns1.example.com.: []}}"
+    )
+    world.path.write_text(f"{text}profiles: {{default: {like}}}\n")
+    withheld = (await world.reload()).withheld - {ZONE}
+    assert withheld == {from_text("new.test."), "default"}
+
+
+async def test_signatures_are_renewed_in_time(
+    world: SigningStage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(module, "_RETRY_SECONDS", 0.01)
+    monkeypatch.setattr(module, "_CLOCK_SECONDS", 0.01)
+    publisher = await world.start()
+    first = publisher.table.snapshot.signed[ZONE].signer
+    world.now += 8 * 86400
+    await until(lambda: publisher.table.snapshot.signed[ZONE].signer is not first)
+    # A clock that went back gets the signatures of its time again.
+    later = publisher.table.snapshot.signed[ZONE].signer
+    world.now -= 8 * 86400
+    await until(lambda: publisher.table.snapshot.signed[ZONE].signer is not later)
+    monkeypatch.setattr(module, "sign_all", None)
+    world.now += 8 * 86400
+    await until(lambda: "event=signing_failed" in caplog.text)
+    assert world.signing.failures
+    assert set(publisher.table.snapshot.signed) == {ZONE}
+
+
+async def test_a_full_disk_leaves_a_zone_unsigned_that_never_was_signed(
+    world: SigningStage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: object, **__: object) -> None:
+        raise OSError(28, "No space left on device")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(keys, "replace_file", refuse)
+        snapshot = (await world.start()).table.snapshot
+        assert (snapshot.signed, snapshot.withheld) == ({}, frozenset())
+        (trouble,) = world.signing.troubles()
+        assert "cannot write the key Kexample.com.+013+" in trouble
+        assert "No space left on device; example.com is not signed before that works" in trouble
+        with pytest.raises(KeyFileError, match="No space left"):
+            await world.reload()
+    await world.signing.renew()
+    assert set(world.publisher.table.snapshot.signed) == {ZONE}
+
+
+async def test_two_servers_with_one_directory_of_keys_sign_the_same_octets(
+    world: SigningStage, tmp_path: Path
+) -> None:
+    await world.start()
+    (tmp_path / "second").mkdir()
+    second = SigningStage(tmp_path / "second", world.stack)
+    shutil.copytree(world.directory / "keys", second.directory / "keys")
+    second.write("generate: false")
+    await second.start()
+    found = []
+    for stage in (world, second):
+        snapshot = stage.publisher.table.snapshot
+        place = zone_at(snapshot, ZONE)
+        assert place is not None
+        # The serial is the time of each server's own file, and the SOA has its signature.
+        found.append(list(records(snapshot, place))[1:])
+    assert found[0] == found[1]
+    assert len(found[0]) > 10

@@ -1,0 +1,161 @@
+"""A name keeps the key that its parent points to, wherever it moves on this server."""
+
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from support.stages.signing import SigningStage
+from support.waiting import until
+from support.worlds.signing import make_key
+
+from rrdns.config.lists.shrinking import Counts
+from rrdns.features.dnssec.first_keys import OtherKeyError, first_keys
+from rrdns.features.dnssec.key_directory import KeyDirectory
+from rrdns.features.dnssec.signer import Signer
+from rrdns.features.dnssec.store import SignedFile
+from rrdns.model.names import from_text
+from rrdns.service.publisher import Publisher
+from rrdns.sources.files import load
+from rrdns.store.accepted import AcceptedFile
+
+TEXT = """\
+server: {{state_directory: {directory}}}
+dnssec: {{{dnssec}}}
+nodes: {{server1: {{primary: 192.0.2.11}}}}
+zones:
+  example.com: {{nameservers: {{ns1: 198.51.100.53}}, hosts: {{mx1: {{role: primary}}}}}}
+{zones}
+profiles:
+  {profile}: &like {{dnssec: true, nameservers: [ns1.example.com.], mx: [10 mx1.example.com.]}}
+  plain: {{nameservers: [ns1.example.com.], mx: [10 mx1.example.com.]}}
+{profiles}
+domains:
+  - {{profile: {profile}, names: [{names}]}}
+{domains}
+"""
+SHOP = from_text("shop.test.")
+WHOLE = "  - {profile: default, zone_files: '*.zone'}"
+OWN = "  shop.test: {dnssec: true, nameservers: {ns1.example.com.: []}}"
+
+
+class Stage(SigningStage):
+    def write(self, dnssec: str = "", **parts: str) -> None:
+        names = {"profile": "default", "names": "shop.test, other.test"}
+        empty = dict.fromkeys(("zones", "profiles", "domains"), "")
+        text = TEXT.format(directory=self.directory, dnssec=dnssec, **(empty | names | parts))
+        self.path.write_text(text)
+
+    async def key_after(self, dnssec: str = "", **parts: str) -> int:
+        self.write(dnssec, **parts)
+        await self.reload()
+        return tag(self.publisher)
+
+
+def tag(publisher: Publisher) -> int:
+    """Return the tag of the key that signs shop.test."""
+    snapshot = publisher.table.snapshot
+    holder = SHOP if SHOP in snapshot.zones else snapshot.domains[SHOP].name
+    signer = snapshot.signed[holder].signer
+    assert isinstance(signer, Signer)
+    (key,) = signer.terms.keys
+    return key.tag
+
+
+@pytest.fixture
+async def world(tmp_path: Path) -> AsyncIterator[Stage]:
+    soa = "@ 60 SOA ns1.example.com. hostmaster 1 7200 900 1209600 60\n@ 60 NS ns1.example.com.\n"
+    (tmp_path / "shop.test.zone").write_text(soa)
+    async with AsyncExitStack() as stack:
+        yield Stage(tmp_path, stack)
+
+
+async def test_a_domain_takes_its_key_along(world: Stage) -> None:
+    key = tag(await world.start())
+    # Another name of the profile, zones of its own, another profile: also without new keys.
+    no_new = "generate: false"
+    assert await world.key_after(no_new, profile="customers") == key
+    assert await world.key_after() == key
+    assert await world.key_after(no_new, names="other.test", zones=OWN) == key
+    assert await world.key_after() == key
+    assert await world.key_after(no_new, names="other.test", domains=WHOLE) == key
+    moved = {"names": "other.test", "domains": "  - {profile: best, names: [shop.test]}"}
+    assert await world.key_after(no_new, profiles="  best: *like", **moved) == key
+
+
+async def test_a_profile_that_got_another_name_before_a_start_has_its_key(world: Stage) -> None:
+    key = tag(await world.start())
+    counts, path = Counts.of(world.publisher.config), str(world.path)
+    AcceptedFile(world.directory).save(path, [path], lambda: True, counts)
+    world.write(profile="customers")
+    assert tag(await world.start()) == key
+
+
+async def test_a_zone_with_an_older_key_is_signed_with_both(world: Stage) -> None:
+    older = KeyDirectory(world.directory / "keys")
+    older.write(make_key(SHOP))
+    publisher = await world.start()
+    world.write(names="other.test", zones=OWN)
+    signer = (await world.reload()).signed[SHOP].signer
+    assert isinstance(signer, Signer)
+    assert len(signer.terms.keys) == 2
+    # They are there for good, and nothing is added again.
+    assert (await world.reload()).signed[SHOP].signer is signer
+    assert publisher.table.snapshot.signed[SHOP].signer is signer
+
+
+async def test_a_new_profile_begins_with_the_key_of_the_others(world: Stage) -> None:
+    await world.start()
+    new = {"profiles": "  best: *like", "domains": "  - {profile: best, names: [new.test]}"}
+    world.write("generate: false", **new)
+    await world.reload()
+    assert len({file.name.partition("+")[2] for file in world.files()}) == 2
+
+
+def test_a_whole_zone_waits_for_the_key_of_its_profile(world: Stage) -> None:
+    world.write(names="other.test", domains=WHOLE)
+    config, directory = load(world.path).config, KeyDirectory(world.directory / "keys")
+    keys, refusals = first_keys(config, directory, [SHOP], 5, is_start=True)
+    assert (keys, type(refusals[SHOP])) == ({}, OtherKeyError)
+    assert "profile:default has no key yet" in str(refusals[SHOP])
+    keys, refusals = first_keys(config, directory, ["default", SHOP], 5, is_start=True)
+    assert refusals == {}
+    assert keys["default"][0].dnskey == keys[SHOP][0].dnskey
+
+
+async def test_a_whole_zone_whose_copy_is_lost_gets_another_one(world: Stage) -> None:
+    world.write(names="other.test", domains=WHOLE)
+    await world.start()
+    await until(lambda: SHOP in SignedFile(world.directory).load())
+    for file in world.files():
+        file.unlink()
+    # The profile has lost its key, too.
+    snapshot = (await world.start()).table.snapshot
+    assert snapshot.withheld == {"default", SHOP}
+    KeyDirectory(world.directory / "keys").write(make_key("default"))
+    await world.reload()
+    assert tag(world.publisher) == make_key("default").tag
+
+
+async def test_a_whole_zone_follows_the_key_files_of_its_profile(world: Stage) -> None:
+    world.write(names="other.test", domains=WHOLE)
+    await world.start()
+    (old,) = world.signing.current.keys["default"]
+    # Another server has begun to replace the key, and later ends the old one.
+    now = int(world.now)
+    leaving = replace(old.timing, sync_delete=now)
+    directory = KeyDirectory(world.directory / "keys")
+    for changed in (
+        make_key("default"),
+        replace(old, timing=leaving),
+        replace(old, timing=replace(leaving, inactive=now, delete=now)),
+    ):
+        directory.write(changed)
+        await world.reload()
+        keys = world.signing.current.keys
+        assert [replace(key, owner=SHOP) for key in keys["default"]] == [*keys[SHOP]]
+    assert {key.dnskey for key in directory.read([SHOP])[SHOP]} == {
+        old.dnskey,
+        make_key("default").dnskey,
+    }

@@ -1,0 +1,27 @@
+"""The file that remembers what is signed."""
+
+import pytest
+
+from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text, read_memory, write_memory
+from rrdns.model.names import Name, from_text
+
+SIGNED: frozenset[Name | str] = frozenset({from_text("example.com."), from_text("."), "default"})
+
+
+def test_what_is_written_is_read_again() -> None:
+    assert read_memory(write_memory(SIGNED)) == SIGNED
+
+
+def test_names_are_those_of_verbs_and_metrics() -> None:
+    assert sorted(map(holder_text, SIGNED)) == [".", "example.com", "profile:default"]
+    assert holder_of("example.com") == holder_of("example.com.") == from_text("example.com.")
+    with pytest.raises(ValueError, match="empty"):
+        holder_of("a..b")
+
+
+@pytest.mark.parametrize(
+    "text", ["", "[]", "{}", '{"format": 2}', '{"format": 1}', '{"format": 1, "signed": [1]}']
+)
+def test_a_damaged_file_is_refused(text: str) -> None:
+    with pytest.raises(ValueError):  # noqa: PT011 - the parser's words, or ours
+        read_memory(text)
