@@ -28,7 +28,7 @@ from rrdns.process.version import version  # noqa: E402
 _FLAGS = ["-O3", "-Wno-unused-function"]
 _SOURCES = {
     "rrdns.model._domainloops": "rrdns/model/_domainloops.pyx",
-    "rrdns.config.wholezones._plainzones": "rrdns/config/wholezones/_plainzones.pyx",
+    "rrdns.features.whole_zones._fast_reader": "rrdns/features/whole_zones/_fast_reader.pyx",
     "rrdns.sources._reading": "rrdns/sources/_reading.pyx",
     "rrdns.executor._native": "rrdns/executor/_native.pyx",
     "rrdns.server._loop": "rrdns/server/_loop.pyx",

@@ -58,10 +58,10 @@ def serve(path: str, strict: bool) -> None:
 
 def _load(path: str, *, strict: bool) -> "Loaded":
     """Load a configuration tolerantly, set up the log by it, and log its problems."""
+    from rrdns.features.whole_zones.service import kept_zones
     from rrdns.process.memory import uncollected
     from rrdns.service.acceptedstart import load_or_recall
     from rrdns.service.reloads import log_problems
-    from rrdns.service.zonecache import kept_zones
     from rrdns.sources.files import load
     from rrdns.store.lists import kept_list
 

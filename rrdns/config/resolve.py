@@ -24,8 +24,6 @@ from rrdns.config.servernames import name_targets
 from rrdns.config.shape import Checked
 from rrdns.config.sources import SourceFile
 from rrdns.config.transfers import lint_transfers, read_keys, read_transfers
-from rrdns.config.wholezones.readings import Earlier, FindFiles
-from rrdns.config.wholezones.wholezones import read_whole_zones
 from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
@@ -35,6 +33,8 @@ from rrdns.features.dane.config import CertificateFile, KeyDigest, TlsaReader
 from rrdns.features.dnssec.config import lint_signatures, read_settings, still_signed
 from rrdns.features.domain_sources.config import read_sources
 from rrdns.features.mta_sts.config import announce
+from rrdns.features.whole_zones.config import read_whole_zones
+from rrdns.features.whole_zones.readings import Earlier, FindFiles
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem

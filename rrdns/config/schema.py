@@ -40,11 +40,11 @@ from rrdns.config.slow_checks import (
     switchable,
 )
 from rrdns.config.transferschema import AcmeModel, PrimaryModel, TransfersModel
-from rrdns.config.wholezones.overlay import MX_OF_APEX, PARTS, RECORDS
 from rrdns.features.alerts.config import AlertsModel
 from rrdns.features.audit.config import AuditModel
 from rrdns.features.cluster.config import ClusterModel
 from rrdns.features.dane.config import tlsa_item
+from rrdns.features.whole_zones.overlay import MX_OF_APEX, PARTS, RECORDS
 from rrdns.model import settings
 from rrdns.model.hosts import Host, MinHealthy, Policy
 from rrdns.model.settings import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY, Endpoint

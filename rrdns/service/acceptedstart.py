@@ -13,14 +13,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from rrdns.config.lists.shrinking import Counts, lost
+from rrdns.features.whole_zones.files import Known
+from rrdns.features.whole_zones.service import kept_zones
 from rrdns.model.errors import Problem, RrdnsError, Severity
 from rrdns.model.patterns import pattern
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.texts import in_utf_8
 from rrdns.service.acceptedzones import KeptFiles, with_kept_zones
-from rrdns.service.zonecache import kept_zones
 from rrdns.sources.files import Loaded, load
-from rrdns.sources.zonefiles import Known
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import kept_list
 

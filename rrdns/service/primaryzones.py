@@ -11,10 +11,10 @@ from dataclasses import replace
 from itertools import islice
 
 from rrdns.config.lists.shrinking import why_held_back
-from rrdns.config.wholezones.ownermail import remarks
-from rrdns.config.wholezones.plainzones import cover_of
-from rrdns.config.wholezones.recover import change_of, under_changes
-from rrdns.config.wholezones.replacing import with_packed, with_zones
+from rrdns.features.whole_zones.fast_reader import cover_of
+from rrdns.features.whole_zones.mail_warnings import remarks
+from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
+from rrdns.features.whole_zones.replacing import with_packed, with_zones
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
 from rrdns.model.primaries import PrimarySettings, PrimarySource, WholeState

@@ -11,9 +11,11 @@ from functools import partial
 
 from rrdns.config.changes import changes
 from rrdns.config.lists.shrinking import Counts
-from rrdns.config.wholezones.replacing import with_last_good, with_packed
 from rrdns.features.dnssec.changes import has_lost_its_key, key_changes
 from rrdns.features.mta_sts.config import lost_names
+from rrdns.features.whole_zones.files import Changed, Known, read_changed
+from rrdns.features.whole_zones.profile_reload import MANY_FILES, load_without_files
+from rrdns.features.whole_zones.replacing import with_last_good, with_packed
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
@@ -22,13 +24,11 @@ from rrdns.process.tasks import Tasks
 from rrdns.selection.overrides import released
 from rrdns.service.acceptedzones import with_kept_zones
 from rrdns.service.lists import DomainLists
-from rrdns.service.newprofiles import MANY_FILES, load_without_files
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.sources.files import Loaded, Recall, load
 from rrdns.sources.reading import Reader, Stamp, stamp
 from rrdns.sources.watch import Watcher
-from rrdns.sources.zonefiles import Changed, Known, read_changed
 from rrdns.web.view import Reloaded, ReloadState
 
 _log = logging.getLogger("rrdns")

@@ -27,6 +27,7 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.features.peers.model import OtherServer
 from rrdns.features.peers.service import Others
 from rrdns.features.peers.store import OthersFile
+from rrdns.features.whole_zones.service import ZoneCache
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.hiring import Hired, hire_checker
@@ -58,7 +59,6 @@ from rrdns.service.secondaries import Secondaries
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.service.zonecache import ZoneCache
 from rrdns.sources.files import Loaded
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile

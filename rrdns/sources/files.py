@@ -16,13 +16,13 @@ from rrdns.dns.rdata import parse_rdata
 from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.features.dnssec import signed_zone_list as memory
 from rrdns.features.domain_sources.kinds import Item
+from rrdns.features.whole_zones.files import Known, ZoneFiles
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
 from rrdns.sources.reading import Reader, Stamp, read_file
-from rrdns.sources.zonefiles import Known, ZoneFiles
 
 # Returns the last good list of a source by its name, for a state directory; None: there is none.
 Recall: TypeAlias = Callable[[str | None, str], LastList | None]

@@ -1,8 +1,8 @@
 """A version of a zone from a primary, to the zone that is answered under a profile's records."""
 
-from rrdns.config.wholezones.leaving import answerable
-from rrdns.config.wholezones.overlay import overlaid, remaining
-from rrdns.config.wholezones.owners import OF_SIGNING, UNSIGNED, soa_of
+from rrdns.features.whole_zones.overlay import overlaid, remaining
+from rrdns.features.whole_zones.owner_records import OF_SIGNING, UNSIGNED, soa_of
+from rrdns.features.whole_zones.unsupported_records import answerable
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.primaries import PrimarySource
 from rrdns.model.rrtypes import NS, type_text

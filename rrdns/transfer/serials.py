@@ -10,8 +10,8 @@ from dataclasses import replace
 from functools import lru_cache, partial
 from hashlib import blake2b
 
-from rrdns.config.wholezones.recover import renewed as renewed_whole
 from rrdns.features.dnssec.model import Signed
+from rrdns.features.whole_zones.packed_overlay import renewed as renewed_whole
 from rrdns.model import packedzones
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host

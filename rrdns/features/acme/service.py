@@ -9,8 +9,8 @@ from collections.abc import Callable, Collection
 from contextlib import AsyncExitStack
 from functools import partial
 
-from rrdns.config.wholezones.replacing import with_zones
 from rrdns.features.acme import updates as acme
+from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, REFUSED, SERVFAIL

@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from rrdns.config.wholezones.overlay import PARTS, overlaid
 from rrdns.dns.cookie import server_cookie
+from rrdns.features.whole_zones.overlay import PARTS, overlaid
 from rrdns.model.hosts import Host, Member, MinHealthy
 from rrdns.model.index import targets_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config.wholezones.replacing import with_zones
+from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.names import Name, from_text
 from rrdns.model.primaries import Primary, PrimarySource
 from rrdns.model.rrtypes import MX, NS, PTR, SOA, TXT, A

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from rrdns.config.lists.shrinking import Counts
+from rrdns.features.whole_zones.files import read_whole_file
 from rrdns.model.names import from_text
-from rrdns.sources.zonefiles import read_whole_file
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import ListFiles
 

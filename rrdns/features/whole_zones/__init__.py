@@ -1,0 +1,1 @@
+"""The feature whole_zones."""

@@ -1,0 +1,298 @@
+"""Whole zones: what the owners of filtered domains wrote in zone files, under their profile.
+
+An error in such a file is kept apart from those of the configuration, so that it holds up no other
+zone. A server that has no earlier version answers with what can be read of the file.
+"""
+
+from collections.abc import Collection, Mapping
+from dataclasses import field, replace
+from hashlib import blake2b
+from typing import Final
+
+from rrdns.config.document import Document
+from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.domainset import ReadDomains
+from rrdns.config.report import Place, Report
+from rrdns.config.schema import RootModel
+from rrdns.features.whole_zones.apexes import comes_before, why_not
+from rrdns.features.whole_zones.fast_reader import Cover, cover_of
+from rrdns.features.whole_zones.file_names import is_copy, is_of_server, is_part
+from rrdns.features.whole_zones.notes import first_remarks, replaced_note, tell_left_out
+from rrdns.features.whole_zones.overlay import REVISION, overlaid
+from rrdns.features.whole_zones.owner_records import read_records
+from rrdns.features.whole_zones.readings import Earlier, FindFiles, WholeFile
+from rrdns.model.abridged import abridged
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.errors import Problem, Severity, UnreadableError
+from rrdns.model.names import Name, to_text
+from rrdns.model.packedzones import origin_of, pack, whole_of
+from rrdns.model.shards import Shards
+from rrdns.model.sources import SourceState
+from rrdns.model.zonemap import ZoneMap
+from rrdns.model.zones import Profile, Whole, Zone
+
+_SHOWN: Final = 5
+
+
+@dataclass(slots=True)
+class WholeZones:
+    """The whole zones of a configuration: `signed` as objects, the others as octets.
+
+    `told` are the errors, each with its file, `broken` has the first one of each such file.
+    `notes` say what the profiles' records replaced. `states` count the files of each pattern, and
+    `included` are files that others include.
+    """
+
+    signed: dict[Name, Zone] = field(default_factory=dict)
+    packed: dict[Name, bytes] = field(default_factory=dict)
+    told: list[tuple[str, Problem]] = field(default_factory=list)
+    broken: dict[str, str] = field(default_factory=dict)
+    notes: list[Problem] = field(default_factory=list)
+    terms: dict[str, str] = field(default_factory=dict)
+    apexes: dict[str, Name] = field(default_factory=dict)
+    covers: dict[str, Cover | None] = field(default_factory=dict)
+    patterns: dict[str, str] = field(default_factory=dict)
+    warnings: dict[str, tuple[Problem, ...]] = field(default_factory=dict)
+    states: dict[str, SourceState] = field(default_factory=dict)
+    included: set[str] = field(default_factory=set)
+
+    @property
+    def errors(self) -> list[Problem]:
+        """The errors, or the first of them."""
+        return first_remarks([each for _, each in self.told])
+
+    def zones(self) -> ZoneMap:
+        """Return all of them."""
+        return ZoneMap(self.signed, Shards.of(self.packed))
+
+    def earlier(self, zones: Mapping[Name, Zone], domains: ReadDomains) -> Earlier:
+        """Return what the next reading can go by."""
+        return Earlier(
+            zones, self.terms, self.apexes, self.warnings, self.covers, self.patterns, domains
+        )
+
+    def add(self, zone: Zone, signed: Collection[Name | str]) -> None:
+        """Add a zone; `signed` has the names of signed profiles."""
+        if zone.whole is not None and zone.whole.profile not in signed:
+            self.packed[zone.apex] = pack(zone.contents, zone.whole)
+        else:
+            self.signed[zone.apex] = zone
+
+    def drop(self, apex: Name, file: str) -> None:
+        """Remove the zone of a file."""
+        self.signed.pop(apex, None)
+        self.packed.pop(apex, None)
+        self.apexes.pop(file, None)
+
+    def drop_parts(self) -> list[str]:
+        """Forget the files that are only parts of others, and return them."""
+        read = self.included & (self.apexes.keys() | self.broken.keys())
+        parts = [file for file in sorted(read) if is_part(file, self.apexes.get(file))]
+        for file in parts:
+            if file in self.apexes:
+                self.drop(self.apexes[file], file)
+            self.broken.pop(file, None)
+            self.warnings.pop(file, None)
+        self.told = [each for each in self.told if each[0] not in parts]
+        return parts
+
+    def file_of(self, apex: Name) -> str | None:
+        """Return the file that has a zone, None if there is none."""
+        zone = self.signed.get(apex)
+        if zone is not None and zone.whole is not None:
+            return zone.whole.file
+        return origin_of(self.packed[apex])[1] if apex in self.packed else None
+
+
+def read_whole_zones(
+    report: Report,
+    root: RootModel,
+    files: FindFiles,
+    profiles: Mapping[str, Profile],
+    signed: Collection[Name | str],
+    taken: Mapping[Name, str],
+    domains: Collection[Name],
+    earlier: Earlier,
+) -> WholeZones:
+    """Make the zones of all `zone_files`.
+
+    `signed` has the names of signed profiles, `taken` names that cannot be filtered domains,
+    `domains` those that the configuration itself names without one. Warnings go to `report`.
+    """
+    found = WholeZones()
+    for index, entry in enumerate(root.domains):
+        profile = profiles.get(entry.profile)
+        if entry.zone_files is None or profile is None:
+            continue
+        overlay, contents = root.profiles[profile.name].overlay, profile.contents
+        # The profile's serial decides nothing. Signed zones are no octets.
+        terms = replace(contents.soa, serial=0), contents.rrsets, overlay, profile.name in signed
+        digest = found.terms[profile.name] = blake2b(repr((REVISION, terms)).encode()).hexdigest()
+        count, broken = 0, len(found.broken)
+        cover = None if profile.name in signed else cover_of(profile, overlay)
+        found.covers[profile.name] = cover
+        found.patterns[entry.zone_files] = profile.name
+        maker = _Maker(report.document, found, profile, overlay, signed, digest, earlier, cover)
+        aside, place, has_others = [], report.at("domains", index, "zone_files"), False
+        unread = Report(report.document)
+        try:
+            for file in files(entry.zone_files):
+                if file.shown not in earlier.apexes and is_of_server(file.shown):
+                    aside.append(file.shown)
+                elif file.shown in found.apexes or file.shown in found.broken:
+                    # An item before has a profile of its own for this one.
+                    has_others = True
+                else:
+                    maker.add(file, taken, domains)
+                    count += 1
+        except UnreadableError as error:
+            unread.error(place, str(error))
+            found.told += ((entry.zone_files, each) for each in unread.problems)
+        parts = found.drop_parts()
+        aside, count = aside + parts, count - len(parts)
+        broken = len(found.broken) - broken
+        zones = {"current": count - broken, "broken": broken}
+        found.states[entry.zone_files] = SourceState(domains=count, zones=zones)
+        if aside:
+            shown = abridged(aside, _SHOWN)
+            report.info(place, f"no zones of customers, so they are left out: {shown}")
+        if has_others and not count:
+            report.warning(place, "items before this one have its files: put it before them")
+        elif not count and not unread.failed:
+            report.warning(place, "there is no such file: an export that failed leaves it so")
+    report.problems += first_remarks([each for about in found.warnings.values() for each in about])
+    found.notes = first_remarks(found.notes)
+    return found
+
+
+@dataclass(frozen=True, slots=True)
+class _Maker:
+    """Makes the zones of one profile; `terms` is a digest of the parts of it that decide."""
+
+    document: Document
+    found: WholeZones
+    profile: Profile
+    overlay: Collection[str]
+    signed: Collection[Name | str]
+    terms: str
+    earlier: Earlier
+    cover: Cover | None
+
+    def add(self, file: WholeFile, taken: Mapping[Name, str], domains: Collection[Name]) -> None:
+        """Add the zone of a file, and note what is wrong with it."""
+        found = self.found
+        made = self._packed(file)
+        if made is not None and self._is_plain(file, made[0], taken, domains):
+            found.apexes[file.shown], found.packed[made[0]] = made[:2]
+            return
+        while made is None and file.read is not None:
+            file = file.read()
+            made = self._packed(file)
+        found.included.update(file.includes)
+        own = Report(self.document)
+        own.problems.extend(file.problems)
+        if file.is_known:
+            own.problems.extend(self.earlier.warnings.get(file.shown, ()))
+        named = file.apex or file.named if made is None else made[0]
+        apex = self._free_apex(own, file.shown, named, taken, domains)
+        if apex is not None:
+            found.apexes[file.shown] = apex
+            if made is None:
+                try:
+                    self._make(own, file, apex)
+                except Exception as error:
+                    # The file of one customer must not keep others from their answers, nor its own
+                    # domain from its mail.
+                    what = f"this zone cannot be answered: {type(error).__name__}: {error}"
+                    own.error(Place(file.shown, 1, 1), what)
+                    self._make(own, file._replace(rrsets=()), apex)
+            else:
+                _, found.packed[apex], is_replaced = made
+                if is_replaced:
+                    self._note(file.shown, apex)
+        if own.problems:
+            self._note_problems(own, file.shown)
+
+    def _is_plain(
+        self, file: WholeFile, apex: Name, taken: Mapping[Name, str], domains: Collection[Name]
+    ) -> bool:
+        """Return whether there is nothing to tell about a known zone, as most often."""
+        return (
+            file.is_known
+            and not file.includes
+            and file.shown not in self.earlier.warnings
+            and apex not in self.found.packed
+            and apex not in self.found.signed
+            and why_not(apex, taken, domains) is None
+        )
+
+    def _free_apex(
+        self,
+        own: Report,
+        file: str,
+        apex: Name | None,
+        taken: Mapping[Name, str],
+        domains: Collection[Name],
+    ) -> Name | None:
+        """Return the name of a file's zone, None if it cannot be served, with the reason."""
+        found = self.found
+        why = why_not(apex, taken, domains)
+        if apex is None or why is not None:
+            own.error(Place(file, 1, 1), why or "")
+            return None
+        other = found.file_of(apex)
+        if other is None:
+            return apex
+        is_better = other not in self.earlier.apexes and comes_before(file, other, apex)
+        loser, kept = (other, file) if is_better else (file, other)
+        told = Report(self.document) if is_better else own
+        tell = told.warning if is_copy(loser) else told.error
+        shown = to_text(apex).removesuffix(".")
+        tell(Place(loser, 1, 1), f"the zone {shown} stands already in {kept}: keep one of the two")
+        if not is_better:
+            return None
+        found.drop(apex, other)
+        self._note_problems(told, other)
+        return apex
+
+    def _packed(self, file: WholeFile) -> tuple[Name, bytes, bool] | None:
+        """Return a known or common zone: its apex, its octets, and whether to note it."""
+        if file.is_known:
+            return self.earlier.zone_of(file.shown, self.profile.name, self.terms)
+        if file.data is None or self.cover is None:
+            return None
+        return self.cover.pack(file.data, file.shown)
+
+    def _note(self, file: str, apex: Name) -> None:
+        """Note what the profile's records replaced; only the first notes are told."""
+        notes = self.found.notes
+        if len(notes) > MAX_TOLD:
+            notes.append(notes[-1])
+        else:
+            zone = self.found.signed.get(apex)
+            whole = whole_of(self.found.packed[apex]) if zone is None else zone.whole
+            notes.append(replaced_note(file, apex, {} if whole is None else whole.replaced))
+
+    def _note_problems(self, own: Report, file: str) -> None:
+        found = self.found
+        errors = [each for each in own.problems if each.severity is Severity.ERROR]
+        if errors:
+            found.broken[file] = str(errors[0])
+            found.told += ((file, each) for each in errors)
+        if len(errors) < len(own.problems):
+            others = (each for each in own.problems if each.severity is not Severity.ERROR)
+            found.warnings[file] = tuple(others)
+
+    def _make(self, own: Report, file: WholeFile, apex: Name) -> None:
+        profile = self.profile
+        sets, soa = read_records(
+            own, file.shown, file.rrsets, apex, file.bare, is_signed=profile.name in self.signed
+        )
+        made = overlaid(sets, soa, profile.contents, self.overlay)
+        tell_left_out(own, file.shown, apex, made.left_out, profile.name)
+        # What an unreadable line has is not known, so nobody is told that it is not there.
+        contents = replace(made.contents, is_partial=own.failed)
+        whole = Whole(profile.name, file.shown, made.covered)
+        self.found.add(Zone(apex, contents, whole), self.signed)
+        if whole.replaced:
+            self._note(file.shown, apex)

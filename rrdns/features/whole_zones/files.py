@@ -1,0 +1,318 @@
+"""Reads whole zone files, with those that they include."""
+
+import glob
+import hashlib
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import field, replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from rrdns.config.resolve import Resolved
+from rrdns.config.sources import SourceFile
+from rrdns.features.whole_zones.file_names import doubt, named_after
+from rrdns.features.whole_zones.readings import Earlier, WholeFile
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.errors import Problem, Severity, UnreadableError
+from rrdns.model.names import Name
+from rrdns.sources.reading import Reader, Stamp, listing
+
+if TYPE_CHECKING:
+    from rrdns.dns.zonefile import Include, ZoneText
+
+# The number of small files that are read ahead.
+_AT_ONCE = 200
+# File systems note times of change more coarsely than files can change.
+_SETTLED_NS = 1_000_000_000
+
+
+def read_zone_file(path: Path, origin: Name | None) -> "ZoneText":
+    """Read a zone file; raises UnreadableError if it cannot be read at all."""
+    from rrdns.dns.zonefile import read_zone
+
+    try:
+        include = _include_below(path.parent, _octets)
+        return read_zone(_octets(path), str(path), origin, include=include)
+    except ValueError as error:
+        raise UnreadableError(f"cannot read the zone file {path}: {error}") from None
+
+
+class KnownFile(NamedTuple):
+    """A zone file without errors: a digest of its octets and those of the files it includes.
+
+    `stamps` has their stamps, by absolute path. `is_kept`: a restart goes by what was made of it,
+    because to parse it takes long. It had not changed for a moment when it was read, so another
+    change cannot have the same stamp.
+    """
+
+    digest: bytes
+    stamps: tuple[tuple[str, Stamp | None], ...]
+    is_kept: bool = False
+
+    @property
+    def written_at(self) -> float:
+        """The time of the last change, in unix seconds."""
+        return max((at.changed_ns / 1e9 for _, at in self.stamps if at is not None), default=0.0)
+
+
+@dataclass(frozen=True, slots=True)
+class Known:
+    """What a load can go by, so that it reads only the zone files that changed.
+
+    `kept` has those of `files` that a start found in the state directory. `sha256_with` makes the
+    configuration's digest of `digest`, that of its zone files.
+    """
+
+    files: Mapping[str, KnownFile] = field(default_factory=dict)
+    earlier: Earlier = field(default_factory=Earlier)
+    kept: Mapping[str, KnownFile] = field(default_factory=dict)
+    sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
+    digest: bytes = b""
+
+
+class ZoneFiles:
+    """The files of whole zones, read one after the other: never are all of them in memory.
+
+    `stamps` has those of all files, by absolute path.
+    """
+
+    def __init__(self, reader: Reader, directory: Path, known: Known) -> None:
+        self.stamps: dict[str, Stamp | None] = {}
+        self._reader = reader
+        self._directory = directory
+        self._here = f"{Path.cwd()}/"
+        self._known = known
+        self.earlier = known.earlier
+        self.sha256_with = known.sha256_with
+        self._read: dict[str, KnownFile] = {}
+        self._digest = b""
+
+    def find(self, pattern: str) -> Iterator[WholeFile]:
+        """Yield the files that a pattern of the configuration finds.
+
+        Raises UnreadableError behind those that are known, if nobody can look for others, and for a
+        directory.
+        """
+        found, failure = str(self._directory / pattern), None
+        try:
+            files = self._reader.find(found)
+        except OSError as error:
+            # The files have not gone, so their zones stay.
+            files = sorted(file for file in self._known.files if Path(file).match(found))
+            failure = error.strerror or "the disk gives nothing"
+        if not files and failure is None and Path(found).is_dir():
+            raise UnreadableError(f"{found} is a directory: name its files, as in {found}/*")
+        whole = [file if file.startswith("/") else self._here + file for file in files]
+        is_pattern, listed = glob.has_magic(found), whole if failure is None else ()
+        at = listing(listed) if is_pattern else self._reader.stamps([found])[0]
+        self.stamps[str(Path(found).absolute())] = at
+        known = {file: self._known.files[file] for file in files if file in self._known.files}
+        paths = [path for each in known.values() for path, _ in each.stamps]
+        now = dict(zip(paths, self._reader.stamps(paths), strict=True))
+        same = {
+            file
+            for file, before in known.items()
+            if all(is_same(now[path], then) for path, then in before.stamps)
+        }
+        self._read.update((file, known[file]) for file in same)
+        self.stamps.update((path, now[path]) for file in same for path, _ in known[file].stamps)
+        if in_force := self.earlier.apexes:
+            # Of two files for one zone, the first one counts.
+            files.sort(key=lambda file: file not in in_force)
+        for start in range(0, len(files), _AT_ONCE):
+            some = files[start : start + _AT_ONCE]
+            self._reader.read_ahead([file for file in some if file not in same])
+            for file in some:
+                if file in same:
+                    again = partial(self._again, file, some)
+                    includes = self._included(file)
+                    yield WholeFile(file, read=again, is_known=True, includes=includes)
+                else:
+                    yield self._file(file)
+        if failure is not None:
+            raise UnreadableError(f"{Path(found).parent} cannot be read: {failure}")
+
+    def known(self, resolved: Resolved) -> Known:
+        """Return what the next load can go by."""
+        for file in resolved.broken_zones:
+            self._read.pop(file, None)
+        kept, sha256_with = self._known.kept, self.sha256_with
+        return Known(self._read, resolved.earlier, kept, sha256_with, self._digest)
+
+    def digest(self) -> bytes:
+        """Return a digest of the octets of all files that were read, if any."""
+        self._digest = digest_of(self._read)
+        return self._digest
+
+    def _again(self, shown: str, some: Sequence[str]) -> WholeFile:
+        """Read a file that did not change. Its profile did, so the others will be read, too."""
+        if not self._reader.has(shown):
+            self._reader.read_ahead(some)
+        return self._file(shown)
+
+    def _file(self, shown: str) -> WholeFile:
+        """Read a file; its text is parsed only if it has to be."""
+        at, found = self._reader.read(shown)
+        path = shown if shown.startswith("/") else self._here + shown
+        self.stamps[path] = at
+        self._read[shown] = _known_file(path, at, found.data)
+        parse = partial(self._parsed, shown, found)
+        return WholeFile(shown, read=parse, data=None if found.failure else found.data)
+
+    def _parsed(self, shown: str, found: SourceFile) -> WholeFile:
+        """Parse a file, and read those that it includes."""
+        first = self._read[shown]
+        stamps, digest = dict(first.stamps), _digest(found.data)
+
+        def read(path: Path) -> bytes:
+            other = found
+            if str(path) != shown:
+                at, other = self._reader.read(str(path))
+                stamps[str(path.absolute())] = at
+                digest.update(other.data)
+            if other.failure is not None:
+                raise ValueError(other.failure)
+            return other.data
+
+        whole = read_whole_file(shown, read)
+        self.stamps.update(stamps)
+        is_kept = all(map(_is_settled, stamps.values()))
+        self._read[shown] = KnownFile(digest.digest(), tuple(stamps.items()), is_kept)
+        return whole._replace(includes=self._included(shown))
+
+    def _included(self, shown: str) -> tuple[str, ...]:
+        """Return the files that a file includes, with names like its own."""
+        stamps = self._read[shown].stamps[1:]
+        if not stamps:
+            return ()
+        return tuple(
+            path if shown.startswith("/") else path.removeprefix(self._here) for path, _ in stamps
+        )
+
+
+class Changed(NamedTuple):
+    """What some changed files have: the octets of their zones, and what the next load goes by.
+
+    `sha256` is the new digest of the configuration.
+    """
+
+    zones: Mapping[Name, bytes]
+    known: Known
+    stamps: Mapping[str, Stamp | None]
+    sha256: str
+
+
+def read_changed(paths: Iterable[str], known: Known, reader: Reader) -> Changed | None:
+    """Read the changed files of whole zones, and nothing else; `paths` are absolute.
+
+    None if all of the configuration has to be read, because one of them is another file, or there
+    is anything to tell about it.
+    """
+    files: dict[str, KnownFile] = {}
+    zones: dict[Name, bytes] = {}
+    stamps: dict[str, Stamp | None] = {}
+    here = f"{Path.cwd()}/"
+    for path in paths:
+        shown = path if path in known.files else path.removeprefix(here)
+        before = known.files.get(shown)
+        if before is None or len(before.stamps) > 1:
+            return None
+        at, found = reader.read(path)
+        made = None if found.failure else known.earlier.remade(shown, found.data)
+        if made is None:
+            return None
+        stamps[path], files[shown] = at, _known_file(path, at, found.data)
+        apex, zones[apex] = made
+    files = {**known.files, **files}
+    known = replace(known, files=files, digest=digest_of(files))
+    return Changed(zones, known, stamps, known.sha256_with(known.digest))
+
+
+def digest_of(files: Mapping[str, KnownFile]) -> bytes:
+    """Return a digest of the octets of files, nothing if there are none."""
+    if not files:
+        return b""
+    return hashlib.sha256(b"".join(files[file].digest for file in sorted(files))).digest()
+
+
+def is_same(now: Stamp | None, then: Stamp | None) -> bool:
+    """Return whether a file did not change: a device may have another number after a restart."""
+    return now == then or (now is not None and then is not None and now[1:] == then[1:])
+
+
+def _known_file(path: str, at: Stamp | None, data: bytes) -> KnownFile:
+    return KnownFile(_digest(data).digest(), ((path, at),))
+
+
+def _is_settled(at: Stamp | None) -> bool:
+    return at is not None and at.changed_ns + _SETTLED_NS < time.time_ns()
+
+
+def _digest(data: bytes) -> "hashlib.blake2b":
+    return hashlib.blake2b(data, digest_size=16)
+
+
+def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
+    """Read the file of a whole zone; what is wrong with it is in its problems.
+
+    `read` returns the octets of a file, or raises ValueError in an operator's words.
+    """
+    from rrdns.dns.zonefile import read_zone
+
+    path = Path(shown)
+    try:
+        data = read(path)
+    except ValueError as error:
+        problem = Problem(shown, 1, 1, "", f"cannot read the zone file: {error}")
+        return WholeFile(shown, named_after(shown), problems=(problem,))
+    named = named_after(shown, data)
+    include = _include_below(path.parent, read)
+    found = read_zone(data, shown, None, include=include)
+    problems: list[Problem] = []
+    if found.nameless and named is not None:
+        found = read_zone(data, shown, named, include=include)
+        if why := doubt(shown, named, data):
+            problems.append(Problem(shown, 1, 1, "", why, Severity.WARNING))
+    # Only the owner's own server makes answers of these.
+    specials = {problem: owner for owner, problem in found.specials}
+    problems += (
+        replace(each, severity=Severity.WARNING) if each in specials else each
+        for each in found.problems
+    )
+    problems += found.remarks
+    bare = tuple(specials.values())
+    return WholeFile(shown, named, found.apex, found.rrsets, problems, bare=bare)
+
+
+def _include_below(directory: Path, read: Callable[[Path], bytes]) -> "Include":
+    """Return a function that reads files for `$INCLUDE`, but only those below `directory`."""
+    top = directory.resolve()
+
+    def find(found: Path) -> tuple[str, bytes]:
+        if not found.resolve().is_relative_to(top):
+            raise ValueError(f"{found} is not below {directory}: only files there are included")
+        return str(found), read(found)
+
+    def include(name: str, file: str) -> tuple[str, bytes]:
+        try:
+            return find(Path(file).parent / name)
+        except ValueError:
+            # The name may count from where the server has its files, which were copied from there.
+            parts = Path(name).parts[1:]
+            for start in range(len(parts)):
+                with suppress(ValueError):
+                    return find(directory.joinpath(*parts[start:]))
+            raise
+
+    return include
+
+
+def _octets(path: Path) -> bytes:
+    try:
+        if path.exists() and not path.is_file():
+            raise ValueError("it is no regular file")
+        return path.read_bytes()
+    except OSError as error:
+        raise ValueError(error.strerror or str(error)) from None

@@ -1,0 +1,115 @@
+"""Records that the owners of filtered domains wrote, to what can be answered of them."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from rrdns.config.report import Place, Report
+from rrdns.config.zones import FileRecords
+from rrdns.features.whole_zones.unsupported_records import (
+    MORE_SOAS,
+    LeftOut,
+    Sets,
+    answerable,
+    outside,
+)
+from rrdns.model.names import Name, Prefix, is_below, labels, to_text
+from rrdns.model.rrtypes import CDNSKEY, CDS, DNSKEY, NS, SIGNING_TYPES, SOA, ZONEMD
+from rrdns.model.zones import RRset, Soa
+
+# What signing makes: also what speaks of the owner's keys and records.
+OF_SIGNING: Final = SIGNING_TYPES | {DNSKEY, CDS, CDNSKEY, ZONEMD}
+
+
+UNSIGNED: Final = (
+    "the owner's signatures are left out, because they do not hold for the profile's records: set"
+    " dnssec: true at the profile, and before that remove the DS"
+)
+_SHORT: Final = (
+    "a TTL of 1, which means automatic in an export of Cloudflare: write 300, or resolvers ask"
+    " again each second"
+)
+
+
+def read_records(
+    own: Report,
+    file: str,
+    records: Iterable[FileRecords],
+    apex: Name,
+    bare: Iterable[Name] = (),
+    *,
+    is_signed: bool,
+) -> tuple[Sets, Soa | None]:
+    """Return the records of a zone file that can be answered, and its SOA.
+
+    What is wrong with them and what is left out goes to `own`; `file` is the name for messages.
+    `bare` are names that exist without records.
+    """
+    soa = None
+    sets: dict[Prefix, dict[int, RRset]] = {
+        owner[: len(owner) - len(apex)]: {} for owner in bare if is_below(owner, apex)
+    }
+    places: dict[tuple[Name, int], Place] = {}
+    left: list[LeftOut] = []
+    signing: list[Place] = []
+    odd: dict[str, Place] = {}
+    for each in records:
+        owner, rrtype = each.owner, each.rrset.rrtype
+        place = places[owner, rrtype] = Place(each.file, each.line, 1)
+        for why in _oddities(each, apex):
+            odd.setdefault(why, place)
+        if not is_below(owner, apex):
+            left.append(outside(owner, rrtype, apex))
+        elif rrtype == SOA and owner == apex:
+            soa = soa_of(each.rrset)
+            if len(each.rrset.rdatas) > 1:
+                left.append(LeftOut(owner, SOA, MORE_SOAS))
+        elif rrtype in OF_SIGNING:
+            signing.append(place)
+        else:
+            sets.setdefault(owner[: len(owner) - len(apex)], {})[rrtype] = each.rrset
+    for why, place in odd.items():
+        own.warning(place, why)
+    found, more = answerable(apex, sets)
+    for one in (*left, *more):
+        tell = own.warning if one.is_missed else own.info
+        tell(places[one.owner, one.rrtype], str(one))
+    if soa is None and not own.failed:
+        own.error(Place(file, 1, 1), "there is no SOA: a whole zone begins with one")
+    elif soa is not None and NS not in found.get(b"", {}):
+        own.warning(Place(file, 1, 1), "the apex has no NS: those of the profile are answered")
+    if signing and not is_signed:
+        own.warning(signing[0], UNSIGNED)
+    return found, soa
+
+
+def _oddities(record: FileRecords, apex: Name) -> Iterator[str]:
+    """Yield what is worth a remark although it is answered. A file may be full of it."""
+    if record.rrset.ttl_seconds == 1:
+        yield _SHORT
+    if b"," in record.owner:
+        yield f"{to_text(record.owner)} is one name: write a line for each name"
+    twice = apex[:-1] + apex
+    if any(name.endswith(twice) for name in (record.owner, *record.rrset.rdatas)):
+        yield f"is a dot missing at the end of a name? It ends in {to_text(twice)}"
+
+
+def soa_of(rrset: RRset) -> Soa:
+    """Return a SOA record of an owner as a value; its serial is the lowest one to be served."""
+    rdata = rrset.rdatas[0]
+    names, numbers = rdata[:-20], rdata[-20:]
+    end = sum(len(label) + 1 for label in labels(names)) + 1
+    serial, refresh, retry, expire, minimum = (
+        int.from_bytes(numbers[offset : offset + 4], "big") for offset in range(0, 20, 4)
+    )
+    return Soa(
+        mname=names[:end],
+        rname=names[end:],
+        rname_in_zone=False,
+        serial=serial,
+        refresh_seconds=refresh,
+        retry_seconds=retry,
+        expire_seconds=expire,
+        minimum_seconds=minimum,
+        ttl_seconds=rrset.ttl_seconds,
+        is_serial_given=True,
+    )

@@ -1,0 +1,40 @@
+"""Loads new records of profiles ahead of the rest, where a reload looks at very many zone files."""
+
+from contextlib import closing
+from dataclasses import replace
+
+from rrdns.features.whole_zones.files import Known
+from rrdns.features.whole_zones.profile_update import with_known_zones
+from rrdns.model.settings import Config
+from rrdns.sources.files import Loaded, Recall, load
+from rrdns.sources.reading import Reader
+
+# To look at fewer files takes no time that anybody would notice.
+MANY_FILES = 1000
+
+
+class _WithoutZones(Reader):
+    """Finds no files of whole zones."""
+
+    def find(self, pattern: str) -> list[str]:  # noqa: ARG002
+        """Return nothing."""
+        return []
+
+
+def load_without_files(in_force: Config, recall: Recall, known: Known) -> Loaded | None:
+    """Load the configuration with the whole zones in force, under the profiles' new records.
+
+    None if the zone files have to be read for that. Raises what `load` does.
+    """
+    with closing(_WithoutZones()) as reader:
+        nothing = Known(earlier=replace(known.earlier, apexes={}, zones={}))
+        loaded = load(in_force.path, tolerant=True, recall=recall, known=nothing, reader=reader)
+    found = with_known_zones(loaded.config, loaded.known.earlier, in_force, known.earlier)
+    if found is None or loaded.unsigned:
+        return None
+    config, earlier = found
+    rest = ((file, each) for file, each in known.files.items() if file in earlier.apexes)
+    files = known.files if earlier.apexes is known.earlier.apexes else dict(rest)
+    sha256 = loaded.known.sha256_with(known.digest)
+    known = replace(loaded.known, files=files, earlier=earlier, digest=known.digest)
+    return replace(loaded, config=replace(config, sha256=sha256), known=known)

@@ -1,0 +1,161 @@
+"""Keeps what was made of zone files that take long to parse: a restart parses only changed ones.
+
+Common files are read again: that takes less time than to read what would be kept of them.
+"""
+
+import json
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AsyncExitStack
+from functools import partial
+from pathlib import Path
+
+from rrdns import __version__
+from rrdns.features.whole_zones.files import Known, KnownFile
+from rrdns.features.whole_zones.readings import Earlier
+from rrdns.features.whole_zones.store import MadeZone, ZoneCacheFile
+from rrdns.model.errors import Problem, Severity
+from rrdns.model.names import Name
+from rrdns.model.settings import Config
+from rrdns.model.shards import Shards, differing
+from rrdns.model.zonemap import ZoneMap, packed_zones
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.service.reloads import Reloads
+from rrdns.service.statedirectory import StateDirectory
+from rrdns.sources.reading import Stamp
+from rrdns.store.guard import guard
+from rrdns.store.saver import BackgroundSaver
+
+# For the device of a file, whose number does not count.
+_NO_DEVICE = 0
+
+
+class ZoneCache(Part):
+    """Writes down the zones of changed files after each reload; `kept` are those already there."""
+
+    def __init__(
+        self,
+        kept: Mapping[str, KnownFile],
+        publisher: Publisher,
+        state_directory: StateDirectory,
+        reloads: Reloads,
+    ) -> None:
+        self._kept = kept
+        self._publisher = publisher
+        self._state_directory = state_directory
+        self._reloads = reloads
+        self._saver: BackgroundSaver | None = None
+        # The files that were looked at last.
+        self._seen: Mapping[str, KnownFile] | None = None
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Keep the zones that were read at the start, and those of each reload."""
+        if (file := self._state_directory.file(ZoneCacheFile)) is not None:
+            # A reload says what it read once its configuration is in force.
+            take = partial(self._take, file)
+            self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
+            self._saver.start(stack)
+            self._saver.note_change()
+            guard(file.path).rewrite = self._rewrite
+
+    def _rewrite(self) -> None:
+        self._kept, self._seen = {}, None
+        self.adopt(self._publisher.config)
+
+    def adopt(self, config: Config) -> None:  # noqa: ARG002 - the reload says what it read
+        """Look soon whether other files were read."""
+        if self._saver is not None:
+            self._saver.note_change()
+
+    def _take(self, file: ZoneCacheFile) -> Callable[[], None] | None:
+        known = self._reloads.known
+        # A zone from a primary may change each second, beside a hundred thousand files.
+        if (
+            known.files is self._seen
+            or self._reloads.state.stale
+            or not (known.files or self._kept)
+        ):
+            return None
+        return partial(self._save, file, known, packed_zones(self._publisher.config.zones))
+
+    def _save(self, file: ZoneCacheFile, known: Known, zones: Mapping[Name, bytes]) -> None:
+        """Write down what differs from the last time."""
+        files = {name: each for name, each in known.files.items() if _can_be_kept(name, each)}
+        if changed := differing(self._kept, files):
+            rows = (
+                _row(each, files[each], known.earlier, zones) for each in changed if each in files
+            )
+            # It is a cache: whatever goes wrong with it, it is written anew then.
+            kept, self._kept = self._kept, {}
+            file.save(_about(known.earlier.terms), filter(None, rows), changed if kept else None)
+            self._kept = files
+        self._seen = known.files
+
+
+def kept_zones(directory: Path) -> Known:
+    """Return what a state directory has of whole zones."""
+    about, rows = ZoneCacheFile(directory).load()
+    try:
+        terms = json.loads(about)["terms"]
+    except (ValueError, KeyError, TypeError):
+        return Known()
+    if about != _about(terms):
+        return Known()
+    files = {
+        row.file: KnownFile(row.digest, tuple(_stamps(row.stamps)), is_kept=True) for row in rows
+    }
+    earlier = Earlier(
+        ZoneMap({}, Shards.of({row.apex: row.octets for row in rows})),
+        terms,
+        {row.file: row.apex for row in rows},
+        {row.file: tuple(_problems(row.warnings)) for row in rows if row.warnings},
+    )
+    return Known(files, earlier, files)
+
+
+def _about(terms: Mapping[str, str]) -> str:
+    """Return what has to be the same: relative names of files depend on the directory."""
+    return json.dumps({"rrdns": __version__, "directory": str(Path.cwd()), "terms": dict(terms)})
+
+
+def _can_be_kept(name: str, file: KnownFile) -> bool:
+    # Other names than printable ones are no text, or more than a line.
+    return file.is_kept and all(path.isprintable() for path in (name, *dict(file.stamps)))
+
+
+def _row(
+    name: str, file: KnownFile, earlier: Earlier, zones: Mapping[Name, bytes]
+) -> MadeZone | None:
+    apex = earlier.apexes.get(name)
+    octets = None if apex is None else zones.get(apex)
+    if apex is None or octets is None:
+        # It is signed, or something else has its place.
+        return None
+    stamps = "\n".join(
+        f"{at.inode} {at.octets} {at.changed_ns} {path}" for path, at in file.stamps if at
+    )
+    warnings = earlier.warnings.get(name, ())
+    told = json.dumps([[*_values(each)] for each in warnings]) if warnings else ""
+    return MadeZone(name, apex, octets, file.digest, stamps, told)
+
+
+def _stamps(text: str) -> Iterator[tuple[str, Stamp]]:
+    for line in text.split("\n"):
+        inode, octets, changed_ns, path = line.split(" ", 3)
+        yield path, Stamp(_NO_DEVICE, int(inode), int(octets), int(changed_ns))
+
+
+def _values(problem: Problem) -> tuple[str | int, ...]:
+    return (
+        problem.file,
+        problem.line,
+        problem.column,
+        problem.path,
+        problem.message,
+        problem.severity.value,
+    )
+
+
+def _problems(text: str) -> Iterator[Problem]:
+    for file, line, column, path, message, severity in json.loads(text):
+        yield Problem(file, line, column, path, message, Severity(severity))

@@ -1,0 +1,295 @@
+"""Whole zones from files, under the profile of their domains."""
+
+import shutil
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from support.worlds.configurations import OF_FILES
+
+from rrdns.features.whole_zones import config as wholezones
+from rrdns.features.whole_zones.overlay import Overlaid, Sets
+from rrdns.model.errors import ConfigError, Severity
+from rrdns.model.names import from_text, to_text
+from rrdns.model.rrtypes import CNAME, DNAME, DNSKEY, DS, MX, NS, A
+from rrdns.model.settings import Config
+from rrdns.model.zonemap import packed_zones
+from rrdns.model.zones import Zone
+from rrdns.sources.files import load
+
+BAD = Path(__file__).parents[3] / "config/bad"
+HEAD = """\
+$TTL 3600
+@ IN SOA NS1.panel.test. hostmaster.panel.test. 2026010101 7200 900 1209600 300
+@ NS ns1.panel.test.
+"""
+
+
+@pytest.fixture
+def path(tmp_path: Path) -> Path:
+    """Return a configuration with the files `*.zone` beside it."""
+    found = tmp_path / "rrdns.yaml"
+    found.write_text(OF_FILES)
+    return found
+
+
+def _write(path: Path, name: str, text: str = HEAD) -> None:
+    (path.parent / f"{name}.zone").write_text(text)
+
+
+def _zone(config: Config, name: str) -> Zone:
+    return config.zones[from_text(f"{name}.")]
+
+
+def test_a_zone_is_as_its_owner_wrote_it_but_for_the_mx(path: Path) -> None:
+    _write(path, "shop.test", f"{HEAD}@ MX 10 mail\nwww 60 A 192.0.2.80\n")
+    loaded = load(path)
+    assert loaded.config.domain_count == 1
+    assert [to_text(apex) for apex, _ in loaded.config.whole_zones()] == ["shop.test."]
+    zone = _zone(loaded.config, "shop.test")
+    assert zone.whole is not None
+    assert (zone.whole.profile, zone.whole.file) == ("default", str(path.parent / "shop.test.zone"))
+    soa, rrsets = zone.contents.soa, zone.contents.rrsets
+    assert (to_text(soa.mname), to_text(soa.rname)) == ("NS1.panel.test.", "hostmaster.panel.test.")
+    assert (soa.serial, soa.is_serial_given, soa.minimum_seconds) == (2026010101, True, 300)
+    assert (soa.refresh_seconds, soa.retry_seconds, soa.expire_seconds) == (7200, 900, 1209600)
+    assert soa.ttl_seconds == 3600
+    assert rrsets[b""][MX].rdatas == (b"\0\x0a" + from_text("mx1.example.com."),)
+    assert rrsets[b"\3www"][A].rdatas == (b"\xc0\0\x02\x50",)
+    assert rrsets[b"\3www"][A].ttl_seconds == 60
+    (note,) = [each for each in loaded.advice if each.severity is Severity.INFO]
+    assert "the profile's records replace @ MX 10 mail.shop.test." in note.message
+
+
+def test_other_replaced_records_are_told_by_their_type(path: Path) -> None:
+    path.write_text(OF_FILES.replace("    mx:", "    overlay: nameservers\n    mx:"))
+    _write(path, "shop.test")
+    (note,) = [each for each in load(path).advice if each.severity is Severity.INFO]
+    assert note.message.endswith("replace @ NS")
+
+
+def test_the_soa_names_the_zone_before_the_file_does(path: Path) -> None:
+    _write(path, "customer-17", HEAD.replace("@", "shop.test."))
+    assert to_text(_zone(load(path).config, "shop.test").apex) == "shop.test."
+
+
+def test_signatures_are_left_out_where_the_profile_signs(path: Path) -> None:
+    path.write_text(
+        OF_FILES.replace("    mx:", "    dnssec: true\n    mx:") + "server: {watch: false}\n"
+    )
+    digest = "AB" * 32
+    _write(
+        path,
+        "shop.test",
+        f"{HEAD}@ DNSKEY 257 3 13 {'A' * 86}==\nsub NS ns.sub\nns.sub A 192.0.2.1\n"
+        f"sub DS 1 13 2 {digest}\n",
+    )
+    config = load(path).config
+    rrsets = _zone(config, "shop.test").contents.rrsets
+    assert DNSKEY not in rrsets[b""]
+    assert DS in rrsets[b"\3sub"]
+    assert config.signed == {"default", from_text("shop.test.")}
+
+
+def test_what_can_be_read_of_a_broken_file_is_answered(path: Path) -> None:
+    _write(
+        path,
+        "shop.test",
+        f"{HEAD}@ CNAME www\nwww A 192.0.2.80\nbad A x\nftp CNAME www\nftp A 192.0.2.1\n"
+        "twice CNAME www\ntwice CNAME ftp\nold DNAME www\nold DNAME ftp\n",
+    )
+    _write(path, "empty.test", "")
+    with pytest.raises(ConfigError):
+        load(path)
+    loaded = load(path, tolerant=True)
+    rrsets = _zone(loaded.config, "shop.test").contents.rrsets
+    assert rrsets[b""].keys() == {NS, MX}
+    assert rrsets[b"\3www"].keys() == {A}
+    assert rrsets[b"\3ftp"].keys() == {CNAME}
+    assert len(rrsets[b"\5twice"][CNAME].rdatas) == len(rrsets[b"\3old"][DNAME].rdatas) == 1
+    assert loaded.broken_zones.keys() == {
+        str(path.parent / f"{name}.test.zone") for name in ("shop", "empty")
+    }
+    # Nothing is said about the names that could not be read.
+    profile = loaded.config.profiles["default"].contents
+    assert _zone(loaded.config, "empty.test").contents == replace(profile, is_partial=True)
+
+
+def test_a_file_that_nobody_thought_of_harms_no_other(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    _write(path, "shop.test", f"{HEAD}www A 192.0.2.80\n$GENERATE 1-2 a$ A 192.0.2.$\n")
+    _write(path, "blog.test")
+    make = wholezones.overlaid
+
+    def overlaid(sets: Sets, *others: Any) -> Overlaid:
+        if b"\3www" in sets:
+            raise OverflowError("too much")
+        return make(sets, *others)
+
+    monkeypatch.setattr(wholezones, "overlaid", overlaid)
+    loaded = load(path, tolerant=True)
+    assert _zone(loaded.config, "blog.test").contents.rrsets[b""].keys() == {NS, MX}
+    contents = _zone(loaded.config, "shop.test").contents
+    assert (contents.rrsets[b""].keys(), contents.is_partial) == ({NS, MX}, True)
+    (why,) = loaded.broken_zones.values()
+    assert "shop.test.zone:1:1: this zone cannot be answered: OverflowError: too much" in why
+
+
+def test_a_text_that_fits_into_no_message_is_an_error_of_its_file(path: Path) -> None:
+    _write(path, "shop.test", f'{HEAD}a TXT "{"x" * 70_000}"\nwww A 192.0.2.80\n')
+    loaded = load(path, tolerant=True)
+    assert _zone(loaded.config, "shop.test").contents.rrsets.keys() == {b"", b"\3www"}
+    (why,) = loaded.broken_zones.values()
+    assert "shop.test.zone:4:1: the data of a record has at most 65535 octets: a TXT" in why
+
+
+@pytest.mark.parametrize("dnssec", ["true", "false"])
+def test_the_second_file_of_a_zone_is_refused(path: Path, dnssec: str) -> None:
+    path.write_text(OF_FILES.replace("    mx:", f"    dnssec: {dnssec}\n    mx:"))
+    for name in ("a", "b"):
+        _write(path, name, HEAD.replace("@ IN SOA", "shop.test. IN SOA"))
+    told = [each.message for each in load(path, tolerant=True).problems]
+    first = path.parent / "a.zone"
+    assert f"the zone shop.test stands already in {first}: keep one of the two" in told
+
+
+def test_a_cname_alone_at_the_apex_leaves_the_profile(path: Path) -> None:
+    _write(path, "shop.test", "@ 60 CNAME www.panel.test.\n")
+    config = load(path, tolerant=True).config
+    assert _zone(config, "shop.test").contents.rrsets[b""].keys() == {NS, MX}
+
+
+def test_only_the_first_remarks_are_told(path: Path) -> None:
+    _write(path, "shop.test", HEAD + "bad A x\n" * 150)
+    problems = load(path, tolerant=True).problems
+    assert len([each for each in problems if each.file.endswith(".zone")]) == 101
+    assert any(each.message.startswith("150 such remarks") for each in problems)
+
+
+def test_a_profile_that_is_missing_is_told_once(path: Path) -> None:
+    path.write_text(OF_FILES.replace("- zone", "- profile: other\n    zone"))
+    _write(path, "shop.test")
+    with pytest.raises(ConfigError, match="there is no profile other") as caught:
+        load(path)
+    assert len(caught.value.problems) == 1
+
+
+# --- a reload ---------------------------------------------------------------------------------
+
+
+def test_the_broken_examples_leave_the_good_ones(tmp_path: Path) -> None:
+    shutil.copytree(BAD / "whole-zones", tmp_path / "whole-zones")
+    shutil.copy(BAD / "whole-zones.yaml", tmp_path)
+    config = load(tmp_path / "whole-zones.yaml", tolerant=True).config
+    assert sorted(to_text(apex) for apex, _ in config.whole_zones()) == [
+        "apex-cname.test.",
+        "broken.test.",
+        "signed.test.",
+        "without-ns.test.",
+        "without-soa.test.",
+    ]
+
+
+def test_a_zone_of_an_earlier_load_is_taken_as_it_is(path: Path) -> None:
+    # Without NS of its own it is told with a warning, each time.
+    _write(path, "shop.test", HEAD.replace("@ NS", "sub NS"))
+    first = load(path)
+    again = load(path, known=first.known)
+    apex = from_text("shop.test.")
+    assert packed_zones(again.config.zones)[apex] is packed_zones(first.config.zones)[apex]
+    assert again.problems == first.problems != ()
+    path.write_text(OF_FILES.replace("10 mx1", "20 mx1"))
+    other = load(path, known=first.known)
+    assert packed_zones(other.config.zones)[apex] != packed_zones(first.config.zones)[apex]
+
+
+@pytest.mark.parametrize("more", ["", "ns.panel.test. A 192.0.2.53\n"])
+def test_another_text_of_a_plain_file_makes_its_zone_alone(path: Path, more: str) -> None:
+    _write(path, "shop.test", f"{HEAD}www A 192.0.2.80\n{more}")
+    file = str(path.parent / "shop.test.zone")
+    earlier = load(path).known.earlier
+    other = f"{HEAD}www A 192.0.2.81\n{more}"
+    made = earlier.remade(file, other.encode())
+    _write(path, "shop.test", other)
+    apex = from_text("shop.test.")
+    if made is not None:
+        # Without the compiled reader, the whole configuration is read.
+        assert made == (apex, packed_zones(load(path).config.zones)[apex])
+    assert earlier.remade("unknown", other.encode()) is None
+
+
+def test_a_file_that_was_told_of_is_read_with_all_others(path: Path) -> None:
+    _write(path, "shop.test", HEAD.replace("@ NS", "sub NS"))
+    file = str(path.parent / "shop.test.zone")
+    assert load(path).known.earlier.remade(file, HEAD.encode()) is None
+
+
+@pytest.mark.parametrize("dnssec", ["true", "false"])
+def test_a_copy_beside_the_file_is_told_and_does_nothing(path: Path, dnssec: str) -> None:
+    path.write_text(OF_FILES.replace("    mx:", f"    dnssec: {dnssec}\n    mx:"))
+    _write(path, "Copy of shop.test", f"{HEAD}www A 192.0.2.80\n")
+    _write(path, "shop.test", f"{HEAD}www A 192.0.2.81\n")
+    loaded = load(path)
+    www = _zone(loaded.config, "shop.test").contents.rrsets[b"\3www"][A]
+    assert www.rdatas == (b"\xc0\0\x02\x51",)
+    first = path.parent / "shop.test.zone"
+    (told,) = [each for each in loaded.problems if "stands already in" in each.message]
+    assert told.file == str(path.parent / "Copy of shop.test.zone")
+    assert told.message == f"the zone shop.test stands already in {first}: keep one of the two"
+
+
+def test_files_of_the_name_server_are_no_zones_of_customers(path: Path) -> None:
+    _write(path, "shop.test")
+    _write(path, "root")
+    loaded = load(path)
+    assert [to_text(apex) for apex, _ in loaded.config.whole_zones()] == ["shop.test."]
+    (told,) = [
+        each.message for each in loaded.advice + loaded.problems if "left out" in each.message
+    ]
+    assert told.endswith("root.zone")
+
+
+def test_a_directory_that_cannot_be_read_is_not_empty(path: Path) -> None:
+    loop = path.parent / "loop"
+    loop.symlink_to(loop)
+    path.write_text(OF_FILES.replace("*.zone", "loop/*.zone"))
+    told = [str(each) for each in load(path, tolerant=True).problems]
+    (problem,) = (each for each in told if "zone_files" in each)
+    assert f"zone_files: {loop} cannot be read: " in problem
+
+
+def test_the_first_item_that_finds_a_file_has_it(path: Path) -> None:
+    _write(path, "shop.test")
+    _write(path, "other.test")
+    gold = "  gold: {nameservers: ns1.example.com., mx: 5 mx1.example.com.}\n"
+    text = OF_FILES.replace("profiles:\n", f"profiles:\n{gold}")
+    item = "  - {profile: gold, zone_files: shop.test.zone}\n"
+    path.write_text(text.replace("domains:\n", f"domains:\n{item}"))
+    config = load(path).config
+    assert {to_text(apex): profile.name for apex, profile in config.whole_zones()} == {
+        "shop.test.": "gold",
+        "other.test.": "default",
+    }
+    path.write_text(text + item)
+    told = [str(each) for each in load(path).problems]
+    (problem,) = (each for each in told if "zone_files" in each)
+    assert problem.endswith("items before this one have its files: put it before them")
+
+
+def test_files_that_others_include_are_no_zones(path: Path) -> None:
+    _write(path, "beginning")
+    _write(path, "records", "www A 192.0.2.80\n")
+    _write(path, "shop.test", "$INCLUDE beginning.zone\n$INCLUDE records.zone\n")
+    loaded = load(path)
+    assert [to_text(apex) for apex, _ in loaded.config.whole_zones()] == ["shop.test."]
+    assert b"\3www" in _zone(loaded.config, "shop.test").contents.rrsets
+    assert [each for each in loaded.advice if each.severity is not Severity.INFO] == []
+
+
+def test_an_included_file_is_no_zone_whatever_it_says(path: Path) -> None:
+    _write(path, "head", f"$ORIGIN head.include.\n{HEAD}")
+    assert [to_text(apex) for apex, _ in load(path).config.whole_zones()] == ["head.include."]
+    _write(path, "shop.test", f"{HEAD}$INCLUDE head.zone\n")
+    assert [to_text(apex) for apex, _ in load(path).config.whole_zones()] == ["shop.test."]

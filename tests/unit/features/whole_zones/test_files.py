@@ -1,0 +1,203 @@
+"""Files of whole zones, and the names that they have."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from support.stages.executors import require_native
+from support.worlds.configurations import OF_FILES
+
+from rrdns.features.whole_zones import files as zonefiles
+from rrdns.features.whole_zones.files import read_changed, read_whole_file
+from rrdns.features.whole_zones.readings import WholeFile
+from rrdns.model.names import from_text
+from rrdns.model.zonemap import packed_zones
+from rrdns.sources import reading
+from rrdns.sources.files import Loaded, load
+from rrdns.sources.reading import Reader, stamp
+
+_SOA = "@ 60 IN SOA ns.panel.test. hostmaster.panel.test. 1 7200 900 1209600 300\n"
+
+
+@pytest.mark.parametrize("name", ["shop.test.zone", "shop.test.db", "shop.test"])
+def test_the_file_names_the_zone_where_the_text_does_not(name: str) -> None:
+    found = read_whole_file(f"/zones/{name}", lambda _: _SOA.encode())
+    assert found.apex == found.named == from_text("shop.test.")
+    assert not found.problems
+
+
+def test_a_file_that_cannot_be_read_still_has_its_name() -> None:
+    def read(_: Path) -> bytes:
+        raise ValueError("Permission denied")
+
+    found = read_whole_file("/zones/shop.test.zone", read)
+    assert (found.apex, found.named) == (None, from_text("shop.test."))
+    assert [str(each) for each in found.problems] == [
+        "/zones/shop.test.zone:1:1: cannot read the zone file: Permission denied"
+    ]
+
+
+# --- a reload ---------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def path(tmp_path: Path) -> Path:
+    """Return a configuration with two whole zones, of which one includes a file."""
+    (tmp_path / "rrdns.yaml").write_text(OF_FILES)
+    (tmp_path / "shop.test.zone").write_text(f"{_SOA}@ 60 NS ns.panel.test.\n$INCLUDE more\n")
+    (tmp_path / "more").write_text("www 60 A 192.0.2.1\n")
+    (tmp_path / "other.test.zone").write_text(_SOA)
+    return tmp_path / "rrdns.yaml"
+
+
+@pytest.fixture
+def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Return a list of the zone files that were read."""
+    names: list[str] = []
+
+    def note(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
+        names.append(Path(shown).name)
+        return read_whole_file(shown, read)
+
+    monkeypatch.setattr(zonefiles, "read_whole_file", note)
+    return names
+
+
+def _octets(loaded: Loaded, name: str) -> bytes:
+    return packed_zones(loaded.config.zones)[from_text(name)]
+
+
+def test_a_reload_reads_only_the_files_that_changed(path: Path, read: list[str]) -> None:
+    first = load(path)
+    assert read == ["other.test.zone", "shop.test.zone"]
+    again = load(path, known=first.known)
+    assert len(read) == 2
+    assert _octets(again, "shop.test.") is _octets(first, "shop.test.")
+    assert (again.config.sha256, again.files) == (first.config.sha256, first.files)
+    # A zone without NS at its apex: the warning is told again.
+    assert again.problems == first.problems != ()
+    (path.parent / "more").write_text("www 60 A 192.0.2.200\n")
+    changed = load(path, known=again.known)
+    assert read[2:] == ["shop.test.zone"]
+    assert changed.config.sha256 != first.config.sha256
+    assert _octets(changed, "shop.test.") != _octets(first, "shop.test.")
+    assert _octets(changed, "other.test.") is _octets(first, "other.test.")
+
+
+def test_another_profile_makes_all_zones_anew(path: Path, read: list[str]) -> None:
+    first = load(path)
+    path.write_text(OF_FILES.replace("10 mx1", "20 mx1"))
+    assert _octets(load(path, known=first.known), "shop.test.") != _octets(first, "shop.test.")
+    assert len(read) == 4
+
+
+def test_a_profile_that_is_signed_now_signs_its_whole_zones(path: Path, read: list[str]) -> None:
+    first = load(path)
+    path.write_text(
+        OF_FILES.replace("    mx:", "    dnssec: true\n    mx:")
+        + "server: {state_directory: state}\n"
+    )
+    signed = load(path, known=first.known).config
+    assert {from_text("shop.test."), from_text("other.test.")} <= signed.signed
+    assert not packed_zones(signed.zones)
+    assert len(read) == 4
+
+
+@pytest.mark.parametrize(
+    ("failure", "why"),
+    [
+        (TimeoutError(), "the disk gives nothing"),
+        (PermissionError(13, "Permission denied"), "Permission denied"),
+    ],
+)
+def test_zones_stay_while_nobody_can_look_into_their_directory(
+    path: Path, monkeypatch: pytest.MonkeyPatch, failure: OSError, why: str
+) -> None:
+    def fail(_: str) -> list[str]:
+        raise failure
+
+    first = load(path)
+    monkeypatch.setattr(reading, "find", fail)
+    again = load(path, tolerant=True, known=first.known)
+    assert packed_zones(again.config.zones).keys() == packed_zones(first.config.zones).keys()
+    # A watch sees the same, and the files once they are back.
+    pattern = str(path.parent / "*.zone")
+    assert again.files[pattern] == stamp(pattern) != first.files[pattern]
+    new = load(path, tolerant=True)
+    assert not packed_zones(new.config.zones)
+    told = [str(each) for each in new.problems if "zone_files" in str(each)]
+    assert len(told) == 1
+    assert told[0].endswith(f"zone_files: {path.parent} cannot be read: {why}")
+
+
+def test_a_directory_is_no_pattern(path: Path) -> None:
+    path.write_text(OF_FILES.replace('"*.zone"', '"."'))
+    told = [str(each) for each in load(path, tolerant=True).problems]
+    (problem,) = (each for each in told if "zone_files" in each)
+    assert problem.endswith(f"{path.parent} is a directory: name its files, as in {path.parent}/*")
+
+
+def test_a_broken_file_is_read_each_time(path: Path, read: list[str]) -> None:
+    (path.parent / "more").write_text("www 60 A x\n")
+    first = load(path, tolerant=True)
+    again = load(path, tolerant=True, known=first.known)
+    assert read[2:] == ["shop.test.zone"]
+    assert again.broken_zones == first.broken_zones != {}
+
+
+def test_changed_files_are_read_alone(path: Path) -> None:
+    require_native()
+    plain, more = path.parent / "plain.test.zone", "@ 60 NS ns.panel.test.\n"
+    plain.write_text(_SOA + more)
+    first = load(path)
+    plain.write_text(f"{_SOA}{more}www 60 A 192.0.2.7\n")
+    found = read_changed([str(plain)], first.known, Reader())
+    again = load(path)
+    assert found is not None
+    assert found.zones == {from_text("plain.test."): _octets(again, "plain.test.")}
+    assert found.stamps.items() <= again.files.items()
+    assert found.sha256 == again.config.sha256 != first.config.sha256
+    # Another name, an error, a file that is gone: all of it has to be looked at.
+    for text in (_SOA.replace("@", "other.test."), "www 60 A x\n", None):
+        plain.unlink() if text is None else plain.write_text(text + more)
+        assert read_changed([str(plain)], first.known, Reader()) is None
+    # One that includes others, one with a warning, and no zone file.
+    for name in ("shop.test.zone", "other.test.zone", "more", "rrdns.yaml"):
+        assert read_changed([str(path.parent / name)], first.known, Reader()) is None
+
+
+def test_the_stamps_of_a_load_hold_from_any_directory(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(path.parent)
+    files = load(path.name).files
+    monkeypatch.chdir("/")
+    assert {name: stamp(name) for name in files} == files
+
+
+def test_of_two_files_for_a_zone_the_one_in_force_stays(path: Path) -> None:
+    path.write_text(OF_FILES.replace("*.zone", "zones/*"))
+    zones = path.parent / "zones"
+    zones.mkdir()
+    text = f"$ORIGIN shop.test.\n{_SOA}@ 60 NS ns.panel.test.\n"
+    for name in ("copy-of-shop.test.db", "shop.test.db", "named.conf.local"):
+        (zones / name).write_text(text)
+    first = load(path, tolerant=True)
+    assert first.known.earlier.apexes == {str(zones / "shop.test.db"): from_text("shop.test")}
+    told = [each.message.partition(" in /")[0] for each in (*first.problems, *first.advice)]
+    assert "the zone shop.test stands already" in told
+    assert any(each.startswith("no zones of customers, so they are left out:") for each in told)
+    # It is the first one in the alphabet.
+    (zones / "a").write_text(text)
+    again = load(path, tolerant=True, known=first.known)
+    assert again.known.earlier.apexes == first.known.earlier.apexes
+
+
+def test_what_a_file_does_not_say_is_told() -> None:
+    text = f"{_SOA}@ 60 ALIAS www.panel.test.\n".encode()
+    found = read_whole_file("zones/shop.test.v2", lambda _: text)
+    assert found.bare == (from_text("shop.test.v2"),)
+    assert [str(each)[:58] for each in found.problems] == [
+        "zones/shop.test.v2:1:1: warning: the file does not name it",
+        "zones/shop.test.v2:2:1: warning: ALIAS at shop.test.v2. is",
+    ]

@@ -1,0 +1,155 @@
+"""Zones whose files take long to parse are kept for the next start."""
+
+import os
+from pathlib import Path
+
+import pytest
+from support.machines.ports import free_port
+from support.stages.service import Stage
+from support.waiting import until
+
+from rrdns.features.whole_zones import files as zonefiles
+from rrdns.features.whole_zones import service as zonecache
+from rrdns.features.whole_zones.readings import WholeFile
+from rrdns.features.whole_zones.service import kept_zones
+from rrdns.features.whole_zones.store import ZoneCacheFile
+from rrdns.model.names import Name, from_text
+from rrdns.model.zonemap import packed_zones
+from rrdns.service.acceptedstart import load_or_recall
+from rrdns.sources.files import Loaded, load
+
+# A text without quotes is left to the long way.
+ZONE = (
+    "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\nodd 60 IN TXT unquoted\n"
+)
+NAMES = ("shop", "bank", "plain")
+
+
+@pytest.fixture
+def zones(stage: Stage) -> Path:
+    """Return a directory of zone files, for a configuration with a state directory."""
+    directory = stage.path.parent / "zones"
+    directory.mkdir()
+    (stage.path.parent / "state").mkdir()
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().partition("\ndomains:")[0]
+    text = text.replace("state_directory: null", "state_directory: state")
+    stage.path.write_text(f'{text}\ndomains:\n  - {{zone_files: "zones/*.zone"}}\n')
+    # A warning, an included file, and nothing of both.
+    _write(directory / "shop.test.zone", f"{ZONE}www 60 A 192.0.2.1\n")
+    _write(directory / "bank.test.zone", f"{ZONE}$INCLUDE more\n")
+    _write(directory / "more", "@ 60 NS ns.panel.test.\n")
+    _write(directory / "plain.test.zone", f"{ZONE}@ 60 NS ns.panel.test.\n")
+    return directory
+
+
+def _write(path: Path, text: str) -> None:
+    """Write a file that did not change lately."""
+    path.write_text(text)
+    then = path.stat().st_mtime_ns - 10**10
+    os.utime(path, ns=(then, then))
+
+
+@pytest.fixture
+def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Return a list of the zone files whose octets were read."""
+    names: list[str] = []
+    real = zonefiles.ZoneFiles._file
+
+    def note(files: zonefiles.ZoneFiles, shown: str) -> WholeFile:
+        names.append(Path(shown).name.partition(".")[0])
+        return real(files, shown)
+
+    monkeypatch.setattr(zonefiles.ZoneFiles, "_file", note)
+    return names
+
+
+def _octets(loaded: Loaded) -> dict[Name, bytes]:
+    return dict(packed_zones(loaded.config.zones))
+
+
+def _is_kept(stage: Stage, text: bytes, count: int = 3) -> bool:
+    """Return whether as many zones are kept, and one of them has this text."""
+    _, found = ZoneCacheFile(stage.path.parent / "state").load()
+    return len(found) == count and any(text in each.octets for each in found)
+
+
+async def test_a_restart_reads_only_the_files_that_changed(
+    stage: Stage, zones: Path, read: list[str]
+) -> None:
+    async with stage.running():
+        await until(lambda: _is_kept(stage, b"panel"), "the zones to be kept")
+    read.clear()
+    again = load_or_recall(str(stage.path))
+    assert read == []
+    first = load(stage.path)
+    assert _octets(again) == _octets(first)
+    assert (again.problems, again.files) == (first.problems, first.files)
+    assert again.config.sha256 == first.config.sha256
+    read.clear()
+    _write(zones / "more", "@ 60 NS ns3.panel.test.\n")
+    changed = load_or_recall(str(stage.path))
+    assert read == ["bank"]
+    assert b"ns3" in _octets(changed)[from_text("bank.test.")]
+
+
+async def test_a_reload_keeps_what_it_read(
+    stage: Stage, zones: Path, read: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with stage.running():
+        await until(lambda: _is_kept(stage, b"panel"), "the zones to be kept")
+    # Another start goes by them.
+    monkeypatch.setattr(stage, "loaded", lambda: load_or_recall(str(stage.path)))
+    stage.path.write_text(stage.path.read_text().replace("5399", str(free_port())))
+    async with stage.running() as service:
+        _write(zones / "plain.test.zone", f"{ZONE}@ 60 NS other.panel.test.\n")
+        (zones / "shop.test.zone").unlink()
+        # It changed a moment ago: another change could leave it the same stamp.
+        (zones / "new.test.zone").write_text(ZONE)
+        read.clear()
+        assert not (await service.reload()).errors
+        assert sorted(read) == ["new", "plain"]
+        await until(lambda: _is_kept(stage, b"other", 2), "the changed zones to be kept")
+
+
+async def test_another_profile_or_version_makes_all_zones_anew(
+    stage: Stage, zones: Path, read: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with stage.running():
+        await until(lambda: _is_kept(stage, b"panel"), "the zones to be kept")
+    text = stage.path.read_text()
+    read.clear()
+    stage.path.write_text(text.replace("10 mx1", "20 mx1"))
+    load_or_recall(str(stage.path))
+    assert sorted(read) == sorted(NAMES)
+    read.clear()
+    stage.path.write_text(text)
+    monkeypatch.setattr(zonecache, "__version__", "99")
+    load_or_recall(str(stage.path))
+    assert sorted(read) == sorted(NAMES)
+    assert zones.exists()
+
+
+@pytest.mark.parametrize("about", ["", "[]", "{}", '{"terms": {}}'])
+def test_a_cache_that_says_nothing_of_itself_is_not_used(tmp_path: Path, about: str) -> None:
+    ZoneCacheFile(tmp_path).save(about, [], None)
+    assert not kept_zones(tmp_path).files
+
+
+async def test_a_full_disk_is_told_and_all_is_kept_later(
+    stage: Stage, zones: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.1)
+    real = ZoneCacheFile.save
+
+    def save(*_: object) -> None:
+        raise OSError(28, "No space left on device")
+
+    monkeypatch.setattr(ZoneCacheFile, "save", save)
+    async with stage.running() as service:
+        await until(lambda: "event=save_failed" in caplog.text, "the failure to be told")
+        monkeypatch.setattr(ZoneCacheFile, "save", real)
+        await until(lambda: _is_kept(stage, b"panel"), "the zones to be kept after all")
+        _write(zones / "plain.test.zone", f"{ZONE}@ 60 NS other.panel.test.\n")
+        assert not (await service.reload()).errors
+        await until(lambda: _is_kept(stage, b"other"), "all zones to be kept")
