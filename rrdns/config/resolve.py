@@ -14,7 +14,6 @@ from rrdns.config.lists.domainset import CONFIGURATION, DomainSet
 from rrdns.config.lists.taken import MAX_DOMAIN_OCTETS, hiding_names, taken_names
 from rrdns.config.nodes import Targets
 from rrdns.config.overlaps import check_families, check_overlaps
-from rrdns.config.primaries import given_names, read_intake, waiting_zones
 from rrdns.config.records import RdataParser
 from rrdns.config.report import Report
 from rrdns.config.scalars import is_word, shown
@@ -33,6 +32,7 @@ from rrdns.features.dane.config import CertificateFile, KeyDigest, TlsaReader
 from rrdns.features.dnssec.config import lint_signatures, read_settings, still_signed
 from rrdns.features.domain_sources.config import read_sources
 from rrdns.features.mta_sts.config import announce
+from rrdns.features.primaries.config import given_names, read_intake, waiting_zones
 from rrdns.features.whole_zones.config import read_whole_zones
 from rrdns.features.whole_zones.readings import Earlier, FindFiles
 from rrdns.model.dataclasses import dataclass

@@ -8,7 +8,7 @@ from rrdns.config.document import Tree
 from rrdns.config.fields import Address, FilePath, Flag, Network, Port, ShortText, Text, Timeout
 from rrdns.config.models import Model, PlainValidator
 from rrdns.config.sizes import octets
-from rrdns.model.primaries import PrimarySettings
+from rrdns.features.primaries.model import PrimarySettings
 from rrdns.model.transfers import TSIG_HASHES
 
 _DNS_PORT = 53

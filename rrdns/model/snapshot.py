@@ -6,11 +6,11 @@ from types import MappingProxyType
 
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presignatures import NO_SEALS, Seals
+from rrdns.features.primaries.model import PrimarySource
 from rrdns.model.conditions import Conditions
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Selection
 from rrdns.model.names import Name
-from rrdns.model.primaries import PrimarySource
 from rrdns.model.settings import Limits
 from rrdns.model.targets import Health, Override, TargetKey
 from rrdns.model.transfers import Journal, Listing, Transfers

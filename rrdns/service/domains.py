@@ -13,16 +13,16 @@ from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.listed import ListChange, read_change
 from rrdns.config.lists.taken import taken_by
 from rrdns.features.domain_sources.config import API
+from rrdns.features.primaries.model import WholeState
+from rrdns.features.primaries.service import Primaries
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.domainchanges import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import Name
-from rrdns.model.primaries import WholeState
 from rrdns.model.settings import Config
 from rrdns.model.zones import Profile
 from rrdns.service.lists import DomainLists
-from rrdns.service.primaries import Primaries
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.store.guard import UnreadableFileError

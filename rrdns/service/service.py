@@ -27,6 +27,8 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.features.peers.model import OtherServer
 from rrdns.features.peers.service import Others
 from rrdns.features.peers.store import OthersFile
+from rrdns.features.primaries import service as primaries
+from rrdns.features.primaries.service import Primaries
 from rrdns.features.whole_zones.service import ZoneCache
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
@@ -37,7 +39,7 @@ from rrdns.process.memory import give_back_large_blocks
 from rrdns.process.signals import acting_on_signals
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.selection.overrides import Done, OverrideRequest
-from rrdns.service import primaries, serials
+from rrdns.service import serials
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
@@ -51,7 +53,6 @@ from rrdns.service.moment import view_of
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.pages import ControlSocket, Pages
 from rrdns.service.parts import Part
-from rrdns.service.primaries import Primaries
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads

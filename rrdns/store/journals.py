@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from hashlib import blake2b
 from pathlib import Path
 
+from rrdns.features.primaries.versions import Version, pack, unpack
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import SOA
 from rrdns.model.transfers import NO_CHANGES, Change, Journal
@@ -12,7 +13,6 @@ from rrdns.model.zones import RRset
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 from rrdns.transfer.differences import Owned, followed
-from rrdns.transfer.primaryversions import Version, pack, unpack
 
 _FILE_NAME = "journals"
 _FORMAT = b"rrdns journals 1\n"

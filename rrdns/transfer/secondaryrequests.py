@@ -22,6 +22,7 @@ from rrdns.dns.query import (
 )
 from rrdns.dns.responder import respond_to, say
 from rrdns.features.acme.updates import Update, read_update
+from rrdns.features.primaries.notify import judge, why_ignored
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import (
@@ -42,7 +43,6 @@ from rrdns.model.zones import RRset
 from rrdns.transfer import catalog, streams
 from rrdns.transfer.contents import records, soa_of, zone_at
 from rrdns.transfer.differences import serial_of, since
-from rrdns.transfer.primarynotify import judge, why_ignored
 from rrdns.transfer.tsig import ERROR_MNEMONICS, Chain, check, refuse
 
 _KINDS = {AXFR: "axfr", IXFR: "ixfr", SOA: "soa"}

@@ -11,10 +11,10 @@ from typing import Any, Protocol
 from rrdns.config.lists.claims import Lists, claim
 from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.listed import ListChange
+from rrdns.features.primaries.model import WholeState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, RrdnsError, UnfitChangeError
 from rrdns.model.names import Name, to_text
-from rrdns.model.primaries import WholeState
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Handler, Request, Routes
 

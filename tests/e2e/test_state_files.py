@@ -18,10 +18,10 @@ from rrdns.features.audit.report import Report
 from rrdns.features.audit.store import AuditFile
 from rrdns.features.dnssec.presignature_store import SealFile
 from rrdns.features.dnssec.presignatures import NO_SEALS
+from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.store.journals import JournalFile
 from rrdns.store.jsonfiles import write_json
-from rrdns.store.primaries import PrimariesFile
 
 BASE = """\
 server:

@@ -9,8 +9,8 @@ import dns.message
 import dns.rrset
 
 from rrdns.dns.query import find_tsig
+from rrdns.features.primaries.model import Primary
 from rrdns.model.names import from_text
-from rrdns.model.primaries import Primary
 from rrdns.model.transfers import TsigKey
 from rrdns.transfer.tsig import Chain, check
 

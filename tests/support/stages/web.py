@@ -11,10 +11,10 @@ from rrdns.config.lists.claims import Lists, merged
 from rrdns.config.lists.listed import ListChange
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.peers.model import OtherServer, OtherState
+from rrdns.features.primaries.model import WholeState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
-from rrdns.model.primaries import WholeState
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
 from rrdns.web.app import make_app

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.features.primaries.model import PrimarySettings, PrimarySource
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, from_text
-from rrdns.model.primaries import PrimarySettings, PrimarySource
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.transfers import Catalog

@@ -11,8 +11,8 @@ from support.worlds.secondaries import ADDRESS, APEX, FLEET, ask, axfr, rcode, w
 
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import scan
+from rrdns.features.primaries.model import Primary, PrimarySource
 from rrdns.model.names import from_text
-from rrdns.model.primaries import Primary, PrimarySource
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.transfers import TsigKey
 from rrdns.model.zones import Whole

@@ -11,10 +11,10 @@ from support.worlds.snapshots import contents
 from support.worlds.views import cluster
 
 from rrdns.config.lists.listed import ListChange
+from rrdns.features.primaries.model import WholeState
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import from_text
-from rrdns.model.primaries import WholeState
 from rrdns.model.zones import Profile
 from rrdns.web import domains
 

@@ -8,6 +8,9 @@ import pytest
 from support.machines.programs import require_extension
 from support.worlds.snapshots import contents
 
+from rrdns.features.primaries.model import PrimarySource
+from rrdns.features.primaries.overlay import fed_zone
+from rrdns.features.primaries.versions import Version
 from rrdns.features.whole_zones.fast_reader import cover_of
 from rrdns.features.whole_zones.packed_overlay import (
     Change,
@@ -23,12 +26,9 @@ from rrdns.features.whole_zones.packed_overlay import (
 from rrdns.model.names import Name, from_text
 from rrdns.model.packedserials import serial_in
 from rrdns.model.packedzones import IS_PARTIAL, pack, with_serial
-from rrdns.model.primaries import PrimarySource
 from rrdns.model.rrtypes import SOA
 from rrdns.model.shards import Shards
 from rrdns.model.zones import Profile, RRset
-from rrdns.transfer.primaryoverlay import fed_zone
-from rrdns.transfer.primaryversions import Version
 
 Renew = Callable[[dict[Name, bytes], dict[Name, bytes], Following], Made]
 APEX = from_text("shop.test")

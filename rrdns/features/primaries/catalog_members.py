@@ -1,0 +1,61 @@
+"""The members of primaries' catalogs that can be answered here."""
+
+import logging
+from collections.abc import Collection, Iterable, Mapping
+from itertools import islice
+
+from rrdns.config.lists.taken import refused_names, taken_names
+from rrdns.features.primaries.catalog import Listing
+from rrdns.features.primaries.model import PrimarySource
+from rrdns.model.names import Name, labels, to_text
+from rrdns.model.settings import Config
+from rrdns.model.zonemap import own_zones
+from rrdns.model.zones import Zone
+
+_log = logging.getLogger("rrdns.sources")
+
+_MAX_TOLD = 10
+
+
+def catalogs_of(config: Config) -> Mapping[Name, PrimarySource]:
+    """Return the feeds that have a catalog, by its name."""
+    return {each.catalog: each for each in config.intake.feeds if each.catalog is not None}
+
+
+def fitting(
+    config: Config,
+    feed: PrimarySource,
+    members: Collection[Name],
+    put: Mapping[Name, Zone],
+    drop: Collection[Name] = (),
+) -> frozenset[Name]:
+    """Return the members of a catalog that can be answered here."""
+    objects = own_zones(config.zones)
+    own = {apex: zone.contents for apex, zone in objects.items() if zone.whole is None}
+    refused = refused_names(list(members), taken_names(own))
+    for name in members:
+        zone = put.get(name) or (None if name in drop else config.zones.get(name))
+        if len(labels(name)) < 2:
+            refused[name] = f"{to_text(name)} is no domain of a customer"
+        elif zone is not None and zone.whole is not None and zone.whole.file != feed.name:
+            refused[name] = f"{to_text(name)} comes from {zone.whole.file} already"
+    _tell(feed, refused.values())
+    return frozenset(members).difference(refused)
+
+
+def tell_of_kept(
+    feed: PrimarySource, listing: Listing, lists: Mapping[Name, Collection[Name]]
+) -> None:
+    """Tell of members that stay with another catalog; `lists` has those that each one gives."""
+    own = lists[feed.catalog or b""]
+    kept = (name for name in listing.labels if name not in own and name not in listing.heirs)
+    keepers = ((name, next(each for each in lists if name in lists[each])) for name in kept)
+    _tell(
+        feed,
+        (f"{to_text(name)} comes from {to_text(other)} already" for name, other in keepers),
+    )
+
+
+def _tell(feed: PrimarySource, messages: Iterable[str]) -> None:
+    for message in islice(messages, _MAX_TOLD):
+        _log.warning("event=member_refused catalog=%s: %s", feed.name, message)

@@ -1,0 +1,130 @@
+"""Items of `domains` with `primaries`: the zones that are transferred from other servers."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+from rrdns.config.hostnames import absolute, check_hostname
+from rrdns.config.lists.domains import parse_names
+from rrdns.config.lists.taken import refused_names
+from rrdns.config.report import Report
+from rrdns.config.schema import DomainsModel, RootModel
+from rrdns.config.transfers import Keys, known_key
+from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
+from rrdns.features.whole_zones.overlay import remaining
+from rrdns.model.names import Name, to_text
+from rrdns.model.zones import Profile, Whole, Zone
+
+# What else an item can have is for domains without a zone of their own.
+_OTHERS = ("file", "zone_files")
+
+
+def read_intake(
+    report: Report,
+    root: RootModel,
+    keys: Keys,
+    taken: Mapping[Name, str],
+    written: Collection[Name],
+) -> PrimarySettings:
+    """Return the feeds of a configuration.
+
+    `taken` has names that cannot be filtered domains, `written` the domains that the configuration
+    itself names without a zone.
+    """
+    feeds: dict[str, PrimarySource] = {}
+    known: set[Name] = set()
+    for index, entry in enumerate(root.domains):
+        if not entry.primaries:
+            if entry.catalog is not None:
+                message = "a catalog is read from its primaries: name them"
+                report.error(report.at("domains", index, "catalog"), message)
+            continue
+        feed = _feed(report, index, entry, keys)
+        if feed is None or entry.profile not in root.profiles:
+            continue
+        if any(
+            feed.catalog is not None and feed.catalog == each.catalog for each in feeds.values()
+        ):
+            message = "this catalog is listed already: name all its primaries in one item"
+            report.error(report.at("domains", index, "catalog"), message)
+            continue
+        number, name = 1, feed.name
+        while name in feeds:
+            number += 1
+            name = f"{feed.name}#{number}"
+        zones = _zones(report, index, entry, taken, (written, known))
+        known.update(zones)
+        overlay = tuple(root.profiles[entry.profile].overlay)
+        feeds[name] = PrimarySource(
+            name, entry.profile, feed.primaries, overlay, zones, feed.catalog
+        )
+    transfers = root.transfers
+    return PrimarySettings(
+        tuple(feeds.values()), transfers.max_records, transfers.max_octets, transfers.timeout
+    )
+
+
+def _feed(report: Report, index: int, entry: DomainsModel, keys: Keys) -> PrimarySource | None:
+    """Return a feed without its names and overlay."""
+    here = "domains", index
+    others = any(getattr(entry, key) for key in (*_OTHERS, *entry.kinds()))
+    if others or bool(entry.names) == bool(entry.catalog):
+        message = "an item with primaries has either names or a catalog, and no other list"
+        report.error(report.at(*here, "primaries"), message)
+        return None
+    primaries = []
+    for number, model in enumerate(entry.primaries):
+        key = None
+        if model.key is not None:
+            place = report.at(*here, "primaries", number, "key")
+            key = known_key(report, place, model.key, keys)
+            if key is None:
+                return None
+        primaries.append(Primary(model.address, model.port, key))
+    catalog, name = None, str(primaries[0])
+    if entry.catalog is not None:
+        try:
+            catalog = check_hostname(absolute(entry.catalog))
+        except ValueError as error:
+            report.error(report.at(*here, "catalog"), str(error))
+            return None
+        name = to_text(catalog).removesuffix(".")
+    return PrimarySource(name, entry.profile, tuple(primaries), (), (), catalog)
+
+
+def _zones(
+    report: Report,
+    index: int,
+    entry: DomainsModel,
+    taken: Mapping[Name, str],
+    others: Sequence[Collection[Name]],
+) -> tuple[Name, ...]:
+    found = parse_names(entry.names)
+    bad = list(found.errors)
+    refused = refused_names(found.names, taken)
+    good: dict[Name, None] = {}
+    for item, name in zip(found.lines, found.names, strict=True):
+        if name in refused:
+            bad.append((item, refused[name]))
+        elif name in good or any(name in domains for domains in others):
+            shown = to_text(name).removesuffix(".")
+            bad.append((item, f"{shown} is also listed elsewhere: keep one of the two"))
+        else:
+            good[name] = None
+    for item, message in bad:
+        report.error(report.at("domains", index, "names", item), message)
+    return tuple(good)
+
+
+def given_names(intake: PrimarySettings) -> dict[Name, str]:
+    """Return the names that primaries give us, each with the reason why no zone file has them."""
+    names = (name for feed in intake.feeds for name in feed.zones)
+    return dict.fromkeys(names, "has primaries, which give its zone")
+
+
+def waiting_zones(
+    feeds: Iterable[PrimarySource], profiles: Mapping[str, Profile]
+) -> Iterator[Zone]:
+    """Yield the zones of all feeds before their first transfer."""
+    for feed in feeds:
+        contents = remaining({}, profiles[feed.profile].contents, feed.overlay)
+        whole = Whole(feed.profile, feed.name, {})
+        yield from (Zone(apex, contents, whole) for apex in feed.zones)

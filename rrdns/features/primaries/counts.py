@@ -1,0 +1,73 @@
+"""How the zones from primaries are, counted as they change: nothing looks at all of them."""
+
+from collections import Counter
+from collections.abc import Mapping
+
+from rrdns.features.primaries.model import PrimarySource
+from rrdns.features.primaries.transfers import Fault
+from rrdns.features.primaries.zone_state import PrimaryZone, Standing
+from rrdns.model.names import Name, to_text
+from rrdns.model.sources import SourceState
+
+
+class PrimaryCounts:
+    """Counts the zones of each feed by their standing, and has those with a trouble."""
+
+    def __init__(self) -> None:
+        # Catalogs are not counted, and have no standing here.
+        self._known: dict[Name, tuple[str, Standing | None]] = {}
+        self._counts: dict[str, Counter[Standing]] = {}
+        self._troubled: dict[str, dict[Name, PrimaryZone]] = {}
+        self._failures: dict[str, Counter[str]] = {}
+
+    def note(self, name: Name, feed: PrimarySource, held: PrimaryZone, now: float) -> None:
+        """Take note of how a zone or catalog is now."""
+        source, before = self._known.get(name, (feed.name, None))
+        if source != feed.name:
+            self.forget(name)
+            before = None
+        standing = None if name == feed.catalog else held.standing(now)
+        self._known[name] = feed.name, standing
+        counts = self._counts.setdefault(feed.name, Counter())
+        if before is not None:
+            counts[before] -= 1
+        if standing is not None:
+            counts[standing] += 1
+        troubled = self._troubled.setdefault(feed.name, {})
+        if held.trouble is None:
+            troubled.pop(name, None)
+        else:
+            # A trouble that lasts keeps its place.
+            troubled[name] = held
+
+    def forget(self, name: Name) -> None:
+        """Count a zone no more."""
+        source, standing = self._known.pop(name, (None, None))
+        if source is not None:
+            self._troubled[source].pop(name, None)
+            if standing is not None:
+                self._counts[source][standing] -= 1
+
+    def fail(self, feed: PrimarySource, fault: Fault) -> None:
+        """Count a transfer that failed."""
+        self._failures.setdefault(feed.name, Counter())[str(fault)] += 1
+
+    def states(self, feeds: tuple[PrimarySource, ...], offset: float) -> Mapping[str, SourceState]:
+        """Return the state of each feed; `offset` makes unix seconds of our clock's."""
+        return {feed.name: self._state(feed.name, offset) for feed in feeds}
+
+    def _state(self, source: str, offset: float) -> SourceState:
+        counts = self._counts.get(source, Counter())
+        zones = {str(standing): counts[standing] for standing in Standing}
+        # The series have to start at 0, or rate() would miss the first increase.
+        failures = {str(fault): 0 for fault in Fault} | self._failures.get(source, Counter())
+        troubled = self._troubled.get(source)
+        if not troubled:
+            return SourceState(sum(zones.values()), failures=failures, zones=zones)
+        # The zone that has had its trouble for longest.
+        name, held = next(iter(troubled.items()))
+        trouble = f"{to_text(name)} {held.trouble}"
+        if len(troubled) > 1:
+            trouble = f"{len(troubled)} zones, such as {trouble}"
+        good_at = None if held.octets is None else held.good_at + offset
+        return SourceState(sum(zones.values()), good_at, trouble, failures=failures, zones=zones)

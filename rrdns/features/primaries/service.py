@@ -1,0 +1,315 @@
+"""Keeps the whole zones from primaries up to date: refreshes, NOTIFY, EXPIRE, restarts.
+
+What transfers bring is published many zones at a time.
+"""
+
+import asyncio
+import ipaddress
+import logging
+import time
+from collections.abc import Mapping
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from rrdns.features.primaries.client import Fetched
+from rrdns.features.primaries.counts import PrimaryCounts
+from rrdns.features.primaries.fetching import AwayError, PrimaryFetches
+from rrdns.features.primaries.model import PrimarySource
+from rrdns.features.primaries.notify_log import Ignored
+from rrdns.features.primaries.saving import PrimarySaves, restored
+from rrdns.features.primaries.store import PrimariesFile
+from rrdns.features.primaries.transfers import Fault, TransferError
+from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.zone_state import PrimaryZone
+from rrdns.features.primaries.zones import NOTHING, PrimaryZones, asks_others, is_answered
+from rrdns.health.agenda import Agenda
+from rrdns.model.names import Name, to_text
+from rrdns.model.settings import Config
+from rrdns.model.sources import SourceState
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+
+_log = logging.getLogger("rrdns.sources")
+
+# Between two refreshes of a zone, however often it is notified.
+_PAUSE_SECONDS = 0.2
+# Zones that are there after a start are asked for at this pace, as BIND does.
+_FIRST_PER_SECOND = 20
+# A zone with so many sets of records is answered sooner than a thread starts.
+_FEW_SETS = 100
+
+
+def _file(config: Config) -> PrimariesFile | None:
+    directory = config.server.state_directory
+    return None if directory is None else PrimariesFile(Path(directory))
+
+
+def resumed(config: Config) -> tuple[Config, PrimaryZones]:
+    """Return a loaded configuration with the zones that were kept, and these."""
+    zones, file = PrimaryZones(), _file(config)
+    if file is not None and config.intake.feeds:
+        zones.held = restored(file)
+    return zones.completed(config), zones
+
+
+class Primaries(Part):
+    """Owns the zones from primaries; `zones` is what `resumed` returned."""
+
+    def __init__(self, publisher: Publisher, zones: PrimaryZones) -> None:
+        self.zones = zones
+        self._publisher = publisher
+        self._standings = PrimaryCounts()
+        self._saves = PrimarySaves(_file(publisher.config), zones.held)
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._feeds: Mapping[Name, PrimarySource] = {}
+        self._agenda: Agenda[Name] = Agenda()
+        self._stirred = asyncio.Event()
+        self._fetches = PrimaryFetches(self._stirred.set)
+        self._tasks: dict[Name, asyncio.Task[None]] = {}
+        # Zones that a primary has notified us of, with its address; and those that did not come.
+        self._notified: dict[Name, str] = {}
+        self._owed: set[Name] = set()
+        self._ignored = Ignored(lambda zone: zone in self._feeds)
+        self._entering = asyncio.Lock()
+        # The versions that are published next, and then why some are refused.
+        self._next: tuple[dict[Name, Version | None], dict[Name, str]] = {}, {}
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Begin to ask the primaries."""
+        self._loop = asyncio.get_running_loop()
+        stack.push_async_callback(self._end)
+        self.adopt(self._publisher.config)
+        running = asyncio.create_task(self._run(), name="receive")
+        stack.callback(running.cancel)
+        self._saves.start(stack)
+
+    async def _end(self) -> None:
+        for task in self._tasks.values():
+            task.cancel()
+        await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+        await self._fetches.stop()
+        await self._saves.save()
+
+    def adopt(self, config: Config) -> None:
+        """Ask for the zones of this configuration, and for no others."""
+        feeds = self.zones.feeds(config)
+        self.zones.adopt(config)
+        if self._loop is None or feeds is self._feeds:
+            return
+        # Those that were kept over a restart may be gone from the configuration, too.
+        for name in (self._feeds.keys() | self.zones.held.keys()) - feeds.keys():
+            self._agenda.forget(name)
+            self.zones.held.pop(name, None)
+            self._standings.forget(name)
+            self._owed.discard(name)
+            self._saves.note(name, is_new=True)
+        new = [name for name, feed in feeds.items() if asks_others(self._feeds.get(name), feed)]
+        anew, self.zones.anew = self.zones.anew & feeds.keys(), set()
+        self._feeds = feeds
+        now = time.monotonic()
+        for number, name in enumerate({*new, *anew}):
+            held = self.zones.held.get(name, NOTHING)
+            self._standings.note(name, feeds[name], held, now)
+            is_new = held.octets is None or name in anew
+            # Nobody heard of the changes that a primary told while this server was down.
+            soon = now + number / _FIRST_PER_SECOND
+            due_at = min(soon, max(now, held.due_at(held.good_at)))
+            self._agenda.plan(name, now if is_new else due_at)
+        for name in anew:
+            self._saves.note(name, is_new=True)
+        self._stirred.set()
+
+    def notice(self, zone: Name, client: bytes, ignored: str | None = None) -> None:
+        """Ask for a zone soon, because a primary says that it has changed; for any thread.
+
+        `ignored` is the reason why this client is not heard, which is told.
+        """
+        if self._loop is None:
+            return
+        address = str(ipaddress.ip_address(client))
+        if ignored is None:
+            self._loop.call_soon_threadsafe(self._notice, zone, address)
+        else:
+            self._loop.call_soon_threadsafe(self._ignored.hear, zone, address, ignored)
+
+    def _notice(self, zone: Name, address: str) -> None:
+        if zone in self._feeds:
+            self._notified[zone] = address
+            self._fetches.is_back(self._feeds[zone])
+            # Anybody can send such a message, as often as a network carries it.
+            good_at, now = self.zones.held.get(zone, NOTHING).good_at, time.monotonic()
+            if not self._tasks and now >= good_at + _PAUSE_SECONDS:
+                # Nobody has to wait for a turn.
+                self._agenda.forget(zone)
+                self._begin(zone)
+                return
+            self._agenda.plan(zone, max(now, good_at + _PAUSE_SECONDS), urgent=True)
+            self._stirred.set()
+
+    def states(self) -> Mapping[str, SourceState]:
+        """Return the state of each feed, by its name."""
+        feeds, offset = self._publisher.config.intake.feeds, time.time() - time.monotonic()
+        found = dict(self._standings.states(feeds, offset))
+        for catalog, (why, _) in tuple(self.zones.held_back.items()):
+            if catalog in self._feeds:
+                source = self._feeds[catalog].name
+                found[source] = replace(found[source], held_back=why, trouble=None)
+        return found
+
+    async def accept(self, source: str) -> bool:
+        """Use a catalog that was held back; return whether there was one."""
+        for catalog, (_, version) in tuple(self.zones.held_back.items()):
+            if catalog in self._feeds and self._feeds[catalog].name == source:
+                self.zones.accepted.add(catalog)
+                refused = await self._put(catalog, version)
+                self._saves.note(catalog, is_new=True)
+                self._notice(catalog, "")
+                return refused is None
+        return False
+
+    # --- refreshing ---------------------------------------------------------------------------
+
+    async def _run(self) -> None:
+        while True:
+            self._stirred.clear()
+            now = time.monotonic()
+            while self._fetches.is_free and (due := self._agenda.take(now)) is not None:
+                self._begin(due[0])
+                # Its task counts itself now, if it has something to transfer.
+                await asyncio.sleep(0)
+            at = self._agenda.next_at() if self._fetches.is_free else None
+            try:
+                async with asyncio.timeout_at(at):
+                    await self._stirred.wait()
+            except TimeoutError:
+                continue
+
+    def _begin(self, name: Name) -> None:
+        if name in self._tasks:
+            # It is planned anew when its task ends.
+            return
+        task = asyncio.create_task(self._refresh(name), name="refresh")
+        self._tasks[name] = task
+        task.add_done_callback(lambda _: self._ended(name))
+
+    def _ended(self, name: Name) -> None:
+        del self._tasks[name]
+        feed = self._feeds.get(name)
+        if feed is not None:
+            now, held = time.monotonic(), self.zones.held.get(name, NOTHING)
+            self._standings.note(name, feed, held, now)
+            if name in self._notified:
+                self._agenda.plan(name, now + _PAUSE_SECONDS, urgent=True)
+            else:
+                self._agenda.plan(name, held.due_at(now, is_owed=name in self._owed))
+        self._stirred.set()
+
+    async def _refresh(self, name: Name) -> None:
+        """Ask for one zone, and put in force what comes."""
+        feed, told_by = self._feeds[name], self._notified.pop(name, None)
+        held = self.zones.held.get(name, NOTHING)
+        config = self._publisher.config
+        if held.is_expired(time.monotonic()) and is_answered(config, name):
+            _log.error("event=zone_expired zone=%s source=%s", to_text(name), feed.name)
+            await self._put(name, None)
+        if told_by is not None:
+            self._owed.add(name)
+        try:
+            found = await self._fetches.fetch(name, feed, held, told_by, config.intake)
+        except AwayError as error:
+            now, held = time.monotonic(), self.zones.held.get(name, NOTHING)
+            self.zones.held[name] = held.failed(str(error), now)
+        except TransferError as error:
+            self._fail(name, feed, error.fault, str(error), error.serial)
+        else:
+            # A catalog may have said meanwhile that this is another zone now.
+            if self.zones.held.get(name, NOTHING).octets is held.octets:
+                self._owed.discard(name)
+                await self._take(name, feed, held, found)
+
+    async def _take(
+        self, name: Name, feed: PrimarySource, held: PrimaryZone, found: Fetched
+    ) -> None:
+        now, version = time.monotonic(), found.version
+        if version is None:
+            self.zones.held[name] = held.confirmed(now).expiring(now, found.expires_in)
+            self._saves.note(name, is_new=False)
+            if name == feed.catalog or is_answered(self._publisher.config, name):
+                return
+            version = held.version
+        if version is None:
+            return
+        refused = await self._put(name, version)
+        if refused is not None:
+            self._fail(name, feed, Fault.INVALID, f"{found.primary}: {refused}")
+            return
+        if name not in self.zones.held:
+            return  # A catalog said meanwhile that it is gone, or another zone.
+        left_out = found.left_out if found.kind == "axfr" else (*held.left_out, *found.left_out)
+        taken = self.zones.held[name].expiring(now, found.expires_in)
+        self.zones.held[name] = replace(taken, left_out=tuple(dict.fromkeys(left_out)))
+        self._saves.note(name, is_new=True)
+        shown = to_text(name)
+        # Panels write the addresses of their name servers into each zone, and nobody misses them.
+        told = [(logging.INFO, text) for text in left_out if text not in held.left_out]
+        told += [(logging.WARNING, text) for text in taken.remarks if text not in held.remarks]
+        for level, text in told:
+            _log.log(level, "event=record_left_out zone=%s source=%s: %s", shown, feed.name, text)
+        _log.info(
+            "event=zone_transferred zone=%s serial=%d kind=%s primary=%s",
+            shown,
+            version.serial,
+            found.kind,
+            found.primary,
+        )
+
+    def _fail(
+        self,
+        name: Name,
+        feed: PrimarySource,
+        fault: Fault,
+        text: str,
+        older: int | None = None,
+    ) -> None:
+        """Take note of a transfer that changed nothing; the same reason is logged once."""
+        self._standings.fail(feed, fault)
+        held = self.zones.held.get(name, NOTHING)
+        if text != held.trouble:
+            _log.error(
+                "event=zone_not_transferred zone=%s source=%s: %s", to_text(name), feed.name, text
+            )
+        self.zones.held[name] = held.failed(text, time.monotonic(), older)
+
+    async def _put(self, name: Name, version: Version | None) -> str | None:
+        """Answer another version of a zone, None for an expired one; return why it is refused."""
+        batch, refused = self._next
+        batch[name] = version
+        async with self._entering:
+            if batch is self._next[0]:
+                # All that came while others were published.
+                self._next = {}, {}
+                before = {each: self.zones.held.get(each, NOTHING) for each in batch}
+                members = self.zones.members
+                make = partial(self.zones.changed, batch=batch, refused=refused)
+                try:
+                    await self._publisher.revise(make, is_quick=self._is_quick(batch))
+                except Exception as error:
+                    _log.exception("event=zones_not_published")
+                    refused.update(dict.fromkeys(batch, f"it cannot be published: {error}"))
+                    self.zones.held.update(before)
+                    self.zones.members = members
+        return refused.get(name)
+
+    def _is_quick(self, batch: Mapping[Name, Version | None]) -> bool:
+        """Return whether these are small unsigned zones, and nothing else comes from primaries."""
+        signed = self._publisher.config.signed
+        return len(self._tasks) == 1 and all(
+            version is not None
+            and len(version.rrsets) <= _FEW_SETS
+            and (feed := self._feeds.get(name)) is not None
+            and signed.isdisjoint((name, feed.profile))
+            and name != feed.catalog
+            for name, version in batch.items()
+        )

@@ -1,0 +1,290 @@
+"""What is known of the whole zones from primaries, and how a configuration gets them.
+
+The answers to a zone follow from its last good version, its profile and the time. Configurations
+are made in a thread, one at a time.
+"""
+
+import logging
+import time
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
+from itertools import islice
+
+from rrdns.config.lists.shrinking import why_held_back
+from rrdns.features.primaries.catalog import NOTHING_LISTED, Listing, divided, listing_of, moved
+from rrdns.features.primaries.catalog_members import catalogs_of, fitting, tell_of_kept
+from rrdns.features.primaries.model import PrimarySettings, PrimarySource, WholeState
+from rrdns.features.primaries.overlay import expired_zone, fed_zone
+from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.zone_state import PrimaryZone, Standing
+from rrdns.features.whole_zones.fast_reader import cover_of
+from rrdns.features.whole_zones.mail_warnings import remarks
+from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
+from rrdns.features.whole_zones.replacing import with_packed, with_zones
+from rrdns.model.domains import DomainMap
+from rrdns.model.names import Name, to_text
+from rrdns.model.settings import Config
+from rrdns.model.shards import Shards
+from rrdns.model.zonemap import packed_zones
+from rrdns.model.zones import Profile, Zone
+
+_log = logging.getLogger("rrdns.sources")
+
+NOTHING = PrimaryZone()
+# This many zones of a loaded configuration are made before they become octets.
+_AT_ONCE = 1000
+
+
+class PrimaryZones:
+    """The state of each zone and catalog from primaries, by name; times are monotonic seconds.
+
+    `members` has the zones of each catalog that are answered. A catalog that lost many of them is
+    `held_back`, with the reason, until it is `accepted`. `anew` has members to ask for at
+    once: they are other zones now, though their names are the same, or have other primaries.
+    """
+
+    def __init__(self) -> None:
+        self.held: dict[Name, PrimaryZone] = {}
+        self.members: Mapping[Name, Collection[Name]] = {}
+        self.held_back: dict[Name, tuple[str, Version]] = {}
+        self.accepted: set[Name] = set()
+        self.anew: set[Name] = set()
+        self.in_force: Config | None = None
+        self._in_force_members: Mapping[Name, Collection[Name]] = {}
+        self._feeds: tuple[object, object, Mapping[Name, PrimarySource]] = (None, None, {})
+
+    def left_seconds(self, name: Name) -> int | None:
+        """Return how long a zone may still be answered; None for one that no primary gives."""
+        found = self.held.get(name)
+        if found is None or found.octets is None:
+            return None
+        expires_at = found.good_at + found.timers.expire_seconds
+        return max(int(expires_at - time.monotonic()), 0)
+
+    def feeds(self, config: Config) -> Mapping[Name, PrimarySource]:
+        """Return the feeds of all names that are to be transferred, catalogs included.
+
+        It is the same object as long as nothing changed.
+        """
+        intake, members, found = self._feeds
+        if intake is not config.intake or members is not self.members:
+            found = dict(self._named(config.intake))
+            self._feeds = config.intake, self.members, found
+        return found
+
+    def _named(self, intake: PrimarySettings) -> Iterator[tuple[Name, PrimarySource]]:
+        for feed in intake.feeds:
+            if feed.catalog is not None:
+                yield feed.catalog, feed
+            for name in self._zones(feed):
+                yield name, feed
+
+    def _zones(self, feed: PrimarySource) -> Collection[Name]:
+        return feed.zones if feed.catalog is None else self.members.get(feed.catalog, ())
+
+    def completed(self, config: Config) -> Config:
+        """Return a configuration that was loaded with the zones that are known."""
+        lists = divided({each: self._listing(each) for each in catalogs_of(config)}, self.members)
+        for feed in config.intake.feeds:
+            if feed.catalog is not None:
+                members = fitting(config, feed, lists[feed.catalog], {})
+                self.members = {**self.members, feed.catalog: members}
+            same = self._same(config, feed)
+            config = with_packed(config, same)
+            # As objects, zones take many times the memory that their octets do.
+            names = iter([name for name in self._zones(feed) if name not in same])
+            while some := list(islice(names, _AT_ONCE)):
+                config = with_zones(config, {apex: self._zone(config, feed, apex) for apex in some})
+        return config
+
+    def _same(self, config: Config, feed: PrimarySource) -> Mapping[Name, bytes]:
+        """Return the octets of zones that a new configuration makes like the one in force."""
+        before, name = self.in_force, feed.profile
+        if before is None or name in before.signed or name in config.signed:
+            return {}
+        old = next((each for each in before.intake.feeds if each.name == feed.name), None)
+        if old is None or old.profile != name:
+            return {}
+        terms = (before.profiles[name], old.overlay), (config.profiles[name], feed.overlay)
+        change = None
+        if _terms(*terms[0]) != _terms(*terms[1]):
+            change = change_of(*(cover_of(*each) for each in terms))
+            if change is None:
+                return {}
+        had = old.zones if old.catalog is None else self._in_force_members.get(old.catalog, ())
+        packed, known = packed_zones(before.zones), frozenset(had)
+        same = {
+            apex: packed[apex] for apex in self._zones(feed) if apex in known and apex in packed
+        }
+        if change is None:
+            return same
+        held = {apex: self.held.get(apex, NOTHING) for apex in same}
+        has_one = {apex: data for apex, data in same.items() if held[apex].octets is not None}
+        told = {apex for apex in has_one if held[apex].remarks}
+        made, left = under_changes(Shards.of(has_one), {change.new.profile: change}, told)
+        return made.changed({}, left)
+
+    def adopt(self, config: Config) -> None:
+        """Take note of the configuration that is in force."""
+        self.in_force, self._in_force_members = config, self.members
+
+    def _listing(self, catalog: Name) -> Listing:
+        """Return what is known of a catalog."""
+        version = self.held.get(catalog, NOTHING).version
+        try:
+            return NOTHING_LISTED if version is None else listing_of(version)
+        except ValueError:
+            # It was a zone like others in the configuration before, and comes anew.
+            del self.held[catalog]
+            return NOTHING_LISTED
+
+    def changed(
+        self, config: Config, batch: Mapping[Name, Version | None], refused: dict[Name, str]
+    ) -> Config:
+        """Return a configuration with other versions of some zones; None for one that is expired.
+
+        What cannot be answered is not taken, and `refused` gets the reason.
+        """
+        feeds, catalogs = self.feeds(config), catalogs_of(config)
+        put: dict[Name, Zone] = {}
+        drop: set[Name] = set()
+        for name in sorted(batch, key=lambda name: name not in catalogs):
+            version = batch[name]
+            feed, held = feeds.get(name), self.held.get(name, NOTHING)
+            if feed is None or name in drop or name in self.anew:
+                continue  # A reload came between, or its catalog.
+            new = held if version is None else held.taken(version, time.monotonic())
+            try:
+                if name == feed.catalog and version is not None:
+                    self._follow(config, name, version, put, drop)
+                elif version is None:
+                    profile = config.profiles[feed.profile]
+                    put[name] = expired_zone(name, feed, profile, held.version)
+                else:
+                    put[name], told = _made(config, feed, name, version)
+                    new = replace(new, remarks=told)
+            except Exception as error:
+                # One zone must not keep those from their answers that came with it.
+                refused[name] = str(error) if isinstance(error, ValueError) else repr(error)
+            else:
+                self.held[name] = new
+        return with_zones(config, put, drop) if put or drop else config
+
+    def state(self, config: Config, name: Name) -> WholeState | None:
+        """Return how one whole zone is, from a primary or a file; None if it is none."""
+        zone = config.zones.get(name)
+        if zone is None or zone.whole is None:
+            return None
+        said = tuple(remarks(zone))
+        if name not in self.feeds(config):
+            return WholeState(zone.whole.file, str(Standing.CURRENT), remarks=said)
+        held, now = self.held.get(name, NOTHING), time.monotonic()
+        good_at = None if held.octets is None else held.good_at + time.time() - now
+        standing, said = str(held.standing(now)), (*held.left_out, *held.remarks, *said)
+        return WholeState(zone.whole.file, standing, held.serial, good_at, held.trouble, said)
+
+    def _follow(
+        self,
+        config: Config,
+        catalog: Name,
+        version: Version,
+        put: dict[Name, Zone],
+        drop: set[Name],
+    ) -> None:
+        """Put the new members of a catalog, and drop those that are gone.
+
+        Raises ValueError for a catalog that is broken, or held back.
+        """
+        feeds = catalogs_of(config)
+        feed, listings = feeds[catalog], {each: self._listing(each) for each in feeds}
+        known, listings[catalog] = listings[catalog].labels, listing_of(version)
+        lists = divided(listings, self.members)
+        tell_of_kept(feed, listings[catalog], lists)
+        moves = moved(lists, self.members)
+        members = {each: set(self.members.get(each, ())) for each in feeds}
+        for apex, (old, new) in moves.items():
+            members[old].discard(apex)
+            members[new].add(apex)
+        before, listed = members[catalog], frozenset(lists[catalog])
+        # Those that are here already fit.
+        now = before & listed | fitting(config, feed, listed - before, put, drop)
+        self._hold_back(config, feed, version, before, now)
+        for apex, (old, new) in moves.items():
+            labels = (listings[each].labels.get(apex) for each in (old, new))
+            if listings[old].heirs.get(apex) != new or len(set(labels)) > 1:
+                self._forget(apex, feeds[new])
+        for apex in before & now & known.keys():
+            if listings[catalog].labels[apex] != known[apex]:
+                self._forget(apex, feed)
+        self.anew.update(moves)
+        gone = before - now
+        for apex in gone:
+            self.held.pop(apex, None)
+            put.pop(apex, None)
+        put.update(
+            {apex: self._zone(config, feed, apex) for apex in now - before | now & self.anew}
+        )
+        put.update({apex: self._zone(config, feeds[new], apex) for apex, (_, new) in moves.items()})
+        drop |= gone
+        drop -= put.keys()
+        self.members = {**self.members, **members, catalog: now}
+
+    def _hold_back(
+        self,
+        config: Config,
+        feed: PrimarySource,
+        version: Version,
+        before: Collection[Name],
+        now: Collection[Name],
+    ) -> None:
+        """Raise ValueError if a catalog lost so many members that an operator has to accept it."""
+        catalog, profile, why = feed.catalog or b"", config.profiles[feed.profile], None
+        if not frozenset(before) <= frozenset(now):
+            old, new = (DomainMap.of(dict.fromkeys(names, profile)) for names in (before, now))
+            why = why_held_back(old, new, config.sources.max_shrink)
+        if why is not None and catalog not in self.accepted:
+            self.held_back[catalog] = why, version
+            raise ValueError(f"the catalog is held back: {why}")
+        self.held_back.pop(catalog, None)
+        self.accepted.discard(catalog)
+
+    def _forget(self, apex: Name, feed: PrimarySource) -> None:
+        """Keep nothing of a member that is another zone now (RFC 9432, section 5.4)."""
+        _log.info("event=zone_anew zone=%s catalog=%s", to_text(apex), feed.name)
+        self.held.pop(apex, None)
+        self.anew.add(apex)
+
+    def _zone(self, config: Config, feed: PrimarySource, apex: Name) -> Zone:
+        held = self.held.get(apex, NOTHING)
+        version = held.version
+        if version is not None and not held.is_expired(time.monotonic()):
+            zone, told = _made(config, feed, apex, version)
+            if told != held.remarks:
+                self.held[apex] = replace(held, remarks=told)
+            return zone
+        return expired_zone(apex, feed, config.profiles[feed.profile], version)
+
+
+def _made(
+    config: Config, feed: PrimarySource, apex: Name, version: Version
+) -> tuple[Zone, tuple[str, ...]]:
+    is_signed = feed.profile in config.signed
+    return fed_zone(apex, feed, config.profiles[feed.profile], version, is_signed=is_signed)
+
+
+def _terms(profile: Profile, overlay: Collection[str]) -> object:
+    """Return what zones under a profile depend on; its serial is none of that."""
+    soa = replace(profile.contents.soa, serial=0, floor=0, is_serial_given=False)
+    return soa, profile.contents.rrsets, overlay
+
+
+def asks_others(old: PrimarySource | None, new: PrimarySource) -> bool:
+    """Return whether a zone that moves from one feed to another has other primaries now."""
+    # The feeds' zones are not compared: this is asked for each of them.
+    return old is None or (old.name, old.primaries) != (new.name, new.primaries)
+
+
+def is_answered(config: Config, name: Name) -> bool:
+    """Return whether there is a whole zone that is not waiting for its records, nor expired."""
+    zone = config.zones.get(name)
+    return zone is not None and not zone.contents.is_partial

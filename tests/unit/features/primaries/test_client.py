@@ -1,0 +1,181 @@
+"""Transfers over TCP: from the first primary that answers well, and never from one that lies."""
+
+import threading
+from collections.abc import Iterator
+
+import dns.message
+import pytest
+from support.stages.primary import KEY, Answers, message, plainly, scripted, signed, soa
+
+from rrdns.features.primaries import client as module
+from rrdns.features.primaries.client import Fetched, fetch
+from rrdns.features.primaries.model import Primary, PrimarySettings
+from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
+from rrdns.model.names import from_text
+from rrdns.model.transfers import TsigKey
+
+APEX = from_text("shop.test")
+OTHER = TsigKey(from_text("panel"), "hmac-sha256", b"another secret!!")
+NS = "shop.test. 3600 IN NS ns.panel.test."
+WHOLE = plainly(soa(7), NS, soa(7))
+
+
+async def _fetched(answers: Answers, key: TsigKey | None = None, **bounds: float) -> Fetched:
+    async with scripted(answers) as server:
+        return await fetch(APEX, [server.at(key)], None, PrimarySettings((), **bounds))  # type: ignore[arg-type]
+
+
+async def _fault(
+    answers: Answers, key: TsigKey | None = None, **bounds: float
+) -> tuple[Fault, str]:
+    with pytest.raises(TransferError) as caught:
+        await _fetched(answers, key, **bounds)
+    return caught.value.fault, str(caught.value).partition(": ")[2]
+
+
+async def test_the_first_primary_that_answers_well_counts() -> None:
+    async with scripted(plainly(soa(7), NS)) as bad, scripted(WHOLE) as good:
+        found = await fetch(APEX, [bad.at(), good.at()], None, PrimarySettings())
+        assert found.version is not None
+        assert (found.version.serial, found.kind, found.primary) == (7, "axfr", good.at())
+        # What is here already is not sent again.
+        again = await fetch(APEX, [good.at()], found.version, PrimarySettings())
+        assert (again.version, again.kind) == (None, "ixfr")
+        assert good.asked == ["AXFR", "IXFR"]
+        # A primary that cannot say what changed gives the whole.
+        good.answers = lambda query: (
+            [message(ident=query.id, rcode=4)]
+            if good.asked[-1] == "IXFR"
+            else plainly(soa(8), NS, soa(8))(query)
+        )
+        found = await fetch(APEX, [good.at()], found.version, PrimarySettings())
+        assert found.version is not None
+        assert (found.version.serial, found.kind) == (8, "axfr")
+        # One that does not know IXFR may say nothing, and wait for the next question.
+        good.answers = lambda query: (
+            [message(ident=query.id), None]
+            if good.asked[-1] == "IXFR"
+            else plainly(soa(9), NS, soa(9))(query)
+        )
+        found = await fetch(APEX, [good.at()], found.version, PrimarySettings())
+        assert found.version is not None
+        assert (found.version.serial, found.kind) == (9, "axfr")
+        # An old serial is told rather than that another one is away.
+        good.answers = WHOLE
+        with pytest.raises(TransferError, match="serial 7 is older than 9"):
+            await fetch(
+                APEX, [Primary("127.0.0.1", 1), good.at()], found.version, PrimarySettings()
+            )
+
+
+async def test_a_primary_that_does_not_answer_ixfr_is_asked_for_the_whole(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(module, "_SILENCE_SECONDS", 0.2)
+    silence: list[bytes | None] = [None]
+    async with scripted(WHOLE) as server:
+        known = (await fetch(APEX, [server.at()], None, PrimarySettings())).version
+        server.answers = lambda query: (
+            silence if server.asked[-1] == "IXFR" else plainly(soa(8), NS, soa(8))(query)
+        )
+        mute: dict[Primary, float] = {}
+        for _ in range(2):
+            found = await fetch(APEX, [server.at()], known, PrimarySettings(), mute)
+            assert found.version is not None
+            assert (found.version.serial, found.kind) == (8, "axfr")
+        # It is known now, and does not cost the wait again.
+        assert server.asked == ["AXFR", "IXFR", "AXFR", "AXFR"]
+        # An answer that is too long says nothing about the whole.
+        server.answers = lambda query: (
+            plainly(*[soa(9), NS] * 40)(query)
+            if server.asked[-1] == "IXFR"
+            else plainly(soa(9), NS, soa(9))(query)
+        )
+        found = await fetch(APEX, [server.at()], known, PrimarySettings((), max_records=20))
+        assert found.version is not None
+        assert found.version.serial == 9
+
+
+async def test_a_primary_can_go_on_while_a_large_zone_is_read(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    # Knot ends the connection if nobody takes its next message for half a second.
+    sent, take, taken = threading.Event(), PrimaryTransfer.take, []
+
+    def slowly(transfer: PrimaryTransfer, octets: bytes) -> bool:
+        taken.append(octets)
+        assert len(taken) == 1 or sent.wait(20)
+        return take(transfer, octets)
+
+    def answers(query: dns.message.Message) -> Iterator[bytes]:
+        for lines in ([soa(7)], [NS], [f"www.{NS}"], [soa(7)]):
+            yield message(*lines, ident=query.id)
+        sent.set()
+
+    monkeypatch.setattr(PrimaryTransfer, "take", slowly)
+    found = await _fetched(answers)
+    assert found.version is not None
+    assert len(found.version.rrsets) == 2
+
+
+async def test_an_older_serial_is_the_owner_s_wish_only_if_all_have_it() -> None:
+    async with scripted(WHOLE) as one, scripted(WHOLE) as other:
+        newest = plainly(soa(9), NS, soa(9))
+        one.answers = newest
+        known = (await fetch(APEX, [one.at()], None, PrimarySettings())).version
+        one.answers = WHOLE
+        for primaries, serial in (
+            ([one.at(), other.at()], 7),
+            ([one.at(), Primary("127.0.0.1", 1)], None),
+        ):
+            with pytest.raises(TransferError, match="serial 7 is older than 9") as caught:
+                await fetch(APEX, primaries, known, PrimarySettings())
+            assert caught.value.serial == serial
+
+
+async def test_a_stream_that_ends_early_or_stalls_is_no_zone(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    early = await _fault(plainly(soa(7), NS))
+    assert early == (Fault.INVALID, "the connection ended before the last SOA")
+    monkeypatch.setattr(module, "_SILENCE_SECONDS", 0.05)
+    first = message(soa(7), NS)
+
+    def stalls(query: dns.message.Message) -> list[bytes | None]:
+        return [query.id.to_bytes(2, "big") + first[2:], None]
+
+    assert (await _fault(stalls))[0] is Fault.TIMEOUT
+    monkeypatch.setattr(module, "_SILENCE_SECONDS", 60.0)
+    fault, text = await _fault(stalls, timeout_seconds=0.05)
+    assert fault is Fault.TIMEOUT
+    assert "see transfers.timeout" in text
+
+
+async def test_an_endless_stream_ends_at_the_bounds() -> None:
+    def endless(query: dns.message.Message) -> list[bytes | None]:
+        more = [message(f"h{number}.shop.test. 60 IN A 192.0.2.1") for number in range(100)]
+        return [query.id.to_bytes(2, "big") + each[2:] for each in (message(soa(7), NS), *more)]
+
+    assert (await _fault(endless, max_records=50))[0] is Fault.LARGE
+
+
+async def test_a_machine_that_is_away_is_told_in_the_system_s_words() -> None:
+    with pytest.raises(TransferError, match=r"127\.0\.0\.1:1: Connection refused") as caught:
+        await fetch(APEX, [Primary("127.0.0.1", 1)], None, PrimarySettings())
+    assert caught.value.fault is Fault.UNREACHABLE
+
+
+async def test_a_signed_stream_is_one_chain() -> None:
+    texts = [[soa(7)], [NS], [soa(7)]]
+    found = await _fetched(signed(*texts), KEY)
+    assert found.version is not None
+    for keys, why in (
+        ({0: None}, "is not signed with the key panel"),
+        ({1: OTHER}, "is not signed with the key panel"),
+        ({2: None}, "the last message is not signed"),
+    ):
+        fault, text = await _fault(signed(*texts, keys=keys), KEY)
+        assert fault is Fault.KEY
+        assert why in text
+    refused = await _fault(lambda query: [message(ident=query.id, rcode=9)], KEY)
+    assert "it refuses the key panel" in refused[1]

@@ -1,0 +1,91 @@
+"""How many zones are asked for at a time, and what becomes of primaries that are away."""
+
+import asyncio
+import time
+from dataclasses import replace
+from threading import current_thread
+
+import pytest
+
+from rrdns.features.primaries.client import Fetched
+from rrdns.features.primaries.fetching import AwayError, PrimaryFetches
+from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
+from rrdns.features.primaries.transfers import Fault, TransferError
+from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.zone_state import PrimaryZone
+from rrdns.model.names import Name, from_text
+from rrdns.model.rrtypes import SOA, TXT
+from rrdns.model.zones import RRset
+
+ONE, OTHER = Primary("192.0.2.1"), Primary("192.0.2.2")
+SOURCE = PrimarySource("panel", "default", (ONE, OTHER), ())
+
+
+class Asking:
+    """Stands for the transfers: each takes a moment, and fails."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr("rrdns.features.primaries.fetching.fetch", self._fetch)
+        self.fault = Fault.REFUSED
+        self.asked: list[list[Primary]] = []
+        self.held = PrimaryZone()
+        self.threads: set[str] = set()
+        self.running = self.most = 0
+        self.fetches = PrimaryFetches(lambda: None)
+
+    async def _fetch(self, _: Name, primaries: list[Primary], *__: object) -> Fetched:
+        self.threads.add(current_thread().name)
+        self.running += 1
+        self.most = max(self.most, self.running)
+        await asyncio.sleep(0.01)
+        self.running -= 1
+        self.asked.append(primaries)
+        raise TransferError(self.fault, "no")
+
+    async def ask(
+        self, name: str, told_by: str | None = None, source: PrimarySource = SOURCE
+    ) -> type[Exception]:
+        """Ask for a zone, and return how it failed."""
+        settings = PrimarySettings()
+        try:
+            await self.fetches.fetch(from_text(name), source, self.held, told_by, settings)
+        except (TransferError, AwayError) as error:
+            return type(error)
+        raise AssertionError(name)
+
+
+async def test_ten_zones_are_transferred_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    asking = Asking(monkeypatch)
+    await asyncio.gather(*(asking.ask(f"shop{number}.test") for number in range(40)))
+    assert (asking.most, len(asking.asked)) == (10, 40)
+    assert asking.fetches.is_free
+    await asking.fetches.stop()
+
+
+async def test_primaries_that_are_away_are_left_alone_for_a_while(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    asking = Asking(monkeypatch)
+    asking.fault = Fault.UNREACHABLE
+    assert await asking.ask("shop.test", "192.0.2.2") is TransferError
+    assert await asking.ask("bank.test") is AwayError
+    # A reload may give the source another address.
+    assert await asking.ask("bank.test", source=replace(SOURCE, primaries=(ONE,))) is TransferError
+    # The one that tells of a change is asked first, and at once.
+    asking.fetches.is_back(SOURCE)
+    assert await asking.ask("bank.test") is TransferError
+    assert asking.asked == [[OTHER, ONE], [ONE], [ONE, OTHER]]
+    await asking.fetches.stop()
+
+
+@pytest.mark.parametrize("octets", [1, 10_000])
+async def test_one_small_zone_waits_for_no_other_thread(
+    monkeypatch: pytest.MonkeyPatch, octets: int
+) -> None:
+    asking = Asking(monkeypatch)
+    soa = RRset(SOA, 60, (bytes(22),))
+    version = Version(soa, {(b"", TXT): RRset(TXT, 60, (bytes(octets),))})
+    asking.held = PrimaryZone().taken(version, time.monotonic())
+    await asking.ask("shop.test")
+    assert asking.threads == {current_thread().name if octets == 1 else "transfers"}
+    await asking.fetches.stop()

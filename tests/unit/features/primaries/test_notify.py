@@ -1,0 +1,10 @@
+"""The cases of `judge` are those of test_secondaryrequests; here is what an operator reads."""
+
+from rrdns.features.primaries.notify import why_ignored
+from rrdns.model.names import from_text
+from rrdns.model.snapshot import Snapshot
+
+
+def test_a_name_that_no_primary_gives_is_told():
+    snapshot = Snapshot({}, {}, {}, {})
+    assert "no primary gives us" in why_ignored(from_text("shop.test."), snapshot)

@@ -1,0 +1,80 @@
+"""What a restart finds of the zones from primaries."""
+
+import asyncio
+import threading
+import time
+from contextlib import AsyncExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from rrdns.features.primaries.saving import PrimarySaves, restored
+from rrdns.features.primaries.store import PrimariesFile
+from rrdns.features.primaries.versions import Version
+from rrdns.features.primaries.zone_state import PrimaryZone
+from rrdns.model.names import Name, from_text
+from rrdns.model.rrtypes import SOA
+from rrdns.model.zones import RRset
+
+SHOP, BANK = from_text("shop.test"), from_text("bank.test")
+SOA_OF_SHOP = RRset(SOA, 60, (SHOP + SHOP + bytes(3) + b"\7" + bytes(16),))
+
+
+async def test_what_a_full_disk_refuses_is_written_later(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    directory = tmp_path / "missing"
+    file = PrimariesFile(directory)
+    held: dict[Name, PrimaryZone] = {}
+    saves = PrimarySaves(file, held)
+    for name in (SHOP, BANK):
+        held[name] = PrimaryZone().taken(Version(SOA_OF_SHOP, {}), time.monotonic())
+        saves.note(name, is_new=True)
+    for _ in range(3):
+        await saves.save()
+    # That it was confirmed meanwhile makes its version no older.
+    saves.note(SHOP, is_new=False)
+    del held[BANK]
+    directory.mkdir()
+    await saves.save()
+    assert [line.partition(" ")[0] for line in caplog.messages] == ["event=save_failed"]
+    found = restored(file)
+    assert {name: zone.serial for name, zone in found.items()} == {SHOP: 7}
+
+
+async def test_what_nobody_expects_is_tried_again_too(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = PrimariesFile(tmp_path)
+    held = {SHOP: PrimaryZone().taken(Version(SOA_OF_SHOP, {}), time.monotonic())}
+    saves = PrimarySaves(file, held)
+    saves.note(SHOP, is_new=True)
+    with monkeypatch.context() as patch:
+        patch.setattr(PrimariesFile, "save", lambda *_: [][0])
+        await saves.save()
+    assert "event=save_failed" in caplog.text
+    await saves.save()
+    assert restored(file).keys() == {SHOP}
+
+
+async def test_an_end_waits_for_what_is_being_written(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file, has_begun, may_end = PrimariesFile(tmp_path), threading.Event(), threading.Event()
+    held = {SHOP: PrimaryZone().taken(Version(SOA_OF_SHOP, {}), time.monotonic())}
+    saves, save = PrimarySaves(file, held), PrimariesFile.save
+
+    def slowly(*what: Any) -> None:
+        has_begun.set()
+        assert may_end.wait(60)
+        save(*what)
+
+    monkeypatch.setattr(PrimariesFile, "save", slowly)
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(saves.save)
+        saves.start(stack)
+        saves.note(SHOP, is_new=True)
+        assert await asyncio.to_thread(has_begun.wait, 60)
+        asyncio.get_running_loop().call_later(0.1, may_end.set)
+    assert restored(file).keys() == {SHOP}

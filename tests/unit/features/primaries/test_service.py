@@ -1,0 +1,281 @@
+"""Zones from primaries in a whole service: refreshes, NOTIFY, EXPIRE, catalogs, restarts."""
+
+import asyncio
+from base64 import b64encode
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+import dns.message
+import dns.opcode
+import dns.rcode
+import pytest
+from support.stages.primary import KEY, Answers, Scripted, message, plainly, scripted, signed, soa
+from support.stages.service import Stage
+from support.waiting import until
+
+from rrdns.features.primaries.store import PrimariesFile
+from rrdns.model.names import from_text
+from rrdns.model.transfers import TsigKey
+from rrdns.service.service import Service
+
+NS = "shop.test. 60 IN NS ns.panel.test."
+MAIL = "shop.test. 60 IN MX 10 mail.shop.test."
+SHOP = from_text("shop.test")
+OTHER = TsigKey(KEY.name, KEY.algorithm, b"another secret!!")
+
+
+def _www(number: int) -> str:
+    return f"www.shop.test. 60 IN A 192.0.2.{number}"
+
+
+def _zone(serial: int, timers: str = "3600 60 86400") -> list[str]:
+    return [soa(serial, timers), NS, MAIL, _www(serial), soa(serial, timers)]
+
+
+async def _ask(stage: Stage, name: str, rrtype: str) -> tuple[str, list[str]]:
+    reply = dns.message.from_wire(await stage.ask(name, rrtype))
+    data = sorted(str(rdata) for rrset in reply.answer for rdata in rrset)
+    return dns.rcode.to_text(reply.rcode()), data
+
+
+async def _answers(stage: Stage, name: str, rrtype: str, *wanted: str) -> None:
+    """Wait for an answer; `wanted` is its data, or an RCODE."""
+
+    async def there() -> bool:
+        rcode, data = await _ask(stage, name, rrtype)
+        return (data or [rcode]) == list(wanted)
+
+    await until(there, f"{wanted} for {name}")
+
+
+def _write(
+    stage: Stage, primary: Scripted, item: str = "names: [shop.test]", more: str = ""
+) -> None:
+    stage.write("127.0.28.1", check="none")
+    place = f"{{address: 127.0.0.1, port: {primary.port}{more}}}"
+    stage.path.write_text(
+        f"{stage.path.read_text()}  - {{profile: default, {item}, primaries: {place}}}\n"
+    )
+
+
+@asynccontextmanager
+async def _running(stage: Stage) -> AsyncIterator[Service]:
+    async with stage.running(state_directory=str(stage.path.parent)) as service:
+        yield service
+
+
+async def test_a_zone_follows_its_primary(stage: Stage) -> None:
+    async with scripted(plainly(*_zone(7, "1 1 86400"))) as primary:
+        _write(stage, primary)
+        async with _running(stage) as service:
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            assert await _ask(stage, "shop.test.", "MX") == ("NOERROR", ["10 mx1.example.com."])
+            # REFRESH is a second.
+            primary.answers = plainly(*_zone(8))
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.8")
+            # The next one would come in an hour, but the primary tells of it.
+            primary.answers = plainly(*_zone(9))
+            service.primaries.notice(SHOP, b"\x7f\0\0\1")
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.9")
+            service.primaries.notice(from_text("nobody.test"), b"\x7f\0\0\1")
+        # A restart has the zone, and asks for what is new.
+        primary.answers = plainly()
+        async with _running(stage):
+            assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.9"])
+            reloaded = await stage.service.reload()
+            assert not reloaded.refused
+            assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.9"])
+        # Nobody was there when the primary told of this.
+        primary.answers = plainly(*_zone(10))
+        async with _running(stage):
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.10")
+
+
+async def test_a_primary_that_lies_changes_nothing_and_is_told(
+    stage: Stage, caplog: pytest.LogCaptureFixture
+) -> None:
+    # A busy machine may time out before it sees the lie, and then tries again soon.
+    timers = "3600 1 86400"
+    seven, eight = soa(7, timers), soa(8, timers)
+    start = [eight, NS]
+    many = [[f"h{number}.shop.test. 60 IN A 192.0.2.1"] for number in range(20)]
+    lies = {
+        "the connection ended before the last SOA": signed(start),
+        "there are records after the last SOA": signed([eight, eight, NS], [eight]),
+        "a SOA with the serial 9 stands in the middle": signed([*start, soa(9)], [eight]),
+        "the answer does not begin with the SOA": signed([NS, eight], [eight]),
+        "is of class 3, not IN": signed([*start, 'www.shop.test. 60 CH TXT "x"'], [eight]),
+        "over 10 records: see transfers.max_records": signed(start, *many),
+        "the transfer took over 1 s": signed(start, None),
+        "not signed with the key panel": signed(start, [_www(8)], [eight], keys={1: OTHER}),
+        "its serial 3 is older than 7": signed([soa(3), NS], [soa(3)]),
+    }
+    async with scripted(signed([seven, NS, _www(7)], [seven])) as primary:
+        _write(stage, primary, more=", key: panel")
+        (stage.path.parent / "panel.key").write_text(b64encode(KEY.secret).decode())
+        keys = "keys: {panel: {secret_file: panel.key}}"
+        bounds = f"transfers: {{max_records: 10, timeout: 1s, {keys}}}\n"
+        stage.path.write_text(stage.path.read_text() + bounds)
+        async with _running(stage) as service:
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            for why, answers in lies.items():
+                primary.answers = answers
+                service.primaries.notice(SHOP, b"\x7f\0\0\1")
+
+                def is_told(why: str = why) -> bool:
+                    """What `rrdns status` shows of the source."""
+                    (state,) = service.primaries.states().values()
+                    return why in (state.trouble or "")
+
+                await until(is_told, why)
+                told = [line for line in caplog.messages if "event=zone_not_transferred" in line]
+                assert why in told[-1]
+                assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.7"])
+
+
+async def test_a_zone_expires_and_comes_back_and_the_mail_goes_on(stage: Stage) -> None:
+    async with scripted(plainly(*_zone(7, "1 1 2"))) as primary:
+        _write(stage, primary)
+        async with _running(stage):
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            good, primary.answers = (
+                primary.answers,
+                lambda query: [message(ident=query.id, rcode=5)],
+            )
+            await _answers(stage, "www.shop.test.", "A", "SERVFAIL")
+            assert await _ask(stage, "shop.test.", "MX") == ("NOERROR", ["10 mx1.example.com."])
+            primary.answers = good
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+
+
+async def test_the_members_of_a_catalog_come_and_go(stage: Stage) -> None:
+    catalog = "catalog.test."
+    head = [soa(1, zone=catalog), f"{catalog} 0 IN NS invalid.", f'version.{catalog} 0 IN TXT "2"']
+    members = [
+        f"{number}.zones.{catalog} 0 IN PTR {name}"
+        for number, name in enumerate(("shop.test.", "bank.test.", "example.com.", "test."))
+    ]
+    listed = [*head, *members, soa(1, zone=catalog)]
+    serials: dict[str, int] = {}
+
+    def answers(query: dns.message.Message) -> list[bytes | None]:
+        name = str(query.question[0].name)
+        if name == catalog:
+            return list(plainly(*listed)(query))
+        zone = [
+            line.replace("shop.test", name.removesuffix("."))
+            for line in _zone(serials.get(name, 7))
+        ]
+        return list(plainly(*zone)(query))
+
+    async with scripted(answers) as primary:
+        _write(stage, primary, "catalog: catalog.test")
+        async with _running(stage) as service:
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            await _answers(stage, "www.bank.test.", "A", "192.0.2.7")
+            assert await _ask(stage, "mx1.example.com.", "A") == ("NOERROR", ["127.0.28.1"])
+            assert await _ask(stage, "catalog.test.", "SOA") == ("REFUSED", [])
+            listed[:] = [soa(2, zone=catalog), *head[1:], members[1], soa(2, zone=catalog)]
+            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            await _answers(stage, "www.shop.test.", "A", "REFUSED")
+            assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.7"])
+            # Under another label it is another zone (RFC 9432, section 5.4), which may begin anew.
+            serials["bank.test."] = 3
+            other = members[1].replace("1.zones", "other.zones")
+            listed[:] = [soa(3, zone=catalog), *head[1:], other, soa(3, zone=catalog)]
+            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            await _answers(stage, "www.bank.test.", "A", "192.0.2.3")
+            # One that is empty probably should not be, and waits for an operator.
+            listed[:] = [soa(4, zone=catalog), *head[1:], soa(4, zone=catalog)]
+            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            await until(
+                lambda: service.primaries.states()["catalog.test"].held_back is not None, "the hold"
+            )
+            assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.3"])
+            await service.domains.accept("catalog.test")
+            assert await _ask(stage, "www.bank.test.", "A") == ("REFUSED", [])
+            assert service.primaries.states()["catalog.test"].held_back is None
+            listed[:] = [soa(5, zone=catalog), *head[1:], other, soa(5, zone=catalog)]
+            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            await _answers(stage, "www.bank.test.", "A", "192.0.2.3")
+            # A broken catalog changes nothing.
+            listed[:] = [soa(6, zone=catalog), head[1], soa(6, zone=catalog)]
+            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            held = service.primaries.zones.held
+            await until(
+                lambda: "version 2" in (held[from_text(catalog)].trouble or ""), "the trouble"
+            )
+            assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.3"])
+
+
+async def test_a_member_that_moves_is_asked_for_at_its_new_primary_at_once(stage: Stage) -> None:
+    ours = {"one.test.": True, "two.test.": False}
+    serials = {"one.test.": 1, "two.test.": 1}
+
+    def answers_of(catalog: str, number: int) -> Answers:
+        def answers(query: dns.message.Message) -> list[bytes | None]:
+            if str(query.question[0].name) != catalog:
+                return list(plainly(*_zone(number))(query))
+            start = soa(serials[catalog], zone=catalog)
+            shop = f"a.zones.{catalog} 0 IN PTR shop.test."
+            bank = f"b.zones.{catalog} 0 IN PTR bank{number}.test."
+            lines = [f'version.{catalog} 0 IN TXT "2"', bank, *([shop] if ours[catalog] else [])]
+            return list(plainly(start, *lines, start)(query))
+
+        return answers
+
+    async with (
+        scripted(answers_of("one.test.", 9)) as one,
+        scripted(answers_of("two.test.", 3)) as two,
+    ):
+        _write(stage, one, "catalog: one.test")
+        place = f"{{address: 127.0.0.1, port: {two.port}}}"
+        with stage.path.open("a") as file:
+            file.write(f"  - {{profile: default, catalog: two.test, primaries: {place}}}\n")
+        async with _running(stage) as service:
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.9")
+            held = service.primaries.zones.held
+            for catalog in ("two.test.", "one.test."):
+                ours[catalog], serials[catalog] = not ours[catalog], 2
+                name = from_text(catalog)
+                service.primaries.notice(name, b"\x7f\0\0\1")
+                await until(lambda name=name: held[name].serial == 2, f"a change of {catalog}")
+            # Its serial is older there, but it is another zone now.
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.3")
+
+
+async def test_a_zone_that_left_the_configuration_while_the_server_was_down_is_forgotten(
+    stage: Stage,
+) -> None:
+    async with scripted(plainly(*_zone(7))) as primary:
+        _write(stage, primary)
+        async with _running(stage):
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+        _write(stage, primary, "names: [bank.test]")
+        async with _running(stage) as service:
+            assert SHOP not in service.primaries.zones.held
+        assert SHOP not in PrimariesFile(stage.path.parent).load()
+
+
+async def test_an_operator_and_a_transfer_may_publish_the_same_zone(stage: Stage) -> None:
+    async with scripted(plainly(*_zone(7))) as primary:
+        _write(stage, primary)
+        async with _running(stage) as service:
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            primaries = service.primaries
+            version = primaries.zones.held[SHOP].version
+            putting = (primaries._put(SHOP, version) for _ in range(3))
+            assert await asyncio.gather(*putting) == [None, None, None]
+
+
+async def test_a_notify_over_the_wire_is_heard(stage: Stage) -> None:
+    async with scripted(plainly(*_zone(7))) as primary:
+        _write(stage, primary)
+        async with _running(stage):
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
+            primary.answers = plainly(*_zone(8))
+            notify = dns.message.make_query("shop.test.", "SOA")
+            notify.set_opcode(dns.opcode.NOTIFY)
+            reply = dns.message.from_wire(await stage.send(notify.to_wire()))
+            assert (reply.opcode(), reply.rcode()) == (dns.opcode.NOTIFY, dns.rcode.NOERROR)
+            await _answers(stage, "www.shop.test.", "A", "192.0.2.8")

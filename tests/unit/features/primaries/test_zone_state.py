@@ -1,0 +1,74 @@
+"""When a zone from a primary is asked for again, and when it expires."""
+
+import pytest
+
+from rrdns.features.primaries.versions import Version, pack
+from rrdns.features.primaries.zone_state import PrimaryZone, Standing
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import NS, SOA
+from rrdns.model.zones import RRset
+
+
+def _version(serial: int) -> Version:
+    name = from_text("ns.shop.test")
+    numbers = b"".join(number.to_bytes(4, "big") for number in (serial, 100, 10, 1000, 60))
+    return Version(RRset(SOA, 60, (name + name + numbers,)), {(b"", NS): RRset(NS, 60, (name,))})
+
+
+def test_a_zone_that_never_came_is_asked_for_more_and_more_slowly() -> None:
+    held = PrimaryZone()
+    assert (held.version, held.standing(5.0)) == (None, Standing.WAITING)
+    waits = []
+    for _ in range(9):
+        held = held.failed("it is away", 1000.0)
+        waits.append(held.due_at(1000.0) - 1000.0)
+    assert waits == [1, 2, 4, 8, 16, 32, 60, 60, 60]
+
+
+def test_the_timers_of_the_soa_hold() -> None:
+    held = PrimaryZone().failed("it is away", 1.0).taken(_version(7), 5000.0)
+    assert (held.serial, held.version) == (7, _version(7))
+    assert held == PrimaryZone.of(pack(_version(7)), 5000.0)
+    assert held.standing(5000.0) is Standing.CURRENT
+    assert held.due_at(5000.0) == 5100.0
+    late = held.failed("it is away", 5100.0)
+    assert late.standing(5999.0) is Standing.LATE
+    assert late.due_at(5100.0) == 5110.0
+    # EXPIRE is not slept through, and afterwards there is no such date any more.
+    assert late.due_at(5995.0) == 6000.0
+    assert late.standing(6000.0) is Standing.EXPIRED
+    assert late.due_at(6000.0) == 6010.0
+    back = late.confirmed(6020.0)
+    assert (back.standing(6020.0), back.due_at(6020.0)) == (Standing.CURRENT, 6120.0)
+
+
+def test_after_a_notify_that_was_in_vain_the_next_try_is_soon() -> None:
+    held = PrimaryZone().taken(_version(7), 5000.0).failed("it answers SERVFAIL", 5001.0)
+    assert held.due_at(5001.0) == 5011.0
+    assert held.due_at(5001.0, is_owed=True) == 5002.0
+
+
+def test_a_primary_tells_when_its_own_version_expires() -> None:
+    held = PrimaryZone().taken(_version(7), 5000.0)
+    assert held.expiring(5000.0, None) is held.expiring(5000.0, 1000) is held
+    assert held.expiring(5000.0, 400).standing(5399.0) is Standing.CURRENT
+    assert held.expiring(5000.0, 400).standing(5400.0) is Standing.EXPIRED
+
+
+def test_an_older_serial_counts_once_all_primaries_keep_it() -> None:
+    held = PrimaryZone().taken(_version(7), 5000.0)
+    assert not held.begins_anew(5000.0)
+    older = held.failed("older", 5001.0, 3)
+    assert (older.begins_anew(5001.0), older.due_at(5001.0)) == (False, 5011.0)
+    assert older.failed("older", 5011.0, 3).begins_anew(5011.0)
+    # Another one, or a moment without one, begins the time anew.
+    assert not older.failed("older", 5011.0, 4).begins_anew(5011.0)
+    assert not older.failed("it is away", 5011.0).begins_anew(5020.0)
+    assert not older.confirmed(5011.0).begins_anew(5020.0)
+    # After EXPIRE there is nothing that an old serial could harm.
+    assert held.begins_anew(6000.0)
+
+
+def test_a_damaged_zone_is_none() -> None:
+    with pytest.raises(ValueError, match="no version"):
+        PrimaryZone.of(b"\0", 0.0)

@@ -1,8 +1,0 @@
-"""Primaries as messages show them."""
-
-from rrdns.model.primaries import Primary
-
-
-def test_a_primary_is_shown_with_its_port() -> None:
-    assert str(Primary("192.0.2.53")) == "192.0.2.53:53"
-    assert str(Primary("2001:db8::53", 5353)) == "[2001:db8::53]:5353"
