@@ -22,7 +22,6 @@ from rrdns.config.secrets import read_secrets
 from rrdns.config.servernames import name_targets
 from rrdns.config.shape import Checked
 from rrdns.config.sources import SourceFile
-from rrdns.config.transfers import lint_transfers, read_keys, read_transfers
 from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
@@ -33,6 +32,7 @@ from rrdns.features.dnssec.config import lint_signatures, read_settings, still_s
 from rrdns.features.domain_sources.config import read_sources
 from rrdns.features.mta_sts.config import announce
 from rrdns.features.primaries.config import given_names, read_intake, waiting_zones
+from rrdns.features.secondaries.config import lint_transfers, read_keys, read_transfers
 from rrdns.features.whole_zones.config import read_whole_zones
 from rrdns.features.whole_zones.readings import Earlier, FindFiles
 from rrdns.model.dataclasses import dataclass

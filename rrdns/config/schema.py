@@ -39,11 +39,11 @@ from rrdns.config.slow_checks import (
     command_forms,
     switchable,
 )
-from rrdns.config.transferschema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.features.alerts.config import AlertsModel
 from rrdns.features.audit.config import AuditModel
 from rrdns.features.cluster.config import ClusterModel
 from rrdns.features.dane.config import tlsa_item
+from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.features.whole_zones.overlay import MX_OF_APEX, PARTS, RECORDS
 from rrdns.model import settings
 from rrdns.model.hosts import Host, MinHealthy, Policy

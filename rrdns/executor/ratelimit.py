@@ -14,8 +14,8 @@ from collections.abc import Callable, Sequence
 from rrdns.dns.message import truncate
 from rrdns.dns.query import HEADER_OCTETS, Query, question_end, scan
 from rrdns.executor.kinship import Kinship
+from rrdns.features.secondaries.model import Network
 from rrdns.model.rrtypes import NOERROR, NXDOMAIN
-from rrdns.model.transfers import Network
 from rrdns.table.table import Table
 
 PLACES = 1 << 16

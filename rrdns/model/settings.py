@@ -13,12 +13,12 @@ from typing import NamedTuple
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
+from rrdns.features.secondaries.model import Network, Transfers
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host, Node
 from rrdns.model.names import Name
 from rrdns.model.sources import Source
 from rrdns.model.targets import MAJORITY, ProbeSettings, Quorum, endpoint_text
-from rrdns.model.transfers import Network, Transfers
 from rrdns.model.zonemap import count_whole, origins, own_zones
 from rrdns.model.zones import Profile, Zone
 

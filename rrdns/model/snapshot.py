@@ -7,13 +7,13 @@ from types import MappingProxyType
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presignatures import NO_SEALS, Seals
 from rrdns.features.primaries.model import PrimarySource
+from rrdns.features.secondaries.model import Journal, Listing, Transfers
 from rrdns.model.conditions import Conditions
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Selection
 from rrdns.model.names import Name
 from rrdns.model.settings import Limits
 from rrdns.model.targets import Health, Override, TargetKey
-from rrdns.model.transfers import Journal, Listing, Transfers
 from rrdns.model.zones import Profile, Zone
 
 # The hosts (names as text without the final dot) that each target has left for its certificate.

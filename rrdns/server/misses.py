@@ -14,12 +14,12 @@ from rrdns.dns.query import HEADER_OCTETS, Query, scan
 from rrdns.dns.responder import failure, respond_to
 from rrdns.features.acme.updates import Update
 from rrdns.features.dnssec.on_demand_signing import Unsealed
+from rrdns.features.secondaries.requests import Answer, Report, answer, concerns, updated
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot
 from rrdns.server.refusals import Refusals
 from rrdns.table.table import SLOTS, Table
-from rrdns.transfer.secondaryrequests import Answer, Report, answer, concerns, updated
 
 # Called with what sends a reply, once that is made.
 Later = Callable[[Callable[[bytes], None]], None]

@@ -4,8 +4,8 @@ import ipaddress
 import logging
 import time
 
+from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import to_text
-from rrdns.transfer.secondaryrequests import Report
 
 _log = logging.getLogger("rrdns.server")
 

@@ -16,11 +16,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
+from rrdns.features.secondaries.tcp_transfers import Transfers
 from rrdns.model.settings import Limits
 from rrdns.server.door import Door
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Later, Misses
-from rrdns.server.transfers import Transfers
 from rrdns.server.turns import MISSES_AT_ONCE, Turns
 
 _log = logging.getLogger("rrdns.server")

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from rrdns.features.acme.updates import Update
+from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import Name
 from rrdns.model.settings import Config, Limits
 from rrdns.model.traffic import TrafficCounts
@@ -18,7 +19,6 @@ from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.sockets import Sockets
 from rrdns.table.table import SLOTS, Table
-from rrdns.transfer.secondaryrequests import Report
 
 _log = logging.getLogger("rrdns")
 

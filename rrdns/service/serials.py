@@ -7,15 +7,22 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
 
+from rrdns.features.secondaries.catalog_changes import (
+    first_listing,
+    membership,
+    next_listing,
+    since_start,
+    with_held,
+)
+from rrdns.features.secondaries.journal_service import ZoneJournals
+from rrdns.features.secondaries.model import NO_CHANGES, Listing
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.serials import newest
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import NO_CHANGES, Listing
 from rrdns.model.zonemap import own_zones
 from rrdns.process.aside import in_background
-from rrdns.service.journals import ZoneJournals
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.serialsaves import SerialSaves, Served
@@ -23,13 +30,6 @@ from rrdns.store.saver import Saver
 from rrdns.store.serials import SerialFile, Serials
 from rrdns.table.table import Table
 from rrdns.transfer import serials
-from rrdns.transfer.catalogchanges import (
-    first_listing,
-    membership,
-    next_listing,
-    since_start,
-    with_held,
-)
 from rrdns.transfer.configserials import above, continued, is_ahead, renumbered
 from rrdns.transfer.profilemembers import losers, maybe_moved, members
 from rrdns.transfer.serials import Numbered

@@ -29,6 +29,7 @@ from rrdns.features.peers.service import Others
 from rrdns.features.peers.store import OthersFile
 from rrdns.features.primaries import service as primaries
 from rrdns.features.primaries.service import Primaries
+from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.service import ZoneCache
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
@@ -56,7 +57,6 @@ from rrdns.service.parts import Part
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
-from rrdns.service.secondaries import Secondaries
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.statedirectory import StateDirectory

@@ -3,6 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
+from rrdns.features.secondaries.catalog_changes import Lasts, Membership, overtaken
+from rrdns.features.secondaries.contents import soa_of, zone_at
+from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
 from rrdns.model.packedzones import PackedSets, contents_of, with_serial
@@ -12,9 +15,6 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.zonemap import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
 from rrdns.transfer import serials
-from rrdns.transfer.catalogchanges import Lasts, Membership, overtaken
-from rrdns.transfer.contents import soa_of, zone_at
-from rrdns.transfer.differences import serial_of
 from rrdns.transfer.serials import Numbered, floor_of
 
 _NEWS_SECONDS = 10

@@ -10,10 +10,10 @@ from dataclasses import replace
 from typing import Final
 
 from rrdns.dns.query import HEADER_OCTETS, find_tsig, read_name
+from rrdns.features.secondaries.model import TSIG_HASHES, TsigKey
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import TSIG
-from rrdns.model.transfers import TSIG_HASHES, TsigKey
 
 BADSIG: Final = 16
 BADKEY: Final = 17

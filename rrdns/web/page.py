@@ -16,12 +16,12 @@ from rrdns import __version__
 from rrdns.features.dane import web as tlsa
 from rrdns.features.dnssec import web as signedzones
 from rrdns.features.peers import web as others
+from rrdns.features.secondaries.web import table
 from rrdns.health.history import SEGMENTS, History
 from rrdns.model.targets import Health, endpoint_text
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import Headline, headline
 from rrdns.web.hosts import breakable, card
-from rrdns.web.secondaries import table
 from rrdns.web.view import View
 from rrdns.web.words import checks_text, hold_text, result_text, votes_text
 

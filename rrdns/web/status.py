@@ -8,13 +8,13 @@ from rrdns.features.cluster import web as cluster_module
 from rrdns.features.dane import web as tlsa
 from rrdns.features.dnssec import web as signedzones
 from rrdns.features.peers import web as others
+from rrdns.features.secondaries.web import secondaries
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import suffix_offsets, to_text
 from rrdns.model.sources import SourceState
 from rrdns.model.targets import Health, Override, Verdict
 from rrdns.selection.overrides import Place, idle
 from rrdns.web.check_results import check_entries
-from rrdns.web.secondaries import secondaries
 from rrdns.web.view import (
     Cluster,
     Told,

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.peers.model import OtherServer
+from rrdns.features.secondaries.model import SecondaryState
 from rrdns.health.damping import Flaps
 from rrdns.health.history import History
 from rrdns.health.state import TargetState, health
@@ -23,7 +24,6 @@ from rrdns.model.sources import SourceState
 from rrdns.model.state_files import StateFileProblem
 from rrdns.model.targets import Family, Health, Override, Quorum, Reason, Target, TargetKey, Verdict
 from rrdns.model.traffic import TrafficCounts
-from rrdns.model.transfers import SecondaryState
 from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
 

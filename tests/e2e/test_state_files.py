@@ -19,8 +19,8 @@ from rrdns.features.audit.store import AuditFile
 from rrdns.features.dnssec.presignature_store import SealFile
 from rrdns.features.dnssec.presignatures import NO_SEALS
 from rrdns.features.primaries.store import PrimariesFile
+from rrdns.features.secondaries.store import JournalFile
 from rrdns.features.whole_zones.store import ZoneCacheFile
-from rrdns.store.journals import JournalFile
 from rrdns.store.jsonfiles import write_json
 
 BASE = """\

@@ -12,6 +12,8 @@ from hypothesis import strategies as st
 from support.worlds.signing import USED, signed
 from support.worlds.tables import configure
 
+from rrdns.features.secondaries.contents import records, soa_of, zone_at
+from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.index import targets_of
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import RRSIG, SOA
@@ -22,8 +24,6 @@ from rrdns.selection.snapshot import make_snapshot
 from rrdns.service import serials as module
 from rrdns.service.serials import ZoneSerials
 from rrdns.store.serials import Serials
-from rrdns.transfer.contents import records, soa_of, zone_at
-from rrdns.transfer.differences import serial_of
 
 OWN, SHOP, BLOG = map(from_text, ("example.com", "shop.test", "blog.test"))
 CONFIGURATION = """\

@@ -12,10 +12,11 @@ import pytest
 from click.testing import CliRunner
 
 from rrdns.cli import VERBS, cli
-from rrdns.config import schema, transferschema
+from rrdns.config import schema
 from rrdns.config.models import Model
 from rrdns.features.cluster import config as cluster
 from rrdns.features.domain_sources import command, kinds, sql, url
+from rrdns.features.secondaries import schema as transferschema
 from tools.manual import ROOT, pages
 
 PAGES = {path.name: path for path in pages()}

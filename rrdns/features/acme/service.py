@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack
 from functools import partial
 
 from rrdns.features.acme import updates as acme
+from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text, to_text
@@ -19,7 +20,6 @@ from rrdns.model.zonemap import own_zones
 from rrdns.process.tasks import Tasks
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.service.secondaries import Secondaries
 from rrdns.survey.exchange import exchange_over_tcp
 from rrdns.transfer.tsig import Chain
 

@@ -4,9 +4,9 @@ from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from rrdns.features.primaries.versions import Version
+from rrdns.features.secondaries.catalog import VERSION, ZONES
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import PTR, TXT
-from rrdns.transfer.catalog import VERSION, ZONES
 
 # Version 1 is that of BIND before the RFC. Its members stand in the same place.
 _VERSIONS: Final = ((b"\x012",), (b"\x011",))

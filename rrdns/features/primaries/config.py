@@ -7,8 +7,8 @@ from rrdns.config.lists.domains import parse_names
 from rrdns.config.lists.taken import refused_names
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel, RootModel
-from rrdns.config.transfers import Keys, known_key
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
+from rrdns.features.secondaries.config import Keys, known_key
 from rrdns.features.whole_zones.overlay import remaining
 from rrdns.model.names import Name, to_text
 from rrdns.model.zones import Profile, Whole, Zone

@@ -3,10 +3,10 @@
 Frozen data only. Names are lowercase wire-format bytes, durations are seconds.
 """
 
+from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.targets import endpoint_text
-from rrdns.model.transfers import TsigKey
 
 
 @dataclass(frozen=True, slots=True)

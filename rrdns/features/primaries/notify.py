@@ -3,10 +3,10 @@
 import ipaddress
 
 from rrdns.dns.query import Query
+from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, NOERROR, NOTAUTH, REFUSED, SOA
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import TsigKey
 
 
 def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) -> int:

@@ -13,13 +13,13 @@ from rrdns.dns.unpacking import unpacked
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.primaries.queries import expires_in
 from rrdns.features.primaries.versions import Version
+from rrdns.features.secondaries.differences import Owned, Rrsets, apply, serial_of
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, is_below, to_text
 from rrdns.model.rrtypes import CLASS_IN, IXFR, META_TYPES, RCODE_MNEMONICS, SOA, type_text
 from rrdns.model.serials import is_newer
 from rrdns.model.zones import RRset
-from rrdns.transfer.differences import Owned, Rrsets, apply, serial_of
 
 _QR, _TC = 0x8000, 0x0200
 _MAX_TOLD = 10

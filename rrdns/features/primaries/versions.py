@@ -3,11 +3,11 @@
 import struct
 from collections.abc import Iterator
 
+from rrdns.features.secondaries.differences import Rrsets, serial_of
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Prefix
 from rrdns.model.rrtypes import SOA
 from rrdns.model.zones import RRset
-from rrdns.transfer.differences import Rrsets, serial_of
 
 _HEAD = struct.Struct("!BHIH")
 

@@ -10,8 +10,8 @@ import dns.rrset
 
 from rrdns.dns.query import find_tsig
 from rrdns.features.primaries.model import Primary
+from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import from_text
-from rrdns.model.transfers import TsigKey
 from rrdns.transfer.tsig import Chain, check
 
 KEY = TsigKey(from_text("panel"), "hmac-sha256", b"0123456789abcdef")

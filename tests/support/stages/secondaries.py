@@ -6,9 +6,9 @@ from dataclasses import replace
 import dns.message
 import dns.tsig
 
+from rrdns.features.secondaries.model import Secondary, Transfers, TsigKey
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import Secondary, Transfers, TsigKey
 
 FLEET = TsigKey(from_text("fleet"), "hmac-sha256", b"f" * 32)
 RING = dns.tsig.Key("fleet", FLEET.secret, FLEET.algorithm)

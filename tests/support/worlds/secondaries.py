@@ -13,11 +13,19 @@ import dns.update
 
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import scan
+from rrdns.features.secondaries import catalog
+from rrdns.features.secondaries.model import (
+    Catalog,
+    Change,
+    Journal,
+    Listing,
+    Secondary,
+    Transfers,
+    TsigKey,
+)
+from rrdns.features.secondaries.requests import Answer, answer, concerns
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import Catalog, Change, Journal, Listing, Secondary, Transfers, TsigKey
-from rrdns.transfer import catalog
-from rrdns.transfer.secondaryrequests import Answer, answer, concerns
 from support.worlds.tables import CONFIGURATION, snapshot_of
 
 FLEET = TsigKey(from_text("fleet"), "hmac-sha256", b"f" * 32)

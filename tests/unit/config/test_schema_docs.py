@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config import schema, slow_checks, transferschema
+from rrdns.config import schema, slow_checks
 from rrdns.config.models import Model
 from rrdns.config.schema import MtaStsModel
 from rrdns.features.alerts.config import AlertsModel, HookModel
@@ -13,6 +13,7 @@ from rrdns.features.domain_sources.command import Command
 from rrdns.features.domain_sources.kinds import Item
 from rrdns.features.domain_sources.sql import SqlQuery
 from rrdns.features.domain_sources.url import WebPage
+from rrdns.features.secondaries import schema as transferschema
 from rrdns.model.errors import Severity
 from rrdns.sources.files import load
 

@@ -7,10 +7,11 @@ from typing import Any, NamedTuple
 
 from support.wrong import wrong
 
-from rrdns.config import schema, slow_checks, transferschema
+from rrdns.config import schema, slow_checks
 from rrdns.config.document import read_document
 from rrdns.config.models import Model, ValidationError
 from rrdns.features.domain_sources.kinds import Item
+from rrdns.features.secondaries import schema as transferschema
 
 PAGE = (Path(__file__).parents[3] / "docs/configuration.md").read_text()
 MODELS: dict[str, type[Model]] = {

@@ -6,8 +6,8 @@ import pytest
 from support.worlds.snapshots import contents, snapshot
 
 from rrdns.dns.lookup import Kind, lookup
+from rrdns.features.secondaries.model import Catalog, Transfers
 from rrdns.model.names import from_text
-from rrdns.model.transfers import Catalog, Transfers
 
 INSIDE = snapshot({"example.com": contents("* TXT anything\nalias CNAME x.catalog", "example.com")})
 

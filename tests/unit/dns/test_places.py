@@ -16,9 +16,9 @@ from rrdns.dns.places import (
     source_of,
     wildcard_of,
 )
+from rrdns.features.secondaries.model import Catalog, Transfers
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import DNSKEY, DS, NS, A
-from rrdns.model.transfers import Catalog, Transfers
 
 ZONE = """\
 www A 192.0.2.1

@@ -18,10 +18,10 @@ from rrdns.dns.query import Query
 from rrdns.dns.responder import respond
 from rrdns.executor.kinship import Kinship
 from rrdns.executor.ratelimit import PLACES, WINDOW_SECONDS, RateLimiter, account
+from rrdns.features.secondaries.model import Network
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AAAA, MX, NS, A
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import Network
 from rrdns.model.zones import Contents, Profile, RRset, Soa, Zone
 from rrdns.table.compiler import compile_table
 

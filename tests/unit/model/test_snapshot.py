@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from support.worlds.snapshots import snapshot
 
+from rrdns.features.secondaries.model import Catalog, Transfers
 from rrdns.model.names import from_text
-from rrdns.model.transfers import Catalog, Transfers
 
 
 def test_the_catalog_has_a_name_if_there_is_one() -> None:

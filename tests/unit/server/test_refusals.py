@@ -2,11 +2,11 @@
 
 import pytest
 
+from rrdns.features.secondaries.model import TsigKey
+from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import from_text
-from rrdns.model.transfers import TsigKey
 from rrdns.server import refusals
 from rrdns.server.refusals import Refusals
-from rrdns.transfer.secondaryrequests import Report
 
 KEY = TsigKey(from_text("key.test."), "hmac-sha256", b"")
 REPORT = Report("axfr", "badkey", from_text("example.com."), key=KEY)

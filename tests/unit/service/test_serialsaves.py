@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 from support.worlds.wholezones import PLAIN, WHOLE
 
+from rrdns.features.secondaries.model import Transfers
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, from_text
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import Transfers
 from rrdns.model.zonemap import ZoneMap
 from rrdns.model.zones import Profile, Zone
 from rrdns.service.serialsaves import SerialSaves

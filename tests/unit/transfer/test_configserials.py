@@ -5,13 +5,13 @@ from dataclasses import replace
 import pytest
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.features.secondaries.catalog_changes import Membership
+from rrdns.features.secondaries.model import Catalog, Listing, Transfers
 from rrdns.model.names import from_text
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.transfers import Catalog, Listing, Transfers
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.transfer.catalogchanges import Membership
 from rrdns.transfer.configserials import continued, is_ahead, renumbered
 from rrdns.transfer.serials import Numbered, digest
 

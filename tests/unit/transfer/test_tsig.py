@@ -11,8 +11,8 @@ import dns.tsigkeyring
 import pytest
 
 from rrdns.dns.query import find_tsig, scan
+from rrdns.features.secondaries.model import TSIG_HASHES, TsigKey
 from rrdns.model.names import from_text
-from rrdns.model.transfers import TSIG_HASHES, TsigKey
 from rrdns.transfer.tsig import (
     BADKEY,
     BADSIG,

@@ -8,11 +8,11 @@ from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.acme.updates import Change, Update
+from rrdns.features.secondaries.service import Secondaries
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, REFUSED, SERVFAIL, TXT
 from rrdns.service.publisher import Publisher
-from rrdns.service.secondaries import Secondaries
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
 OWNER = b"\x0f_acme-challenge\x03mx1"

@@ -17,8 +17,8 @@ from rrdns.features.dnssec import service as module
 from rrdns.features.dnssec.first_keys import OtherKeyError
 from rrdns.features.dnssec.key_directory import KeyFileError
 from rrdns.features.dnssec.store import SignedFile
+from rrdns.features.secondaries.contents import records, zone_at
 from rrdns.model.names import from_text
-from rrdns.transfer.contents import records, zone_at
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from rrdns.features.primaries import client as module
 from rrdns.features.primaries.client import Fetched, fetch
 from rrdns.features.primaries.model import Primary, PrimarySettings
 from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
+from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import from_text
-from rrdns.model.transfers import TsigKey
 
 APEX = from_text("shop.test")
 OTHER = TsigKey(from_text("panel"), "hmac-sha256", b"another secret!!")

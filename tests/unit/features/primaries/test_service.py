@@ -14,8 +14,8 @@ from support.stages.service import Stage
 from support.waiting import until
 
 from rrdns.features.primaries.store import PrimariesFile
+from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import from_text
-from rrdns.model.transfers import TsigKey
 from rrdns.service.service import Service
 
 NS = "shop.test. 60 IN NS ns.panel.test."

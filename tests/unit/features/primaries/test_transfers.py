@@ -6,10 +6,10 @@ from support.stages.primary import message, soa
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
 from rrdns.features.primaries.versions import Version
+from rrdns.features.secondaries.streams import encode
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AXFR, IXFR, MX, NS, TXT, A
 from rrdns.model.zones import RRset
-from rrdns.transfer.streams import encode
 
 APEX = from_text("shop.test")
 NS_LINE = "shop.test. 3600 IN NS ns.panel.test."

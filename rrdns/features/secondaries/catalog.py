@@ -1,0 +1,86 @@
+"""The catalog zone (RFC 9432): a list of all zones and filtered domains, as a zone of its own.
+
+The label of a member is a hash of its name: it stays the same for as long as the member is there,
+and after a restart.
+"""
+
+import struct
+from collections.abc import Collection, Iterable, Iterator
+from hashlib import blake2b
+
+from rrdns.features.secondaries.model import Catalog
+from rrdns.features.secondaries.streams import encode
+from rrdns.model.names import ROOT, Name, Prefix
+from rrdns.model.rrtypes import CLASS_IN, NS, PTR, SOA, TXT
+from rrdns.model.zones import RRset
+
+ZONES = b"\x05zones"
+_GROUP = b"\x05group"
+VERSION = b"\x07version"
+_INVALID = b"\x07invalid" + ROOT
+_DIGEST_OCTETS = 12
+_LABEL_LENGTH = bytes([2 * _DIGEST_OCTETS])
+_TTL_SECONDS = 0
+
+
+def soa(serial: int) -> RRset:
+    """Return the SOA of a catalog; its names are invalid, because nobody resolves them."""
+    # Refresh, retry, expire and minimum: RFC 9432's example, but refreshed more often.
+    timers = struct.pack("!5I", serial, 600, 60, 2147483646, 0)
+    return RRset(SOA, _TTL_SECONDS, (_INVALID + _INVALID + timers,))
+
+
+def digest(name: Name) -> bytes:
+    """Return the hash of a member's name for its label."""
+    return blake2b(name, digest_size=_DIGEST_OCTETS).digest()
+
+
+def weight(names: Iterable[Name]) -> int:
+    """Return what members add to the fingerprint of a catalog."""
+    return sum(int.from_bytes(digest(name), "big") for name in names)
+
+
+def fingerprint(catalog: Catalog, names: Iterable[Name]) -> int:
+    """Return a number for the contents of a catalog, in whatever order its members come."""
+    own = digest(catalog.name + (catalog.group or "").encode())
+    return int.from_bytes(own, "big") + weight(names)
+
+
+def listed(zones: Collection[Name], domains: Collection[Name]) -> Iterator[Name]:
+    """Yield all members: the zones, and the domains without one.
+
+    Somebody else's catalog may have a zone for a domain that is on a list, too.
+    """
+    covered = {name for name in zones if name in domains}
+    yield from zones
+    yield from (name for name in domains if name not in covered) if covered else domains
+
+
+def member(name: Name, group: str | None) -> Iterator[tuple[Prefix, RRset]]:
+    """Yield the records of one member (RFC 9432, sections 4.1 and 4.3.2)."""
+    owner = _label(name) + ZONES
+    yield owner, RRset(PTR, _TTL_SECONDS, (name,))
+    if group is not None:
+        yield _GROUP + owner, RRset(TXT, _TTL_SECONDS, (_string(group.encode()),))
+
+
+def encoded(names: Iterable[Name], group: str | None, apex: bytes) -> Iterator[bytes]:
+    """Yield all records of a catalog but its SOA as `streams.encode` does, only much quicker."""
+    yield from encode(b"", RRset(NS, _TTL_SECONDS, (_INVALID,)), apex)
+    yield from encode(VERSION, RRset(TXT, _TTL_SECONDS, (b"\x012",)), apex)
+    if group is not None:
+        for name in names:
+            for owner, rrset in member(name, group):
+                yield from encode(owner, rrset, apex)
+        return
+    head = ZONES + apex + struct.pack("!HHI", PTR, CLASS_IN, _TTL_SECONDS)
+    for name in names:
+        yield _label(name) + head + len(name).to_bytes(2, "big") + name
+
+
+def _label(name: Name) -> bytes:
+    return _LABEL_LENGTH + digest(name).hex().encode()
+
+
+def _string(text: bytes) -> bytes:
+    return bytes([len(text)]) + text

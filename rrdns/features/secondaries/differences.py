@@ -1,0 +1,95 @@
+"""The differences between two versions of a zone, and the journal of the last changes."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from rrdns.features.secondaries.model import Change, Journal
+from rrdns.model.names import Prefix
+from rrdns.model.zones import RRset
+
+# A journal is for what a secondary missed in minutes; after more than this the whole is quicker.
+MAX_RECORDS = 20_000
+MAX_CHANGES = 1000
+_SERIAL = slice(-20, -16)
+
+Rrsets = Mapping[tuple[Prefix, int], RRset]
+Owned = tuple[Prefix, RRset]
+
+
+def serial_of(soa: bytes) -> int:
+    """Return the serial in the RDATA of a SOA."""
+    return int.from_bytes(soa[_SERIAL], "big")
+
+
+def difference(old: Rrsets, new: Rrsets) -> tuple[tuple[Owned, ...], tuple[Owned, ...]]:
+    """Return the removed and the added records of a zone, by owner and type.
+
+    A set with another TTL is lost whole and gained anew (RFC 2181, section 5.2).
+    """
+    return _without(old, new), _without(new, old)
+
+
+def _without(one: Rrsets, other: Rrsets) -> tuple[Owned, ...]:
+    found = []
+    for key, rrset in one.items():
+        known = other.get(key)
+        if known is rrset:
+            continue
+        rdatas = rrset.rdatas
+        if known is not None and known.ttl_seconds == rrset.ttl_seconds:
+            there = frozenset(known.rdatas)
+            rdatas = tuple(rdata for rdata in rdatas if rdata not in there)
+        if rdatas:
+            found.append((key[0], RRset(rrset.rrtype, rrset.ttl_seconds, rdatas)))
+    return tuple(found)
+
+
+def apply(old: Rrsets, removed: Iterable[Owned], added: Iterable[Owned]) -> Rrsets | None:
+    """Return a zone after a change; None where that removes what is not there, or adds it twice."""
+    new = dict(old)
+    for owner, gone in removed:
+        key = owner, gone.rrtype
+        known = new.pop(key, None)
+        if known is None or not set(gone.rdatas) <= set(known.rdatas):
+            return None
+        left = tuple(rdata for rdata in known.rdatas if rdata not in gone.rdatas)
+        if left:
+            new[key] = RRset(known.rrtype, known.ttl_seconds, left)
+    for owner, more in added:
+        key = owner, more.rrtype
+        known = new.get(key)
+        if known is not None and not set(more.rdatas).isdisjoint(known.rdatas):
+            return None
+        before = () if known is None else known.rdatas
+        new[key] = RRset(more.rrtype, more.ttl_seconds, (*before, *more.rdatas))
+    return new
+
+
+def followed(journal: Journal, change: Change) -> Journal:
+    """Return a journal with one more change; the oldest ones are left out where it is too long."""
+    changes, records = journal.changes, journal.records
+    if changes and changes[-1].after != change.before:
+        # It does not know what came between.
+        changes, records = (), 0
+    changes, records = (*changes, change), records + _records(change)
+    while records > MAX_RECORDS or len(changes) > MAX_CHANGES:
+        records -= _records(changes[0])
+        changes = changes[1:]
+    return Journal(changes, records)
+
+
+def _records(change: Change) -> int:
+    return sum(len(rrset.rdatas) for _, rrset in (*change.removed, *change.added))
+
+
+def since(journal: Journal, serial: int, soa: bytes) -> Sequence[Change] | None:
+    """Return the changes that lead from a serial to the present SOA (RDATA).
+
+    None if the journal does not know them.
+    """
+    changes = journal.changes
+    if not changes or changes[-1].after != soa:
+        return None
+    for index, change in enumerate(changes):
+        if serial_of(change.before) == serial:
+            return changes[index:]
+    return None

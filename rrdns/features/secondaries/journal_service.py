@@ -1,0 +1,59 @@
+"""The journals of whole zones, and the file in which a restart finds them and the catalog's."""
+
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+from rrdns.features.secondaries.journals import Journals, noted
+from rrdns.features.secondaries.store import JournalFile
+from rrdns.model.settings import Config
+from rrdns.model.snapshot import Snapshot
+from rrdns.store.saver import Saver
+
+# A crash loses what came in this time; then secondaries take whole zones.
+_PAUSE_SECONDS = 10.0
+
+
+class ZoneJournals:
+    """Owns the journals; `current` has those of the configuration in force."""
+
+    def __init__(self, config: Config) -> None:
+        directory = config.server.state_directory
+        self._file = None if directory is None else JournalFile(Path(directory))
+        self.current: Journals = {}
+        if self._file is not None and config.transfers is not None:
+            self.current = self._file.load()
+        # For the configuration that is being prepared.
+        self._next: Journals = self.current
+        # With the catalog's.
+        self._published: Journals = self.current
+        self._saver: Saver[Journals] | None = None
+
+    def start(self, stack: AsyncExitStack) -> None:
+        """Write the journals down from now on."""
+        if self._file is not None:
+            self._saver = Saver(
+                self._file.path,
+                lambda: self._published,
+                self._file.save,
+                pause_seconds=_PAUSE_SECONDS,
+            )
+            self._saver.start(stack)
+
+    def prepare(self, config: Config, served: Snapshot) -> None:
+        """Note what a configuration changes; in a thread."""
+        self._next = {}
+        if config.transfers is not None:
+            self._next = noted(self.current, served.zones, config.zones)
+
+    def adopt(self) -> None:
+        """Use the journals that were prepared last."""
+        self.current = self._next
+
+    def note(self, snapshot: Snapshot) -> None:
+        """Have the journals of a published snapshot written down, if they changed."""
+        listing, journals = snapshot.listing, snapshot.journals
+        if listing is not None and listing.journal.changes:
+            journals = {**journals, listing.catalog.name: listing.journal}
+        if self._saver is not None and journals != self._published:
+            self._published = journals
+            self._saver.note_change()

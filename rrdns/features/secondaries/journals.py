@@ -1,0 +1,54 @@
+"""The journals of whole zones, from which secondaries get what they missed (RFC 1995)."""
+
+from collections.abc import Mapping
+from itertools import islice
+
+from rrdns.features.secondaries.differences import difference, followed
+from rrdns.features.secondaries.model import NO_CHANGES, Change, Journal
+from rrdns.model.names import Name
+from rrdns.model.packedzones import contents_of, differing_sets
+from rrdns.model.shards import each_differing
+from rrdns.model.zonemap import packed_zones
+from rrdns.model.zones import Zone
+
+# Of all zones together. A journal is for a few changes; another profile changes all zones at once.
+MAX_RECORDS = 50_000
+MAX_ZONES = 1000
+
+Journals = Mapping[Name, Journal]
+
+
+def noted(journals: Journals, old: Mapping[Name, Zone], new: Mapping[Name, Zone]) -> Journals:
+    """Return the journals after whole zones changed; the same object where they do not.
+
+    Those that changed last are kept, and stand last.
+    """
+    before, now = packed_zones(old), packed_zones(new)
+    others = (apex for apex in each_differing(before, now) if apex in before and apex in now)
+    changed = list(islice(others, MAX_ZONES + 1))
+    if len(changed) > MAX_ZONES:
+        return journals
+    found = dict(journals)
+    for apex in changed:
+        change = _change(apex, before[apex], now[apex])
+        if change is not None:
+            found[apex] = followed(found.pop(apex, NO_CHANGES), change)
+    return journals if found == journals else _bounded(found)
+
+
+def _change(apex: Name, old: bytes, new: bytes) -> Change | None:
+    """Return what a zone lost and gained, None where it has the same serial, or is expired."""
+    before, now = contents_of(old), contents_of(new)
+    soas = before.soa.rdata(apex), now.soa.rdata(apex)
+    if soas[0] == soas[1] or before.is_partial or now.is_partial:
+        return None
+    return Change(*soas, *difference(*differing_sets(old, new)))
+
+
+def _bounded(journals: dict[Name, Journal]) -> Journals:
+    records = sum(journal.records for journal in journals.values())
+    for apex in list(journals):
+        if records <= MAX_RECORDS and len(journals) <= MAX_ZONES:
+            break
+        records -= journals.pop(apex).records
+    return journals

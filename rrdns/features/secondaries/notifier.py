@@ -1,0 +1,318 @@
+"""Telling one secondary of changes (RFC 1996), each zone until the secondary has its version.
+
+A zone that changed is told at once. Long lists go out no faster than the secondary fetches what it
+was told of, so that news never waits behind them. After a start it is asked what it has, and told
+of what it lacks.
+"""
+
+import asyncio
+import contextlib
+import logging
+import random
+import time
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from copy import copy
+from dataclasses import replace
+
+from rrdns.features.secondaries.model import Notified, TsigKey
+from rrdns.features.secondaries.notify import held, judged, notify, question, reply_to
+from rrdns.features.secondaries.notify_state import OpenZone, Stage, Width, socket_to
+from rrdns.model.names import Name, to_text
+from rrdns.model.rrtypes import SERVFAIL
+from rrdns.model.serials import is_newer
+from rrdns.model.settings import Endpoint
+from rrdns.model.zones import RRset
+from rrdns.transfer.tsig import Chain
+
+_log = logging.getLogger("rrdns.server")
+
+FIRST_SECONDS = 1.0
+LONGEST_SECONDS = 60.0
+# Who is told fetches the zone at once. After this time it is asked which version it has.
+_FETCH_SECONDS = 0.3
+# Of a long list this many go out at a time; overrides and verdicts get most of the event loop.
+_BATCH = 25
+_BATCH_SECONDS = 0.05
+_REST_FACTOR = 5.0
+_MOST_OPEN = 1000
+_REPLY_OCTETS = 4096
+_SILENT_SECONDS = 10.0
+# A signature is good for five minutes; after this a message is signed anew.
+_OLD_SECONDS = 120.0
+
+# A zone's name -> its SOA; None where it is no zone any more.
+Soas = Callable[[Name], RRset | None]
+
+
+class Notifier:
+    """Tells one secondary of changes; to be used on one event loop.
+
+    `results` counts how its messages ended, and `is_open` tells whether the secondary has ever said
+    what it has: some answer no queries of ours. `source` is the address that they leave from, None
+    for any. `on_other` is called with a zone and the serial of the secondary if that is newer than
+    ours, or if it has our newest one without a transfer from here.
+    """
+
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        key: TsigKey | None,
+        source: str | None,
+        soas: Soas,
+        on_other: Callable[[Name, int], None] = lambda _zone, _serial: None,
+    ) -> None:
+        self.endpoint = endpoint
+        self.results: Counter[str] = Counter()
+        self.last: Notified | None = None
+        self._key = key
+        self._soas = soas
+        self._on_other = on_other
+        self._open: dict[Name, OpenZone] = {}
+        self._zones: dict[int, Name] = {}
+        self._changed: deque[Name] = deque()
+        self._unsure: deque[Name] = deque()
+        self._pump: asyncio.TimerHandle | None = None
+        self._width = Width()
+        self.is_open = False
+        self._is_silent = False
+        self._heard_at = float("-inf")
+        self._socket = socket_to(self.endpoint, source)
+        asyncio.get_running_loop().add_reader(self._socket, self._receive)
+
+    def close(self) -> None:
+        """Tell nothing more."""
+        asyncio.get_running_loop().remove_reader(self._socket)
+        self._socket.close()
+        self._changed.clear()
+        self._unsure.clear()
+        if self._pump is not None:
+            self._pump.cancel()
+        for entry in self._open.values():
+            entry.timer.cancel()
+
+    @property
+    def behind(self) -> int:
+        """The number of zones that the secondary may have an older version of."""
+        # One that answers will be asked of the unsure ones in time, and has most of them.
+        told = sum(entry.is_told for entry in self._open.values())
+        return told + len(self._changed) + (len(self._unsure) if self._is_silent else 0)
+
+    @property
+    def late(self) -> int:
+        """The number of zones that the secondary has not taken for more than a minute."""
+        return sum(entry.is_told and entry.is_late for entry in self._open.values())
+
+    def tell(self, zone: Name) -> None:
+        """Tell of a zone now, and again until the secondary has it."""
+        self._tell(zone, FIRST_SECONDS)
+
+    def tell_slowly(self, zones: Sequence[Name]) -> None:
+        """Tell of zones that changed, as the secondary fetches them; the newest list goes first."""
+        self._changed.extendleft(reversed(zones))
+        self._start_pump()
+
+    def tell_unsure(self, zones: Sequence[Name]) -> None:
+        """Tell of those zones whose changes the secondary has missed, when there is time."""
+        self._unsure.extend(zones)
+        self._start_pump()
+
+    def note_transfer(self, zone: Name, serial: int) -> None:
+        """Take note that the secondary has a version of a zone."""
+        entry = self._open.get(zone)
+        if entry is not None and not is_newer(entry.serial, serial):
+            self._finish(zone)
+
+    # --- long lists ---------------------------------------------------------------------------
+
+    def _start_pump(self) -> None:
+        if self._pump is None:
+            self._send_some()
+
+    def _send_some(self) -> None:
+        self._pump = None
+        if not (self._changed or self._unsure):
+            return
+        under_way = sum(not entry.is_late for entry in self._open.values())
+        room = min(_BATCH, self._width.zones - under_way, _MOST_OPEN - len(self._open))
+        if self._is_silent:
+            # It may be back: some zones find that out, and the others go out then.
+            room = _BATCH - len(self._open)
+            if room <= 0:
+                return
+        loop = asyncio.get_running_loop()
+        started = loop.time()
+        for _ in range(room):
+            if self._changed:
+                self.tell(self._changed.popleft())
+            elif self._unsure:
+                self._ask_first(self._unsure.popleft())
+        rest_seconds = max(_BATCH_SECONDS, _REST_FACTOR * (loop.time() - started))
+        self._pump = loop.call_later(rest_seconds, self._send_some)
+
+    # --- sending ------------------------------------------------------------------------------
+
+    def _tell(self, zone: Name, delay_seconds: float) -> None:
+        entry = self._begin(zone, Stage.TOLD, delay_seconds)
+        if entry is not None:
+            self._send(entry.message)
+
+    def _ask_first(self, zone: Name) -> None:
+        """Ask which version the secondary has, unless it is told of the zone anyway."""
+        if zone not in self._open and self._begin(zone, Stage.ASKED, FIRST_SECONDS) is not None:
+            self._send(question(zone, self._open[zone].ident))
+
+    def _send(self, message: bytes) -> None:
+        # What does not leave now, without a route or a buffer, is repeated as if it had been lost.
+        with contextlib.suppress(OSError):
+            self._socket.connect(self.endpoint[:2])
+            self._socket.send(message)
+
+    def _begin(self, zone: Name, stage: Stage, delay_seconds: float) -> OpenZone | None:
+        """Open a zone, or open it again; return None if it is no zone any more."""
+        soa, now = self._soas(zone), asyncio.get_running_loop().time()
+        entry = self._open.get(zone)
+        self._close(zone)
+        if soa is None:
+            return None
+        is_told = stage is Stage.TOLD
+        # The same message, so that an answer to the first one still counts.
+        is_new = entry is None or entry.soa != soa or entry.is_told < is_told
+        if entry is None or is_new or now - entry.made_at >= _OLD_SECONDS:
+            ident = random.getrandbits(16)
+            while ident in self._zones:
+                ident = random.getrandbits(16)
+            message, chain = notify(zone, soa, ident), None
+            if self._key is not None and is_told:
+                chain = Chain(self._key)
+                message = chain.sign(message, int(time.time()))
+        else:
+            ident, message, chain, now = entry.ident, entry.message, entry.chain, entry.made_at
+        timer = asyncio.get_running_loop().call_later(delay_seconds, self._go_on, zone)
+        made = OpenZone(soa, ident, message, chain, now, timer, delay_seconds, stage, is_told)
+        self._open[zone], self._zones[ident] = made, zone
+        return made
+
+    def _go_on(self, zone: Name) -> None:
+        """Take the next step, because nothing came for some time."""
+        entry = self._open[zone]
+        delay_seconds = min(2 * entry.delay_seconds, LONGEST_SECONDS)
+        if entry.stage is Stage.TOLD:
+            self._note_silence(zone)
+            self._tell(zone, delay_seconds)
+            # NSD says nothing to a NOTIFY for a zone that it lacks, but it answers this.
+            if zone in self._open:
+                self._send(question(zone, self._open[zone].ident))
+        elif entry.stage is Stage.ANSWERED:
+            self._move(zone, Stage.ASKED, FIRST_SECONDS)
+            self._send(question(zone, self._open[zone].ident))
+        elif entry.stage is Stage.BEHIND:
+            self._tell(zone, delay_seconds)
+        elif entry.is_told:
+            # It knows of the change, and does not answer questions.
+            self._close(zone)
+        else:
+            self._tell(zone, FIRST_SECONDS)
+
+    def _move(self, zone: Name, stage: Stage, seconds: float) -> None:
+        entry = self._open[zone]
+        entry.timer.cancel()
+        timer = asyncio.get_running_loop().call_later(seconds, self._go_on, zone)
+        self._open[zone] = replace(entry, stage=stage, timer=timer)
+
+    def _note_silence(self, zone: Name) -> None:
+        self._note("timeout")
+        silent_seconds = asyncio.get_running_loop().time() - self._heard_at
+        is_first = self._open[zone].delay_seconds <= FIRST_SECONDS
+        if not self._is_silent and not is_first and silent_seconds > _SILENT_SECONDS:
+            self._is_silent = True
+            _log.warning(
+                "event=notify_unanswered secondary=%s zone=%s: it is told again and again",
+                self.endpoint,
+                to_text(zone),
+            )
+
+    def _finish(self, zone: Name) -> None:
+        """Tell no more of a zone, because the secondary has it, and see how long that took."""
+        entry = self._open[zone]
+        if entry.is_told:
+            now = asyncio.get_running_loop().time()
+            self._width.note(now - entry.made_at, now)
+        self._close(zone)
+
+    def _close(self, zone: Name) -> None:
+        entry = self._open.pop(zone, None)
+        if entry is not None:
+            entry.timer.cancel()
+            del self._zones[entry.ident]
+
+    def _note(self, result: str) -> None:
+        self.results[result] += 1
+        self.last = Notified(time.time(), result)
+
+    # --- what comes back ----------------------------------------------------------------------
+
+    def _receive(self) -> None:
+        while True:
+            try:
+                message = self._socket.recv(_REPLY_OCTETS)
+            except BlockingIOError:
+                return
+            except OSError:
+                # The machine is there, and nobody listens: that is as good as no answer.
+                continue
+            zone = self._zones.get(int.from_bytes(message[:2], "big"))
+            if zone is None:
+                continue
+            if (reply := reply_to(message)) is not None:
+                self._take_reply(zone, message, reply[1])
+            elif (found := held(message, zone)) is not None:
+                self._hear()
+                self._take_held(zone, *found)
+
+    def _take_reply(self, zone: Name, message: bytes, rcode: int) -> None:
+        entry = self._open[zone]
+        # Each answer is a first one: the secondary may answer every repetition.
+        result, is_heard = judged(message, rcode, copy(entry.chain), int(time.time()))
+        self._note(result)
+        if not is_heard:
+            return
+        if entry.stage is Stage.TOLD:
+            self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
+        self._hear()
+
+    def _take_held(self, zone: Name, rcode: int, serial: int | None) -> None:
+        """Go on by what the secondary has; None if it does not serve the zone, or does not say."""
+        entry = self._open[zone]
+        if rcode == SERVFAIL:
+            # It is to serve the zone, and could not fetch it yet, or for too long.
+            serial = entry.serial - 1
+        self.is_open |= serial is not None
+        if serial is None and not self.is_open:
+            # It may be one that answers no queries of ours: then only a NOTIFY helps.
+            if not entry.is_told:
+                self._tell(zone, FIRST_SECONDS)
+            elif entry.stage is Stage.ASKED:
+                self._close(zone)
+        elif serial is None or not is_newer(entry.serial, serial):
+            self._finish(zone)
+            if serial is not None and (serial != entry.serial or entry.is_told):
+                self._on_other(zone, serial)
+        elif not entry.is_told:
+            self._tell(zone, FIRST_SECONDS)
+        elif entry.stage is Stage.ASKED:
+            # For some time it may be fetching it.
+            if asyncio.get_running_loop().time() - entry.made_at < entry.delay_seconds:
+                self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
+            else:
+                self._move(zone, Stage.BEHIND, entry.delay_seconds)
+
+    def _hear(self) -> None:
+        """Tell at once what waits for its turn, if the secondary was silent and is back."""
+        self._heard_at = asyncio.get_running_loop().time()
+        if self._is_silent:
+            self._is_silent = False
+            _log.info("event=notify_answered secondary=%s", self.endpoint)
+            for zone in list(self._open)[:_BATCH]:
+                self.tell(zone)
+            self._start_pump()

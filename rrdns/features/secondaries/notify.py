@@ -1,0 +1,69 @@
+"""What a secondary is told and asked: NOTIFY (RFC 1996), which serial it has, and its replies."""
+
+import struct
+
+from rrdns.dns.query import HEADER_OCTETS, OPCODE_NOTIFY, read_name
+from rrdns.features.secondaries.streams import TO_QUESTION, encode
+from rrdns.model.names import Name
+from rrdns.model.rrtypes import CLASS_IN, NOERROR, RCODE_MNEMONICS, SOA
+from rrdns.model.zones import RRset
+from rrdns.transfer.tsig import Chain, fault
+
+_AA = 0x0400
+_QR = 0x80
+_NUMBERS_OCTETS = 20
+
+
+def notify(zone: Name, soa: RRset, ident: int) -> bytes:
+    """Return the message that tells of a zone's SOA, which it also has as a hint (section 3.7)."""
+    header = struct.pack("!6H", ident, OPCODE_NOTIFY << 11 | _AA, 1, 1, 0, 0)
+    question = zone + struct.pack("!2H", SOA, CLASS_IN)
+    return b"".join((header, question, *encode(b"", soa, TO_QUESTION)))
+
+
+def question(zone: Name, ident: int) -> bytes:
+    """Return the query for the SOA of a zone."""
+    return struct.pack("!6H", ident, 0, 1, 0, 0, 0) + zone + struct.pack("!2H", SOA, CLASS_IN)
+
+
+def held(message: bytes, zone: Name) -> tuple[int, int | None] | None:
+    """Return the RCODE of a reply to `question`, and the serial in it; None for anything else.
+
+    The serial is None if the secondary has none of the zone, or does not want to say.
+    """
+    if len(message) < HEADER_OCTETS or message[2] >> 3 != _QR >> 3:
+        return None
+    flags, questions, answers = struct.unpack_from("!3H", message, 2)
+    serial = None
+    found = read_name(message, HEADER_OCTETS)
+    if questions == 1 and answers and found is not None and found[0] == zone:
+        # The first record is the SOA: its names, and five numbers.
+        owner = read_name(message, found[1] + 4)
+        if owner is not None and owner[0] == zone and len(message) >= owner[1] + 10:
+            rrtype, _, _, octets = struct.unpack_from("!2HIH", message, owner[1])
+            end = owner[1] + 10 + octets
+            if rrtype == SOA and octets >= _NUMBERS_OCTETS and len(message) >= end:
+                serial = int.from_bytes(message[end - 20 : end - 16], "big")
+    return flags & 15, serial
+
+
+def reply_to(message: bytes) -> tuple[int, int] | None:
+    """Return the ID and RCODE of a reply to a NOTIFY; None for anything else."""
+    if len(message) < HEADER_OCTETS:
+        return None
+    ident, flags = struct.unpack_from("!2H", message)
+    is_reply = flags >> 15 and flags >> 11 & 15 == OPCODE_NOTIFY
+    return (ident, flags & 15) if is_reply else None
+
+
+def judged(message: bytes, rcode: int, chain: Chain | None, unix_now: int) -> tuple[str, bool]:
+    """Return how a NOTIFY ended by a reply to it, and whether this tells anything of the secondary.
+
+    `chain` has signed the NOTIFY, None without a key.
+    """
+    if chain is not None and chain.verify(message, unix_now) is None:
+        # NSD refuses what it does not serve without a signature. Then it is asked what it has.
+        why = fault(message)
+        if why or rcode == NOERROR:
+            return why or "badsig", False
+    return "ok" if rcode == NOERROR else RCODE_MNEMONICS.get(rcode, "other").lower(), True

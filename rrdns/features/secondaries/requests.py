@@ -1,0 +1,314 @@
+"""What secondaries ask: transfers, signed queries, the catalog's SOA. A packet to an answer.
+
+Everything else is answered by the responder; its reply is signed where the query was.
+"""
+
+import ipaddress
+import struct
+from collections.abc import Iterable, Iterator
+from functools import partial
+
+from rrdns.dns.lookup import Rotation
+from rrdns.dns.message import Reply, opt_record
+from rrdns.dns.options import Asker, Transport, reply_options
+from rrdns.dns.query import (
+    HEADER_OCTETS,
+    OPCODE_NOTIFY,
+    OPCODE_QUERY,
+    OPCODE_UPDATE,
+    OPTION_EXPIRE,
+    Query,
+    read_name,
+)
+from rrdns.dns.responder import respond_to, say
+from rrdns.features.acme.updates import Update, read_update
+from rrdns.features.primaries.notify import judge, why_ignored
+from rrdns.features.secondaries import catalog, streams
+from rrdns.features.secondaries.contents import records, soa_of, zone_at
+from rrdns.features.secondaries.differences import serial_of, since
+from rrdns.features.secondaries.model import NO_CHANGES, Journal, Transfers, TsigKey
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.names import Name
+from rrdns.model.rrtypes import (
+    AXFR,
+    CLASS_IN,
+    FORMERR,
+    IXFR,
+    NOERROR,
+    NOTAUTH,
+    REFUSED,
+    SERVFAIL,
+    SOA,
+)
+from rrdns.model.serials import is_newer
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zones import RRset
+from rrdns.transfer.tsig import ERROR_MNEMONICS, Chain, check, refuse
+
+_KINDS = {AXFR: "axfr", IXFR: "ixfr", SOA: "soa"}
+_SOA_NUMBERS_OCTETS = 20
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """How a request for a zone ended: `kind` is what was sent, or asked for where it was refused.
+
+    `result` is ``ok`` or the reason; `serial` is the one that was sent. `is_question`: the client
+    only asked for it, and may still have an older version.
+    """
+
+    kind: str
+    result: str
+    zone: Name
+    serial: int = 0
+    key: TsigKey | None = None
+    is_question: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """The messages of an answer, each made when it is asked for; `chain` signs them in turn.
+
+    `notified` is a zone that has changed, as somebody says; `ignored` is the reason why that counts
+    for nothing. An `update` gets the answer that `updated` makes, once it is carried out.
+    """
+
+    messages: Iterator[bytes]
+    chain: Chain | None = None
+    report: Report | None = None
+    notified: Name | None = None
+    ignored: str | None = None
+    update: Update | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class _Source:
+    """A zone that can be transferred: `records` makes its encoded records but for the SOA.
+
+    `withheld` is the reason why it cannot be had now.
+    """
+
+    soa: RRset
+    records: Iterable[bytes]
+    journal: Journal = NO_CHANGES
+    withheld: str | None = None
+
+
+def concerns(query: Query, snapshot: Snapshot) -> bool:
+    """Return whether a query is to be answered here, and not by the responder alone."""
+    transfers = snapshot.transfers
+    if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
+        return query.error is None
+    if transfers is None or query.error is not None:
+        return False
+    return bool(query.tsig_at) or _asks_for_zone(query, transfers)
+
+
+def _asks_for_zone(query: Query, transfers: Transfers) -> bool:
+    if query.opcode != OPCODE_QUERY or query.rrclass != CLASS_IN or not query.question:
+        return False
+    if query.rrtype == SOA:
+        return transfers.catalog is not None and query.name == transfers.catalog.name
+    return query.rrtype in (AXFR, IXFR)
+
+
+def answer(
+    packet: bytes,
+    query: Query,
+    snapshot: Snapshot,
+    asker: Asker,
+    unix_now: int,
+    *,
+    rotation: Rotation,
+    is_busy: bool = False,
+) -> Answer:
+    """Return what a query gets that `concerns` this module (RFC 5936, 1995 and 8945).
+
+    `is_busy`: the client has as many transfers under way as it may have. It still gets an answer of
+    a single message, such as a small zone.
+    """
+    transfers = snapshot.transfers or Transfers()
+    wants_zone = _asks_for_zone(query, transfers)
+    chain: Chain | None = None
+    if query.tsig_at:
+        checked = check(packet, query.tsig_at, transfers.keys, unix_now)
+        if checked is None:
+            return _refused(query, snapshot, asker, FORMERR, "formerr", wants_zone=wants_zone)
+        if checked.error:
+            why = ERROR_MNEMONICS[checked.error].lower()
+            # Before it transfers a zone, a secondary asks for its SOA, and gives up if that fails.
+            is_told = wants_zone or (query.opcode == OPCODE_QUERY and query.rrtype == SOA)
+            found = _refused(
+                query, snapshot, asker, NOTAUTH, why, chain=checked.chain, wants_zone=is_told
+            )
+            signed = (refuse(message, checked, unix_now) for message in found.messages)
+            if query.opcode == OPCODE_NOTIFY:
+                return Answer(signed, None, None, query.name, f"its key does not fit: {why}")
+            return Answer(signed, None, found.report)
+        chain = checked.chain
+    if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
+        return _notified(query, snapshot, asker, chain)
+    if query.opcode == OPCODE_UPDATE and chain is not None and chain.key == transfers.acme:
+        update = read_update(packet, query, snapshot.zones.get(query.name))
+        return Answer(iter(()), chain, update=update)
+    if wants_zone or (chain is not None and _refreshes(query, snapshot, asker, chain.key)):
+        return _zone(packet, query, snapshot, asker, chain, is_busy=is_busy)
+    reserved = 0 if chain is None else chain.octets
+    reply = respond_to(query, snapshot, asker, rotation=rotation, reserved_octets=reserved)
+    return Answer(iter([reply]), chain)
+
+
+def updated(
+    query: Query, snapshot: Snapshot, asker: Asker, chain: Chain, rcode: int, unix_now: int
+) -> bytes:
+    """Return the answer to an update that ended with this RCODE."""
+    return chain.sign(say(query, Reply(rcode), snapshot, asker, chain.octets), unix_now)
+
+
+def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | None) -> Answer:
+    """Answer to a NOTIFY (RFC 1996, section 3)."""
+    rcode = judge(query, snapshot, asker.client, None if chain is None else chain.key)
+    reply = say(query, Reply(rcode, authoritative=rcode == NOERROR), snapshot, asker)
+    if query.rrtype != SOA:
+        return Answer(iter([reply]), chain)
+    ignored = None if rcode == NOERROR else why_ignored(query.name, snapshot)
+    return Answer(iter([reply]), chain, notified=query.name, ignored=ignored)
+
+
+def _refreshes(query: Query, snapshot: Snapshot, asker: Asker, key: TsigKey) -> bool:
+    """Return whether a secondary asks for more of an SOA than others get.
+
+    That is the serial of the newest signatures of a filtered domain, of which others get the one
+    that all domains of a profile share; and how long it may answer for a zone (RFC 7314).
+    """
+    if query.rrtype != SOA or query.rrclass != CLASS_IN:
+        return False
+    place = zone_at(snapshot, query.name)
+    is_signed = place is not None and place.signed is not None and query.name in snapshot.domains
+    if place is not None and query.edns is not None:
+        is_signed |= OPTION_EXPIRE in query.edns.first_options
+    transfers = snapshot.transfers
+    return is_signed and transfers is not None and may_transfer(transfers, asker.client, key, b"")
+
+
+def _refused(
+    query: Query,
+    snapshot: Snapshot,
+    asker: Asker,
+    rcode: int,
+    why: str,
+    chain: Chain | None = None,
+    *,
+    wants_zone: bool = True,
+) -> Answer:
+    reply = say(query, Reply(rcode), snapshot, asker)
+    key = None if chain is None else chain.key
+    report = Report(_KINDS[query.rrtype], why, query.name, key=key) if wants_zone else None
+    return Answer(iter([reply]), chain, report)
+
+
+def may_transfer(transfers: Transfers, client: bytes, key: TsigKey | None, zone: Name) -> bool:
+    """Return whether some entry of `secondaries` lets a client with this key have a zone.
+
+    The catalog tells all customers' names, so it is for clients with a key only.
+    """
+    address = ipaddress.ip_address(client)
+    needs_key = transfers.catalog is not None and transfers.catalog.name == zone
+    return any(
+        address in entry.network and (not needs_key if entry.key is None else entry.key == key)
+        for entry in transfers.secondaries
+    )
+
+
+def _zone(
+    packet: bytes,
+    query: Query,
+    snapshot: Snapshot,
+    asker: Asker,
+    chain: Chain | None,
+    *,
+    is_busy: bool,
+) -> Answer:
+    transfers = snapshot.transfers
+    assert transfers is not None  # noqa: S101
+    refused = partial(_refused, query, snapshot, asker, chain=chain)
+    key = None if chain is None else chain.key
+    if not may_transfer(transfers, asker.client, key, query.name):
+        return refused(REFUSED, "refused")
+    source = _source(query, snapshot)
+    if source is None:
+        return refused(NOTAUTH, "notauth")
+    if query.rrtype == AXFR and asker.transport is Transport.UDP:
+        return refused(REFUSED, "udp")
+    if source.withheld is not None:
+        return refused(SERVFAIL, source.withheld)
+    serial = serial_of(source.soa.rdatas[0])
+    apex = streams.apex_reference(query.question, query.name)
+    opt = _opt(query, snapshot, asker, source.soa)
+    if query.rrtype == SOA:
+        report = Report("soa", "ok", query.name, serial, key, is_question=True)
+        answers = streams.messages(query, streams.encode(b"", source.soa, apex), opt)
+        return Answer(answers, chain, report)
+    known = _known_serial(packet, query) if query.rrtype == IXFR else None
+    if query.rrtype == IXFR and known is None:
+        return refused(FORMERR, "formerr")
+    kind, sent = "axfr", streams.whole(source.soa, source.records, apex)
+    if known is not None:
+        changes = since(source.journal, known, source.soa.rdatas[0])
+        if not is_newer(serial, known) or asker.transport is Transport.UDP:
+            # Over UDP it says that there is something to be had over TCP (RFC 1995, section 2).
+            kind, sent = "soa", streams.encode(b"", source.soa, apex)
+        elif changes is not None:
+            kind, sent = "ixfr", streams.incremental(source.soa, changes, apex)
+    messages = streams.messages(query, sent, opt)
+    if is_busy:
+        first, more = next(messages), next(messages, None)
+        if more is not None:
+            return refused(SERVFAIL, "busy")
+        messages = iter((first,))
+    is_question = kind == "soa" and known is not None and is_newer(serial, known)
+    report = Report(kind, "ok", query.name, serial, key, is_question)
+    return Answer(messages, chain, report)
+
+
+def _opt(query: Query, snapshot: Snapshot, asker: Asker, soa: RRset) -> bytes:
+    if query.edns is None:
+        return b""
+    left = snapshot.left_seconds(query.name)
+    expire = int.from_bytes(soa.rdatas[0][-8:-4], "big") if left is None else left
+    options = reply_options(query.edns, snapshot, asker, expire_seconds=expire)
+    return opt_record(snapshot.udp_payload, dnssec_ok=query.edns.dnssec_ok, options=options)
+
+
+def _source(query: Query, snapshot: Snapshot) -> _Source | None:
+    apex = query.name
+    reference = streams.apex_reference(query.question, apex)
+    listing = snapshot.listing
+    if listing is not None and listing.catalog.name == apex:
+        members = catalog.listed(snapshot.zones, snapshot.domains)
+        rows = catalog.encoded(members, listing.catalog.group, reference)
+        return _Source(catalog.soa(listing.serial), rows, listing.journal)
+    place = zone_at(snapshot, apex)
+    if place is None:
+        return None
+    rows = (
+        row
+        for owner, rrset in records(snapshot, place)
+        for row in streams.encode(owner, rrset, reference)
+    )
+    withheld = "withheld" if place.withheld else "expired" if place.contents.is_partial else None
+    return _Source(soa_of(place), rows, snapshot.journals.get(apex, NO_CHANGES), withheld)
+
+
+def _known_serial(packet: bytes, query: Query) -> int | None:
+    """Return the serial that an IXFR tells in its authority section (RFC 1995, section 3)."""
+    found = read_name(packet, HEADER_OCTETS + len(query.question))
+    answers, authorities = struct.unpack_from("!2H", packet, 6)
+    if answers or not authorities or found is None:
+        return None
+    owner, position = found
+    rrtype, _class, _ttl, octets = struct.unpack_from("!HHIH", packet, position)
+    if owner != query.name or rrtype != SOA or octets < _SOA_NUMBERS_OCTETS:
+        return None
+    end = position + 10 + octets
+    return int.from_bytes(packet[end - _SOA_NUMBERS_OCTETS : end - _SOA_NUMBERS_OCTETS + 4], "big")

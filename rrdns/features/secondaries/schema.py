@@ -1,0 +1,77 @@
+"""The schema of `transfers`; `transfers.py` reads what its values mean together."""
+
+from ipaddress import ip_network
+from typing import Annotated
+
+from rrdns.config import scalars
+from rrdns.config.document import Tree
+from rrdns.config.fields import Address, FilePath, Flag, Network, Port, ShortText, Text, Timeout
+from rrdns.config.models import Model, PlainValidator
+from rrdns.config.sizes import octets
+from rrdns.features.primaries.model import PrimarySettings
+from rrdns.features.secondaries.model import TSIG_HASHES
+
+_DNS_PORT = 53
+_INTAKE = PrimarySettings()
+
+
+def _told_address(value: Tree) -> str:
+    """Read the address of a secondary; raises ValueError."""
+    try:
+        found = scalars.network(value)
+    except ValueError:
+        return scalars.address(value)
+    if ip_network(found).num_addresses > 1:
+        raise ValueError(f"this is a network: write network: {found}")
+    return scalars.address(value)
+
+
+class TsigKeyModel(Model):
+    """One of `transfers.keys`."""
+
+    algorithm: Annotated[str, PlainValidator(scalars.choice(*TSIG_HASHES))] = "hmac-sha256"
+    secret_file: FilePath
+
+
+class SecondaryModel(Model):
+    """One of `transfers.secondaries`: an address that is told of changes, or a network."""
+
+    address: Annotated[str, PlainValidator(_told_address)] | None = None
+    network: Network | None = None
+    port: Port = _DNS_PORT
+    key: Text | None = None
+    notify: Flag = True
+
+
+class CatalogModel(Model):
+    """`transfers.catalog`."""
+
+    name: Text
+    group: ShortText | None = None
+
+
+class AcmeModel(Model):
+    """`acme`: the key whose holder may set texts for certificates."""
+
+    key: Text
+
+
+class PrimaryModel(Model):
+    """One of `primaries` of `domains`: a server that has the zones of these domains."""
+
+    address: Address
+    port: Port = _DNS_PORT
+    key: Text | None = None
+
+
+class TransfersModel(Model):
+    """`transfers`: who may have our zones, and the bounds for those that we fetch."""
+
+    keys: dict[str, TsigKeyModel] = {}
+    secondaries: list[SecondaryModel] = []
+    catalog: CatalogModel | None = None
+    max_records: Annotated[int, PlainValidator(scalars.whole_number(1, 100_000_000))] = (
+        _INTAKE.max_records
+    )
+    max_octets: Annotated[int, PlainValidator(octets(1024, 1 << 36))] = _INTAKE.max_octets
+    timeout: Timeout = _INTAKE.timeout_seconds

@@ -1,0 +1,315 @@
+"""Sends NOTIFY to secondaries, and records their transfers."""
+
+import asyncio
+import ipaddress
+import logging
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
+from functools import partial
+
+from rrdns.features.secondaries import catalog
+from rrdns.features.secondaries.contents import soa_of, zone_at
+from rrdns.features.secondaries.differences import serial_of
+from rrdns.features.secondaries.model import Secondary, SecondaryState, Transferred
+from rrdns.features.secondaries.notifier import Notifier
+from rrdns.features.secondaries.notify_state import source_for
+from rrdns.features.secondaries.requests import Report
+from rrdns.features.secondaries.versions import SecondaryVersions
+from rrdns.model.domainchanges import differences
+from rrdns.model.domains import DomainMap
+from rrdns.model.names import Name, to_text
+from rrdns.model.serials import is_newer
+from rrdns.model.settings import Config, Endpoint
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zonemap import changed_zones, own_zones, packed_zones
+from rrdns.model.zones import Profile, RRset, Zone
+from rrdns.process.aside import in_background
+from rrdns.process.tasks import Tasks
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.table.table import Table
+
+_log = logging.getLogger("rrdns")
+
+# How often the serial of a zone may step over that of a secondary.
+_STEP_SECONDS = 60.0
+_GATHER_SECONDS = 0.1
+_REFUSALS = frozenset({"refused", "notauth"})
+
+
+class _Known:
+    """One secondary that has an address of its own: what it took, and who tells it of changes."""
+
+    def __init__(self, secondary: Secondary, notifier: Notifier | None) -> None:
+        self.secondary = secondary
+        self.notifier = notifier
+        self.last: Transferred | None = None
+        # Of the catalog and of zones with names of our own; there may be a million domains.
+        self.serials: dict[Name, int] = {}
+
+
+class Secondaries(Part):
+    """Notifies secondaries of every published change, and of all zones at the start.
+
+    `note_held` takes note of a newer serial than ours that a secondary has, and returns whether the
+    next configuration has to step over it. If that is our very serial, ours gets a newer one.
+    """
+
+    def __init__(
+        self,
+        publisher: Publisher,
+        note_held: Callable[[Name, int], bool] = lambda _zone, _serial: False,
+    ) -> None:
+        self._publisher = publisher
+        self._note_held = note_held
+        self._versions = SecondaryVersions(note_held)
+        # When the serial of a zone last stepped over that of a secondary, in monotonic seconds.
+        self._stepped: dict[Name, float] = {}
+        self._is_stepping = False
+        self._known: dict[Endpoint, _Known] = {}
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._taken = asyncio.Event()
+        self._tasks = Tasks()
+        publisher.listen(self._on_publish)
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Notify all secondaries of all zones, because they may have missed changes."""
+        self._loop = asyncio.get_running_loop()
+        stack.callback(self._end)
+        self.adopt(self._publisher.config)
+
+    def _end(self) -> None:
+        self._tasks.cancel()
+        for known in self._known.values():
+            if known.notifier is not None:
+                known.notifier.close()
+        self._known.clear()
+
+    def adopt(self, config: Config) -> None:
+        """Tell the secondaries of this configuration; new ones of everything."""
+        if self._loop is None:
+            return
+        transfers = config.transfers
+        wanted: dict[Endpoint, Secondary] = {}
+        entries = () if transfers is None else transfers.secondaries
+        # A machine may have another entry, which lets it have zones without a key.
+        for secondary in sorted(entries, key=lambda entry: not entry.is_told):
+            if secondary.port is not None:
+                place = Endpoint(str(secondary.network.network_address), secondary.port)
+                wanted.setdefault(place, secondary)
+        for place, known in list(self._known.items()):
+            if wanted.get(place) != known.secondary:
+                if known.notifier is not None:
+                    known.notifier.close()
+                del self._known[place]
+        new = []
+        for place, secondary in wanted.items():
+            if place not in self._known:
+                notifier = None
+                if secondary.is_told:
+                    source = source_for(place, config.server.listen)
+                    notifier = Notifier(
+                        place, secondary.key, source, self._soa, partial(self._on_other, place)
+                    )
+                    new.append(notifier)
+                self._known[place] = _Known(secondary, notifier)
+        if new:
+            self._tasks.start(self._tell_all(new))
+
+    # --- telling ------------------------------------------------------------------------------
+
+    def _soa(self, zone: Name) -> RRset | None:
+        snapshot = self._publisher.table.snapshot
+        listing = snapshot.listing
+        if listing is not None and listing.catalog.name == zone:
+            return catalog.soa(listing.serial)
+        place = zone_at(snapshot, zone)
+        return None if place is None or place.contents.is_partial else soa_of(place)
+
+    async def _tell_all(self, notifiers: list[Notifier]) -> None:
+        # The catalog first: from it a consumer learns which zones there are.
+        snapshot = self._publisher.table.snapshot
+        names = await in_background(lambda: [*_own(snapshot), *snapshot.domains])
+        for notifier in notifiers:
+            notifier.tell_unsure(names)
+
+    def _on_publish(self, before: Table, now: Table) -> None:
+        notifiers = [known.notifier for known in self._known.values() if known.notifier is not None]
+        if not notifiers:
+            return
+        old, new = before.snapshot, now.snapshot
+        changed = list(_changed(old, new))
+        # Zones with hosts are news, and all others may be many.
+        news = [zone for zone in changed if zone not in packed_zones(new.zones)]
+        for notifier in notifiers:
+            for zone in news:
+                notifier.tell(zone)
+            notifier.tell_slowly([zone for zone in changed if zone in packed_zones(new.zones)])
+        if (
+            old.domains is not new.domains
+            or old.profiles is not new.profiles
+            or old.signed is not new.signed
+        ):
+            self._tasks.start(self._tell_domains(old, new, notifiers))
+
+    async def _tell_domains(self, old: Snapshot, new: Snapshot, notifiers: list[Notifier]) -> None:
+        names = await in_background(_changed_domains, old, new)
+        for notifier in notifiers:
+            notifier.tell_slowly(names)
+
+    def take_over(self) -> None:
+        """Let secondaries fetch hosts from here: the verdicts of a dead server are old."""
+        for apex, zone in own_zones(self._publisher.table.snapshot.zones).items():
+            if zone.contents.hosts and self._known:
+                self._note_held(apex, _serial(zone))
+
+    def _on_other(self, place: Endpoint, zone: Name, serial: int) -> None:
+        """Step over the serial of a secondary that would ignore our changes."""
+        own, now = own_zones(self._publisher.table.snapshot.zones).get(zone), time.monotonic()
+        if own is not None and _serial(own) == serial:
+            self._versions.note_held(place.address, zone, serial)
+            return
+        # A secondary that always has a newer one is let alone.
+        if now - self._stepped.get(zone, -_STEP_SECONDS) < _STEP_SECONDS:
+            return
+        if self._note_held(zone, serial):
+            self._stepped[zone] = now
+            _log.info(
+                "event=serial_stepped zone=%s secondary=%d: a secondary has a serial that is ahead",
+                to_text(zone),
+                serial,
+            )
+            if not self._is_stepping:
+                self._is_stepping = True
+                self._tasks.start(self._step_over())
+
+    async def _step_over(self) -> None:
+        # Other secondaries, and other zones, are heard meanwhile.
+        await asyncio.sleep(_GATHER_SECONDS)
+        self._is_stepping = False
+        await self._publisher.revise(replace)
+
+    # --- what they took -----------------------------------------------------------------------
+
+    def note_transfer(self, report: Report, client: bytes) -> None:
+        """Record the result of a transfer; for any thread."""
+        if report.result == "ok" and not report.is_question and self._loop is not None:
+            self._loop.call_soon_threadsafe(self._take, report, client, time.time())
+
+    def _take(self, report: Report, client: bytes, unix_now: float) -> None:
+        address = ipaddress.ip_address(client)
+        found = [
+            known
+            for known in self._known.values()
+            if address in known.secondary.network and known.secondary.key in (None, report.key)
+        ]
+        for known in found:
+            known.last = Transferred(unix_now, report.zone, report.serial)
+            # If several secondaries share an address, it is unknown which one it was.
+            if len(found) == 1:
+                if known.notifier is not None:
+                    known.notifier.note_transfer(report.zone, report.serial)
+                if report.zone not in self._publisher.table.snapshot.domains:
+                    known.serials[report.zone] = report.serial
+        if report.zone in own_zones(self._publisher.table.snapshot.zones):
+            self._versions.note_transfer(str(address), report.zone, report.serial)
+        self._taken.set()
+
+    async def take(self, zone: Name, seconds: float) -> None:
+        """Return when all secondaries that take a zone of ours have the newest, or after a time."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                while self._lacks_newest(zone):
+                    self._taken.clear()
+                    await self._taken.wait()
+
+    def _lacks_newest(self, zone: Name) -> bool:
+        soa = self._soa(zone)
+        serials = (known.serials.get(zone) for known in self._known.values())
+        return soa is not None and any(
+            serial is not None and is_newer(serial_of(soa.rdatas[0]), serial) for serial in serials
+        )
+
+    def states(self) -> tuple[SecondaryState, ...]:
+        """Return what is known of each secondary that has an address of its own."""
+        return tuple(self._state(place, known) for place, known in self._known.items())
+
+    def _state(self, place: Endpoint, known: _Known) -> SecondaryState:
+        notifier = known.notifier
+        if notifier is None:
+            soas = ((self._soa(zone), serial) for zone, serial in known.serials.items())
+            behind = sum(
+                soa is not None and is_newer(serial_of(soa.rdatas[0]), serial)
+                for soa, serial in soas
+            )
+            return SecondaryState(place.address, place.port, behind, last_transfer=known.last)
+        return SecondaryState(
+            place.address,
+            place.port,
+            notifier.behind,
+            notifier.results,
+            notifier.last,
+            known.last,
+            notifier.late,
+            refuses=not notifier.is_open
+            and known.last is None
+            and notifier.last is not None
+            and notifier.last.result in _REFUSALS,
+        )
+
+
+def _own(snapshot: Snapshot) -> Iterator[Name]:
+    if snapshot.listing is not None:
+        yield snapshot.listing.catalog.name
+    yield from snapshot.zones
+
+
+def _changed(old: Snapshot, new: Snapshot) -> Iterator[Name]:
+    """Yield the catalog and the zones of our own that have another serial now."""
+    if new.listing is not None and new.listing is not old.listing:
+        yield new.listing.catalog.name
+    for apex in changed_zones(old.zones, new.zones):
+        before, now = old.zones.get(apex), new.zones.get(apex)
+        if now is not None and (before is None or _serial(before) != _serial(now)):
+            yield apex
+
+
+def _serial(found: Zone | Profile) -> int:
+    return found.contents.soa.serial
+
+
+def _changed_domains(old: Snapshot, new: Snapshot) -> list[Name]:
+    """Return the domains that are new, or whose profile has another serial now."""
+    names = [
+        name
+        for name, _, now in differences(DomainMap.of(old.domains), DomainMap.of(new.domains))
+        if now is not None
+    ]
+    changed = {
+        name
+        for name, profile in new.profiles.items()
+        if name in old.profiles and _serial(old.profiles[name]) != _serial(profile)
+    }
+    resigned = {name for name in new.profiles if old.signed.get(name) is not new.signed.get(name)}
+    if changed or resigned:
+        told = set(names)
+        names += [
+            name
+            for name, profile in new.domains.items()
+            if name not in told
+            and (
+                profile.name in changed
+                or (profile.name in resigned and _signed_at(old, name) != _signed_at(new, name))
+            )
+        ]
+    return names
+
+
+def _signed_at(snapshot: Snapshot, domain: Name) -> int:
+    """Return since when a domain has the signatures that it has; 0 without any."""
+    place = zone_at(snapshot, domain)
+    if place is None or place.signed is None:
+        return 0
+    return place.signed.signer.since(domain)

@@ -1,0 +1,78 @@
+"""Records to the messages of a transfer: AXFR (RFC 5936) and IXFR (RFC 1995).
+
+Every message repeats the question, so that the apex is always at the same place: the owner
+names of a transfer point to it, and a record has the same octets in whatever message it comes.
+"""
+
+import struct
+from collections.abc import Iterable, Iterator
+
+from rrdns.dns.query import HEADER_OCTETS, Query, pointer_to
+from rrdns.features.secondaries.model import Change
+from rrdns.model.names import Name, Prefix
+from rrdns.model.rrtypes import CLASS_IN
+from rrdns.model.zones import RRset
+
+# Small, because nothing else happens on the event loop while a message is put together.
+MESSAGE_OCTETS = 16 * 1024
+MESSAGE_RECORDS = 256
+_QR_AA = 0x8400
+# The name of the question.
+TO_QUESTION = pointer_to(HEADER_OCTETS)
+
+
+def apex_reference(question: bytes, apex: Name) -> bytes:
+    """Return how owner names end in an answer to this question: in a pointer, or in the apex.
+
+    A question in mixed case would lend its case to all names (RFC 5936, section 3.4).
+    """
+    return TO_QUESTION if question[:-4] == apex else apex
+
+
+def encode(owner: Prefix, rrset: RRset, apex: bytes) -> Iterator[bytes]:
+    """Yield the records of a set; `apex` comes from `apex_reference`."""
+    head = owner + apex + struct.pack("!HHI", rrset.rrtype, CLASS_IN, rrset.ttl_seconds)
+    for rdata in rrset.rdatas:
+        yield head + len(rdata).to_bytes(2, "big") + rdata
+
+
+def whole(soa: RRset, records: Iterable[bytes], apex: bytes) -> Iterator[bytes]:
+    """Yield a zone's encoded records between its SOA and its SOA (RFC 5936, section 2.2)."""
+    (bound,) = encode(b"", soa, apex)
+    yield bound
+    yield from records
+    yield bound
+
+
+def incremental(soa: RRset, changes: Iterable[Change], apex: bytes) -> Iterator[bytes]:
+    """Yield the changes, starting with the oldest (RFC 1995, section 4)."""
+    (bound,) = encode(b"", soa, apex)
+    yield bound
+    for change in changes:
+        for rdata, records in ((change.before, change.removed), (change.after, change.added)):
+            yield from encode(b"", RRset(soa.rrtype, soa.ttl_seconds, (rdata,)), apex)
+            for owner, rrset in records:
+                yield from encode(owner, rrset, apex)
+    yield bound
+
+
+def messages(query: Query, records: Iterable[bytes], opt: bytes) -> Iterator[bytes]:
+    """Yield the messages of an answer, each made when it is asked for.
+
+    `opt` is the OPT record, empty for none: each message has it (RFC 6891, section 7).
+    """
+    start = HEADER_OCTETS + len(query.question) + len(opt)
+    batch: list[bytes] = []
+    octets = start
+    for record in records:
+        if batch and (octets + len(record) > MESSAGE_OCTETS or len(batch) == MESSAGE_RECORDS):
+            yield _message(query, batch, opt)
+            batch, octets = [], start
+        batch.append(record)
+        octets += len(record)
+    yield _message(query, batch, opt)
+
+
+def _message(query: Query, batch: list[bytes], opt: bytes) -> bytes:
+    counts = struct.pack("!6H", query.ident, _QR_AA, 1, len(batch), 0, 1 if opt else 0)
+    return b"".join((counts, query.question, *batch, opt))

@@ -1,0 +1,89 @@
+"""What the pages say of secondaries: a part of the status, a table of the page, metrics."""
+
+from collections.abc import Iterator, Sequence
+from html import escape
+from typing import Any
+
+from rrdns.features.secondaries.model import SecondaryState
+from rrdns.model.names import to_text
+from rrdns.model.settings import Endpoint
+from rrdns.web.family import Family, Rows, Scrape
+from rrdns.web.view import View
+from rrdns.web.words import last_notify, last_transfer, standing
+
+Document = dict[str, Any]
+
+
+def secondaries(view: View) -> Iterator[Document]:
+    """Yield an entry for each secondary that has an address of its own."""
+    for state in view.secondaries:
+        notify, transfer = state.last_notify, state.last_transfer
+        yield {
+            "address": state.address,
+            "port": state.port,
+            "behind": state.behind,
+            "late": state.late,
+            "refuses": state.refuses,
+            "last_notify": None if notify is None else {"at": notify.at, "result": notify.result},
+            "last_transfer": None
+            if transfer is None
+            else {
+                "at": transfer.at,
+                "zone": to_text(transfer.zone),
+                "serial": transfer.serial,
+            },
+        }
+
+
+def table(entries: Sequence[Document], now: float) -> Iterator[str]:
+    """Yield the table of the status page; nothing without secondaries."""
+    if not entries:
+        return
+    yield """<h2>Secondaries</h2>
+<table>
+<thead><tr><th>secondary</th><th>state</th><th>last transfer</th><th>last notify</th></tr></thead>
+<tbody>
+"""
+    for entry in entries:
+        notify, transfer = last_notify(entry, now), last_transfer(entry, now)
+        state = "down" if entry["behind"] or entry["refuses"] else "up"
+        yield (
+            f"<tr><td>{escape(str(Endpoint(entry['address'], entry['port'])))}</td>"
+            f'<td><span class="state {state}">{escape(standing(entry))}</span></td>'
+            f"<td>{escape(transfer)}</td><td>{escape(notify)}</td></tr>\n"
+        )
+    yield "</tbody>\n</table>\n"
+
+
+# --- metrics ----------------------------------------------------------------------------------
+
+
+def _label(state: SecondaryState) -> str:
+    return str(Endpoint(state.address, state.port))
+
+
+def _transfers(scrape: Scrape) -> Rows:
+    yield from scrape.view.traffic.transfers.items()
+
+
+def _notifies(scrape: Scrape) -> Rows:
+    for state in scrape.view.secondaries:
+        for result, count in {"ok": 0, "timeout": 0, **state.results}.items():
+            yield (_label(state), result), count
+
+
+def _behind(scrape: Scrape) -> Rows:
+    for state in scrape.view.secondaries:
+        yield (_label(state),), state.behind
+
+
+FAMILIES = (
+    Family("rrdns_transfers_total", "counter",
+           "Zones that secondaries asked for, by what they got and how that ended.",
+           ("kind", "result"), _transfers),
+    Family("rrdns_notifies_total", "counter",
+           "Messages that told a secondary of a change, by how they ended.",
+           ("secondary", "result"), _notifies),
+    Family("rrdns_secondary_behind", "gauge",
+           "Zones of which a secondary may have an older version.", ("secondary",), _behind),
+)  # fmt: skip

@@ -1,0 +1,303 @@
+"""A secondary is told of changes until it has them."""
+
+import asyncio
+import socket
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager
+
+import dns.flags
+import dns.message
+import dns.opcode
+import dns.rcode
+import dns.rrset
+import pytest
+from support.stages.secondaries import FLEET, RING
+from support.waiting import until
+
+from rrdns.features.secondaries import notifier as module
+from rrdns.features.secondaries import notify_state as secondaryzones
+from rrdns.features.secondaries.catalog import soa
+from rrdns.features.secondaries.model import TsigKey
+from rrdns.features.secondaries.notifier import Notifier
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.model.settings import Endpoint
+from rrdns.model.zones import RRset
+
+ZONES = [from_text(f"zone{number}.test") for number in range(120)]
+Answer = Callable[[dns.message.Message], dns.message.Message | None]
+HAS_NOTHING = dict.fromkeys(map(to_text, ZONES), 1)
+
+
+class Secondary:
+    """A machine that is told; `answer` says what it replies to that, None for silence.
+
+    `held` has the serials of its zones, 0 for one that it never could fetch. With `is_closed` it
+    refuses all queries.
+    """
+
+    def __init__(self, answer: Answer, held: dict[str, int]) -> None:
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket.bind(("127.0.0.1", 0))
+        self.socket.setblocking(False)
+        self.answer = answer
+        self.held = held
+        self.is_closed = False
+        self.told: list[tuple[str, int]] = []
+        self.asked: list[str] = []
+        self.unsigned = 0
+        asyncio.get_running_loop().add_reader(self.socket, self._receive)
+
+    def _receive(self) -> None:
+        packet, client = self.socket.recvfrom(4096)
+        message = dns.message.from_wire(packet, keyring=RING)
+        name = str(message.question[0].name)
+        if message.opcode() == dns.opcode.NOTIFY:
+            self.told.append((name, message.answer[0][0].serial))
+            self.unsigned += not message.had_tsig
+            reply = self.answer(message)
+        else:
+            self.asked.append(name)
+            reply = self._says(message, name)
+        if reply is not None:
+            self.socket.sendto(reply.to_wire(), client)
+
+    def _says(self, message: dns.message.Message, name: str) -> dns.message.Message:
+        reply = dns.message.make_response(message)
+        serial = None if self.is_closed else self.held.get(name)
+        if serial == 0:
+            reply.set_rcode(dns.rcode.SERVFAIL)
+        elif serial is None:
+            reply.set_rcode(dns.rcode.REFUSED)
+        else:
+            text = f"ns.{name} hostmaster.{name} {serial} 1 1 1 1"
+            reply.answer.append(dns.rrset.from_text(name, 60, "IN", "SOA", text))
+        return reply
+
+    def close(self) -> None:
+        asyncio.get_running_loop().remove_reader(self.socket)
+        self.socket.close()
+
+
+def says(rcode: dns.rcode.Rcode = dns.rcode.NOERROR, *, signed: bool = True) -> Answer:
+    def answer(message: dns.message.Message) -> dns.message.Message:
+        reply = dns.message.make_response(message)
+        reply.set_rcode(rcode)
+        if not signed:
+            reply.tsig = None
+        return reply
+
+    return answer
+
+
+@asynccontextmanager
+async def stage(
+    answer: Answer,
+    key: TsigKey | None = FLEET,
+    serials: Iterator[int] | None = None,
+    held: dict[str, int] | None = None,
+    on_other: Callable[[Name, int], None] = lambda *_: None,
+) -> AsyncIterator[tuple[Secondary, Notifier]]:
+    secondary = Secondary(answer, {to_text(zone): 7 for zone in ZONES} if held is None else held)
+
+    def soas(zone: Name) -> RRset | None:
+        return soa(7 if serials is None else next(serials)) if zone in ZONES else None
+
+    place = Endpoint(*secondary.socket.getsockname())
+    notifier = Notifier(place, key, "127.0.0.1", soas, on_other)
+    try:
+        yield secondary, notifier
+    finally:
+        notifier.close()
+        secondary.close()
+
+
+@pytest.fixture(autouse=True)
+def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "FIRST_SECONDS", 0.05)
+    monkeypatch.setattr(module, "LONGEST_SECONDS", 0.1)
+    monkeypatch.setattr(module, "_FETCH_SECONDS", 0.02)
+    monkeypatch.setattr(module, "_BATCH_SECONDS", 0.01)
+
+
+@pytest.mark.parametrize("key", [FLEET, None])
+async def test_who_has_the_version_is_told_once(key: TsigKey | None) -> None:
+    async with stage(says(), key) as (secondary, notifier):
+        notifier.tell(ZONES[0])
+        assert notifier.behind == 1
+        await until(lambda: not notifier.behind, "what it has")
+        assert (secondary.told, secondary.asked) == ([("zone0.test.", 7)], ["zone0.test."])
+        assert notifier.results == {"ok": 1}
+        assert notifier.last is not None
+        assert notifier.last.result == "ok"
+
+
+async def test_who_acknowledges_and_fetches_nothing_is_behind() -> None:
+    async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
+        notifier.tell(ZONES[0])
+        await until(lambda: len(secondary.told) >= 3, "some repetitions")
+        assert notifier.behind == 1
+        secondary.held["zone0.test."] = 7
+        await until(lambda: not notifier.behind, "what it has")
+
+
+async def test_a_silent_secondary_is_told_again_with_the_newest_serial(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    caplog.set_level("INFO")
+    async with stage(lambda _: None, serials=iter(range(1000)), held={}) as (secondary, notifier):
+        notifier.tell(ZONES[0])
+        notifier.tell(ZONES[1])
+        await until(lambda: len(secondary.told) >= 6, "some repetitions")
+        assert notifier.behind == 2
+        assert notifier.results["timeout"] >= 4
+        secondary.answer = says()
+        await until(lambda: not notifier.behind, "the acknowledgement")
+        serials = [serial for _, serial in secondary.told]
+        assert serials == sorted(serials)
+
+
+async def test_who_is_back_gets_at_once_what_waits(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO")
+    monkeypatch.setattr(module, "_SILENT_SECONDS", 5.0)
+    async with stage(lambda _: None) as (secondary, notifier):
+        heard, secondary._receive = secondary._receive, lambda: secondary.socket.recv(4096)
+        asyncio.get_running_loop().add_reader(secondary.socket, secondary._receive)
+        notifier.tell_unsure(ZONES)
+        await until(lambda: notifier.behind == len(ZONES), "the first repetition")
+        secondary.answer = says()
+        asyncio.get_running_loop().add_reader(secondary.socket, heard)
+        await until(lambda: not notifier.behind and not notifier._unsure, "all of them")
+    assert caplog.text.count("event=notify_unanswered") == 1
+    assert caplog.text.count("event=notify_answered") == 1
+
+
+async def test_a_change_is_told_at_once_to_who_was_silent(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "LONGEST_SECONDS", 100.0)
+    async with stage(says()) as (secondary, notifier):
+        notifier._is_silent = True
+        notifier.tell_slowly(ZONES[:1])
+        await until(lambda: not notifier.behind, "the change")
+        assert set(secondary.told) == {("zone0.test.", 7)}
+
+
+async def test_who_lacks_a_zone_is_not_behind_and_not_silent(
+    caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "FIRST_SECONDS", 1.0)
+    answer = says()
+
+    def as_nsd(message: dns.message.Message) -> dns.message.Message | None:
+        return answer(message) if str(message.question[0].name) == "zone0.test." else None
+
+    async with stage(as_nsd, held={"zone0.test.": 7}) as (secondary, notifier):
+        notifier.tell(ZONES[0])
+        await until(lambda: not notifier.behind, "the one that it has")
+        notifier.tell(ZONES[1])
+        await until(lambda: not notifier.behind, "its answer to the question")
+        assert secondary.told.count(("zone1.test.", 7)) == 2
+        notifier.tell_unsure(ZONES[1:])
+        await until(lambda: len(set(secondary.asked)) == len(ZONES), "all questions")
+        await until(lambda: not notifier._open, "all answers")
+        assert len(secondary.told) == 3
+    assert "event=notify_unanswered" not in caplog.text
+
+
+async def test_a_refusal_without_a_signature_is_one() -> None:
+    # So NSD answers for a zone that it lacks, to whoever has a key.
+    async with stage(says(dns.rcode.NXDOMAIN, signed=False), held={}) as (_, notifier):
+        notifier.tell(ZONES[0])
+        await until(lambda: not notifier.behind, "its answer to the question")
+        assert notifier.results["nxdomain"]
+
+
+async def test_who_cannot_fetch_a_zone_is_behind(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(secondaryzones, "_LATE_SECONDS", 0.1)
+    # BIND, Knot and NSD answer SERVFAIL for a zone that they are to have.
+    async with stage(says(), held={"zone0.test.": 0, "zone1.test.": 7}) as (secondary, notifier):
+        notifier.tell_unsure(ZONES[:2])
+        await until(lambda: secondary.asked.count("zone0.test.") > 2, "questions")
+        await until(lambda: (notifier.behind, notifier.late) == (1, 1), "a longer time")
+        secondary.held["zone0.test."] = 7
+        await until(lambda: not notifier.behind, "the zone")
+
+
+async def test_who_was_asked_first_is_told_with_a_signature() -> None:
+    # Knot takes no other message from a primary with a key.
+    async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
+        notifier.tell_unsure(ZONES[:3])
+        await until(lambda: len(secondary.told) >= 3, "a message for each")
+        assert secondary.unsigned == 0
+
+
+async def test_a_transfer_ends_it() -> None:
+    async with stage(lambda _: None) as (_, notifier):
+        notifier.tell(ZONES[0])
+        notifier.note_transfer(ZONES[0], 6)
+        assert notifier.behind == 1
+        notifier.note_transfer(ZONES[0], 7)
+        assert notifier.behind == 0
+
+
+@pytest.mark.parametrize("is_silent", [False, True])
+async def test_who_answers_no_queries_is_told_like_any_other(is_silent: bool) -> None:
+    async with stage(says()) as (secondary, notifier):
+        secondary.is_closed = True
+        if is_silent:
+            secondary._says = lambda *_: None
+        notifier.tell_unsure(ZONES[:2])
+        await until(lambda: len(secondary.told) == 2, "both zones")
+        await until(lambda: not notifier._open, "the end")
+        assert len(secondary.told) == 2
+
+
+async def test_a_newer_serial_than_ours_is_passed_on() -> None:
+    newer = []
+    held = {"zone0.test.": 9}
+    async with stage(says(), held=held, on_other=lambda *pair: newer.append(pair)) as (_, notifier):
+        notifier.tell(ZONES[0])
+        await until(lambda: not notifier.behind, "what it has")
+    assert newer == [(ZONES[0], 9)]
+
+
+async def test_an_unsigned_answer_counts_for_nothing() -> None:
+    async with stage(says(signed=False), held={}) as (_, notifier):
+        notifier.tell(ZONES[0])
+        await until(lambda: notifier.results["badsig"] >= 2, "answers")
+        assert notifier.behind == 1
+
+
+async def test_a_long_list_goes_out_as_it_is_fetched_and_news_at_once(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(secondaryzones, "MOST_UNDER_WAY", 40)
+    monkeypatch.setattr(module, "FIRST_SECONDS", 10.0)
+    async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
+        notifier.tell_slowly([*ZONES[1:], from_text("gone.test")])
+        assert notifier.behind == len(ZONES)
+        await until(lambda: len(secondary.told) == 10, "the first ones")
+        await asyncio.sleep(0.05)
+        assert len(secondary.told) == 10
+        notifier.tell(ZONES[0])
+        await until(lambda: len(secondary.told) == 11, "the news")
+        assert secondary.told[-1] == ("zone0.test.", 7)
+
+        def has_fetched_all() -> bool:
+            for name, serial in secondary.told:
+                notifier.note_transfer(from_text(name), serial)
+            return not notifier.behind
+
+        await until(has_fetched_all, "all of them")
+        assert {name for name, _ in secondary.told} == set(map(to_text, ZONES))
+
+
+async def test_only_what_is_missing_is_told_after_a_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "FIRST_SECONDS", 10.0)
+    held = {to_text(zone): 7 for zone in ZONES}
+    async with stage(says(), held=held | {"zone5.test.": 6}) as (secondary, notifier):
+        notifier.tell_unsure(ZONES)
+        # The others it has, as far as anybody knows.
+        assert notifier.behind == 0
+        await until(lambda: len(secondary.asked) >= len(ZONES), "all questions")
+        await until(lambda: secondary.told == [("zone5.test.", 7)], "the one that it lacks")

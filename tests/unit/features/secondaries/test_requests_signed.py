@@ -1,0 +1,40 @@
+"""Secondaries of signed zones: they see new signatures, and nothing of a zone without its key."""
+
+import ipaddress
+from dataclasses import replace
+
+import dns.message
+from support.worlds.secondaries import ADDRESS, APEX, FLEET, OTHER, ask, axfr, rcode, world
+from support.worlds.signing import signed
+
+from rrdns.dns.options import Asker, Transport
+from rrdns.dns.query import scan
+from rrdns.dns.responder import respond_to
+from rrdns.features.secondaries.model import TsigKey
+from rrdns.features.secondaries.requests import Report
+
+
+def test_a_secondary_sees_the_newest_signatures_of_a_domain() -> None:
+    snapshot = signed(world())
+
+    def serial(key: TsigKey | None, name: str = "customer.test", client: str = ADDRESS) -> int:
+        question = dns.message.make_query(name, "SOA")
+        packet = question.to_wire()
+        if key is None:
+            query = scan(packet)
+            assert query is not None
+            asker = Asker(Transport.TCP, ipaddress.ip_address(client).packed)
+            reply = respond_to(query, snapshot, asker, rotation=lambda *_: 0)
+            return int(dns.message.from_wire(reply).answer[0][0].serial)
+        return int(ask(snapshot, question, key, client=client)[1][0].answer[0][0].serial)
+
+    transferred = ask(snapshot, axfr("customer.test"))[1][0].answer[0][0].serial
+    assert serial(FLEET) == transferred
+    assert serial(None) == serial(OTHER) == serial(FLEET, client="192.0.2.9") != transferred
+    assert serial(FLEET, "wild.example") == serial(None, "wild.example")
+
+
+def test_a_zone_whose_key_is_gone_is_not_transferred() -> None:
+    found, messages = ask(replace(world(), withheld=frozenset({APEX})), axfr())
+    assert rcode(messages) == "SERVFAIL"
+    assert found.report == Report("axfr", "withheld", APEX, key=FLEET)

@@ -1,0 +1,91 @@
+"""Which secondaries are told, of what, and from which address."""
+
+import asyncio
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from typing import Any
+
+from support.waiting import until
+from support.worlds.tables import CONFIGURATION, configure, snapshot_of
+
+from rrdns.features.secondaries.requests import Report
+from rrdns.features.secondaries.service import Secondaries, _changed, _changed_domains
+from rrdns.model.domains import DomainMap
+from rrdns.model.names import from_text
+from rrdns.service.publisher import Publisher
+
+OURS = from_text("example.com.")
+
+
+def test_a_zone_is_told_when_its_serial_is_another() -> None:
+    old = snapshot_of(CONFIGURATION)
+    zone = old.zones[OURS]
+    soa = zone.contents.soa
+    newer = replace(zone, contents=replace(zone.contents, soa=replace(soa, serial=soa.serial + 1)))
+    assert list(_changed(old, old)) == []
+    assert list(_changed(old, replace(old, zones={**old.zones, OURS: replace(zone)}))) == []
+    assert list(_changed(old, replace(old, zones={**old.zones, OURS: newer}))) == [OURS]
+
+
+def test_domains_are_told_when_they_are_new_or_their_profile_changed() -> None:
+    old = snapshot_of(CONFIGURATION)
+    name, profile = next(iter(old.domains.items()))
+    added = DomainMap.of(old.domains).changed({from_text("new.test."): profile}, ())
+    assert _changed_domains(old, replace(old, domains=added)) == [from_text("new.test.")]
+    soa = replace(profile.contents.soa, serial=profile.contents.soa.serial + 1)
+    newer = replace(profile, contents=replace(profile.contents, soa=soa))
+    changed = replace(old, profiles={**old.profiles, profile.name: newer})
+    assert name in _changed_domains(old, changed)
+
+
+async def test_who_asks_for_a_serial_has_taken_nothing() -> None:
+    entry = "transfers: {secondaries: [{address: 127.0.0.1, notify: false}]}\n"
+    secondaries = Secondaries(Publisher(configure(CONFIGURATION + entry)))
+    taken = []
+    async with AsyncExitStack() as stack:
+        await secondaries.start(stack)
+        for is_question in (True, False):
+            report = Report("soa", "ok", OURS, 7, is_question=is_question)
+            secondaries.note_transfer(report, bytes([127, 0, 0, 1]))
+            await asyncio.sleep(0)
+            taken.append(secondaries.states()[0].last_transfer is not None)
+    assert taken == [False, True]
+
+
+class _Refusing(asyncio.DatagramProtocol):
+    """A name server that nobody has told of our zones."""
+
+    def connection_made(self, transport: Any) -> None:
+        self.transport = transport
+
+    def datagram_received(self, data: bytes, client: tuple[str, int]) -> None:
+        # The question without the SOA of a NOTIFY.
+        end = 12 + data[12:].index(0) + 5
+        counts = bytes([0, 1, 0, 0, 0, 0, 0, 0])
+        reply = data[:2] + bytes([data[2] | 0x80, 5]) + counts + data[12:end]
+        self.transport.sendto(reply, client)
+
+
+async def test_one_that_has_no_zone_is_not_up_to_date() -> None:
+    loop = asyncio.get_running_loop()
+    transport, _ = await loop.create_datagram_endpoint(_Refusing, ("127.0.0.1", 0))
+    port = transport.get_extra_info("sockname")[1]
+    entry = f"transfers: {{secondaries: [{{address: 127.0.0.1, port: {port}}}]}}\n"
+    secondaries = Secondaries(Publisher(configure(CONFIGURATION + entry)))
+    async with AsyncExitStack() as stack:
+        stack.callback(transport.close)
+        await secondaries.start(stack)
+        assert not secondaries.states()[0].refuses
+        await until(lambda: secondaries.states()[0].refuses, "a secondary that refuses")
+        secondaries.note_transfer(Report("axfr", "ok", OURS, 7), bytes([127, 0, 0, 1]))
+        await until(lambda: not secondaries.states()[0].refuses, "one that took a zone")
+
+
+async def test_hosts_are_fetched_from_here_once_another_server_is_dead() -> None:
+    entry = "transfers: {secondaries: [{address: 127.0.0.1, port: 1}]}\n"
+    publisher, renewed = Publisher(configure(CONFIGURATION + entry)), []
+    secondaries = Secondaries(publisher, lambda *pair: bool(renewed.append(pair)))
+    async with AsyncExitStack() as stack:
+        await secondaries.start(stack)
+        secondaries.take_over()
+    assert renewed == [(OURS, publisher.table.snapshot.zones[OURS].contents.soa.serial)]

@@ -1,0 +1,186 @@
+"""Transfers over TCP: slow readers get all of them, and nobody else waits."""
+
+import asyncio
+import logging
+import time
+
+import dns.edns
+import dns.message
+import dns.rcode
+import pytest
+from support.stages.secondaries import FLEET, RING, signed, transferable
+from support.stages.tcp import Stage, big_snapshot, framed, is_cut, message, opened, serving
+from support.waiting import until
+from support.wire.queries import make_query
+from support.worlds.tables import TCP4, expected
+
+from rrdns.features.secondaries import tcp_transfers as transfers_module
+from rrdns.features.secondaries.contents import records, zone_at
+from rrdns.model.names import from_text
+from rrdns.model.settings import Limits
+from rrdns.server import tcp as tcp_module
+from rrdns.transfer.tsig import Chain
+
+TEXTS = 25_000
+BIG = transferable(big_snapshot(TEXTS))
+
+
+async def received(reader: asyncio.StreamReader, query: dns.message.Message) -> bool:
+    """Read a signed transfer of BIG; tell whether every record came and nothing else."""
+    zone = zone_at(BIG, from_text("example.com."))
+    assert zone is not None
+    left = 2 + sum(len(rrset.rdatas) for _, rrset in records(BIG, zone))
+    chain = Chain(FLEET, query.mac or b"")
+    while left > 0:
+        reply = chain.verify(await message(reader), int(time.time()))
+        assert reply is not None
+        left -= int.from_bytes(reply[6:8], "big")
+    return not left
+
+
+async def begun(
+    stage: Stage, query: dns.message.Message, receive_octets: int = 0
+) -> asyncio.StreamReader:
+    reader, writer = await stage.connect(receive_octets=receive_octets)
+    writer.write(framed(query.to_wire()))
+    return reader
+
+
+async def test_a_large_zone_arrives_whole_and_signed(kind: str) -> None:
+    async with serving(kind, snapshot=BIG) as stage:
+        query = signed("example.com", "AXFR")
+        reader = await begun(stage, query)
+        assert await received(reader, query)
+        assert stage.server.misses.transferred == {("axfr", "ok"): 1}
+
+
+async def test_answers_do_not_wait_for_transfers(kind: str) -> None:
+    async with serving(kind, snapshot=BIG) as stage:
+        query = signed("example.com", "AXFR")
+        readers = [await begun(stage, query, receive_octets=4096) for _ in range(20)]
+        reader, writer = await stage.connect()
+        packet = make_query("mx1.example.com.")
+        for _ in range(100):
+            writer.write(framed(packet))
+            assert len(await message(reader)) == len(expected(packet, BIG, TCP4) or b"")
+        assert not stage.server.misses.transferred
+        # They all go on, side by side.
+        assert [await message(each) for each in readers]
+
+
+async def test_a_connection_may_ask_for_several_zones_and_for_other_things(kind: str) -> None:
+    async with serving(kind, snapshot=transferable(big_snapshot(1000), None)) as stage:
+        reader, writer = await stage.connect()
+        transfers = [dns.message.make_query("example.com", "AXFR") for _ in range(3)]
+        other = dns.message.make_query("mx1.example.com", "A")
+        writer.write(framed(*(each.to_wire() for each in (*transfers, other))))
+        writer.write_eof()
+        soas = dict.fromkeys((each.id for each in transfers), 0)
+        others = 0
+        while frame := await reader.read(2):
+            octets = int.from_bytes(frame + await reader.readexactly(2 - len(frame)), "big")
+            reply = dns.message.from_wire(await reader.readexactly(octets), one_rr_per_rrset=True)
+            if reply.id == other.id:
+                others += 1
+            else:
+                soas[reply.id] += sum(record.rdtype == 6 for record in reply.answer)
+        assert list(soas.values()) == [2, 2, 2]
+        assert others == 1
+
+
+async def test_what_follows_a_request_that_is_far_too_long_is_answered(kind: str) -> None:
+    # The first 4096 octets are a whole request, and more are not looked at.
+    padding = dns.edns.GenericOption("65001", bytes(4052))
+    request = dns.message.make_query("example.com", "AXFR", use_edns=0, options=[padding])
+    wire = request.to_wire(max_size=65535)
+    assert len(wire) == 4096
+    other = dns.message.make_query("mx1.example.com", "A")
+    async with serving(kind, snapshot=transferable(big_snapshot(1), None)) as stage:
+        reader, writer = await stage.connect()
+        writer.write(framed(wire + b"\xff" * 30_000, other.to_wire()))
+        idents = []
+        while other.id not in idents:
+            idents.append(int.from_bytes((await message(reader))[:2], "big"))
+        assert set(idents) == {request.id, other.id}
+        assert stage.server.misses.transferred == {("axfr", "ok"): 1}
+
+
+async def test_a_snapshot_stays_as_it_was_when_the_transfer_began() -> None:
+    async with serving(snapshot=BIG) as stage:
+        query = signed("example.com", "AXFR")
+        reader = await begun(stage, query, receive_octets=4096)
+        await until(lambda: stage.server.transfers._open, "the transfer to begin")
+        stage.server.misses.snapshot = transferable(big_snapshot(1))
+        assert await received(reader, query)
+
+
+async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
+    kind: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(tcp_module, "_SWEEP_SECONDS", 0.05)
+    limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.6)
+    async with serving(kind, limits=limits, snapshot=BIG) as stage:
+        slow = signed("example.com", "AXFR")
+        reader = await begun(stage, slow, receive_octets=4096)
+        _, writer = await stage.connect(receive_octets=4096)
+        writer.transport.pause_reading()  # type: ignore[attr-defined]
+        writer.write(framed(signed("example.com", "AXFR").to_wire()))
+        await opened(stage, 2)
+        while stage.server.connections == 2:
+            await reader.readexactly(2000)
+            await asyncio.sleep(0.05)
+        assert stage.server.dropped == {"tcp_idle": 1}
+        await until(lambda: stage.server.misses.transferred, "the end of the transfer")
+        assert stage.server.misses.transferred == {("axfr", "cut"): 1}
+        assert await reader.readexactly(100_000)
+    assert "event=transfer_refused client=127.0.0.1 zone=example.com. kind=axfr" in caplog.text
+
+
+async def test_too_many_transfers_of_one_client_must_wait(
+    kind: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(transfers_module, "MOST_OF_A_CLIENT", 2)
+    async with serving(kind, snapshot=BIG) as stage:
+        query = signed("example.com", "AXFR")
+        for _ in range(2):
+            await begun(stage, query, receive_octets=4096)
+        await until(lambda: len(stage.server.transfers._open) == 2, "two transfers")
+        reader = await begun(stage, query)
+        reply = dns.message.from_wire(await message(reader), keyring=RING, request_mac=query.mac)
+        assert reply.rcode() == dns.rcode.SERVFAIL
+    # Whoever is gone is forgotten.
+    assert not stage.server.transfers._clients
+
+
+async def test_a_fault_of_ours_ends_one_transfer(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    async with serving(snapshot=BIG) as stage:
+        reader, _ = await stage.connect()
+        (connection,) = await opened(stage, 1)
+
+        def broken() -> object:
+            yield b"first"
+            raise RuntimeError("ours")
+
+        stage.server.transfers.begin(connection._transport, b"", broken())
+        assert await message(reader) == b"first"
+        assert await is_cut(reader)
+    assert "event=transfer_failed" in caplog.text
+
+
+async def test_refusals_are_told_but_not_each_of_a_flood(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.WARNING)
+    async with serving(snapshot=BIG) as stage:
+        reader, writer = await stage.connect()
+        for _ in range(30):
+            writer.write(framed(dns.message.make_query("example.com", "AXFR").to_wire()))
+            assert (await message(reader))[3] & 15 == dns.rcode.REFUSED
+        assert stage.server.misses.transferred == {("axfr", "refused"): 30}
+        lines = [line for line in caplog.messages if "event=transfer_refused" in line]
+        assert len(lines) == 10
+        assert "no entry of transfers.secondaries has this address with this key" in lines[0]
+        stage.server.misses._refusals._began_at = 0.0
+        writer.write(framed(dns.message.make_query("example.com", "AXFR").to_wire()))
+        await message(reader)
+    assert "event=transfers_refused more=20" in caplog.messages
