@@ -6,8 +6,6 @@ from typing import NamedTuple
 from rrdns.config.importzone import ImportedZone, joined
 from rrdns.config.resolve import Inputs, resolve
 from rrdns.config.shape import check
-from rrdns.dns.rdata import parse_rdata, rdata_text
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.errors import Severity
 from rrdns.model.names import Name, to_text
@@ -15,6 +13,8 @@ from rrdns.model.rrtypes import SOA, type_text
 from rrdns.model.settings import Config
 from rrdns.model.targets import Family
 from rrdns.model.zones import Contents, RRset
+from rrdns.zonefile.rdata import parse_rdata, rdata_text
+from rrdns.zonefile.records_file import parse_zone_file
 
 _FILE = "rrdns.yaml"
 # What a configuration needs and zones without mail hosts do not bring.

@@ -13,8 +13,6 @@ from rrdns.cli.options import DomainName
 from rrdns.config.hostnames import prefix
 from rrdns.config.importhosts import chosen_hosts, unchecked_hosts
 from rrdns.config.importzone import ImportedZone, configuration
-from rrdns.dns.rdata import rdata_text
-from rrdns.dns.zonefile import FileRRset, ZoneText
 from rrdns.features.whole_zones.file_names import named_after
 from rrdns.features.whole_zones.files import read_zone_file
 from rrdns.features.whole_zones.owner_records import soa_of
@@ -24,6 +22,8 @@ from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name, Prefix, is_below, labels, to_text
 from rrdns.model.rrtypes import NS, SOA, TYPE_NUMBERS
 from rrdns.model.zones import RRset
+from rrdns.zonefile.rdata import rdata_text
+from rrdns.zonefile.reader import FileRRset, ZoneText
 
 EXIT_DIFFERENT = 1
 # SIG and NXT (RFC 2535) are what RRSIG and NSEC were once; 65534 is what BIND notes about signing.

@@ -6,7 +6,6 @@ from typing import Any
 from rrdns.dns.lookup import Kind, Outcome, lookup
 from rrdns.dns.message import Record
 from rrdns.dns.places import find_place
-from rrdns.dns.rdata import rdata_text
 from rrdns.dns.responder import RCODE_BY_QTYPE
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Choice, Policy, Selection
@@ -14,6 +13,7 @@ from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import RCODE_MNEMONICS, type_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Family
+from rrdns.zonefile.rdata import rdata_text
 
 _POLICIES_WITH_WEIGHTS = (Policy.WEIGHTED, Policy.PROPORTIONAL)
 

@@ -12,8 +12,6 @@ from rrdns.config.lists.shrinking import Held, LastList, why_held_back
 from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
 from rrdns.config.shape import Checked, check
 from rrdns.config.sources import SourceFile
-from rrdns.dns.rdata import parse_rdata
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.features.dnssec import signed_zone_list as memory
 from rrdns.features.domain_sources.kinds import Item
 from rrdns.features.whole_zones.files import Known, ZoneFiles
@@ -23,6 +21,8 @@ from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
 from rrdns.sources.reading import Reader, Stamp, read_file
+from rrdns.zonefile.rdata import parse_rdata
+from rrdns.zonefile.records_file import parse_zone_file
 
 # Returns the last good list of a source by its name, for a state directory; None: there is none.
 Recall: TypeAlias = Callable[[str | None, str], LastList | None]

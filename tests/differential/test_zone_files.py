@@ -12,12 +12,12 @@ from support.zones.shapes import MAKERS
 
 from rrdns.config.document import Document
 from rrdns.config.report import Report
-from rrdns.dns.zonefile import read_zone
 from rrdns.features.whole_zones.files import read_whole_file
 from rrdns.features.whole_zones.owner_records import OF_SIGNING, read_records
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.names import Name, from_text, is_below, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, NS, SOA, type_text
+from rrdns.zonefile.reader import read_zone
 
 # Public test files of other projects, which are no part of this one: they may stand beside it.
 PUBLIC = Path(__file__).parents[3] / "shared" / "zonefiles"

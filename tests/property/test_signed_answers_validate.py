@@ -14,13 +14,13 @@ from support.worlds.signing import NOW, signed
 from support.worlds.snapshots import contents, host, snapshot
 
 from rrdns.dns.options import Asker, Transport
-from rrdns.dns.rdata import rdata_text
 from rrdns.dns.responder import respond
 from rrdns.model.names import Name, from_text, suffix_offsets, to_text
 from rrdns.model.rrtypes import DNSKEY, REFUSED, type_number
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, RRset
 from rrdns.table.compiler import compile_table
+from rrdns.zonefile.rdata import rdata_text
 
 TCP = 2
 LABELS = ("a", "b", "c", "B-", "*", "mx")

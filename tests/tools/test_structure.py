@@ -36,7 +36,7 @@ OWNERS = {
     ),
     "cryptography": ("smtp.certificates", "features.dane.matching", "dnssec"),
     "click": ("cli", "demo"),
-    "dns": ("dns.anyrdata", "survey"),
+    "dns": ("zonefile.any_rdata", "survey"),
     "dnslib": ("dns.message",),
     "grpc": ("features.cluster.etcd",),
     "h11": ("web.connections",),

@@ -4,13 +4,13 @@ import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import combinations
 
-from rrdns.dns.rdata import rdata_text
 from rrdns.features.audit.codes import RANKS, Code, Finding, listed, names, shown
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.policies import judge_policies
 from rrdns.model.names import ROOT, Name, labels
 from rrdns.model.rrtypes import DS
+from rrdns.zonefile.rdata import rdata_text
 
 _DIGESTS: Mapping[int, Callable[[bytes], bytes]] = {
     1: lambda data: hashlib.sha1(data, usedforsecurity=False).digest(),

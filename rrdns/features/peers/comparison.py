@@ -14,7 +14,6 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from rrdns.dns.options import Asker, Transport
-from rrdns.dns.rdata import rdata_text
 from rrdns.dns.responder import respond
 from rrdns.features.dnssec.keys import tag_of
 from rrdns.features.peers.model import Kind
@@ -39,6 +38,7 @@ from rrdns.model.zones import Contents
 from rrdns.survey.direct import ask_server
 from rrdns.survey.exchange import encoded, what_fails
 from rrdns.survey.replies import Reply, read_reply, records
+from rrdns.zonefile.rdata import rdata_text
 
 # What was answered, in words.
 Said = frozenset[str]

@@ -1,7 +1,7 @@
 """Zone files with common records only: from their text to the octets of whole zones in one go.
 
 A hundred thousand files are read so in seconds. The compiled `_plainzones` knows what most panels
-and servers write. It leaves every other file to `rrdns.dns.zonefile` and `wholezones`, and each one
+and servers write. It leaves every other file to `rrdns.zonefile.reader` and `wholezones`, and each one
 with anything to tell. They say what is right: whatever is read here is the same, octet for octet.
 Where `_plainzones` is not built, they read all files.
 """
@@ -43,7 +43,7 @@ def pack_plain(
     return None
 
 
-# Comments of exports that may be addresses, about which `rrdns.dns.exports` has to tell.
+# Comments of exports that may be addresses, about which `rrdns.zonefile.exports` has to tell.
 _IN_COMMENTS = (b" IN ALIAS ", b" IN URL")
 
 _pack_plain = pack_plain

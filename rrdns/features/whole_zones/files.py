@@ -20,7 +20,7 @@ from rrdns.model.names import Name
 from rrdns.sources.reading import Reader, Stamp, listing
 
 if TYPE_CHECKING:
-    from rrdns.dns.zonefile import Include, ZoneText
+    from rrdns.zonefile.reader import Include, ZoneText
 
 # The number of small files that are read ahead.
 _AT_ONCE = 200
@@ -30,7 +30,7 @@ _SETTLED_NS = 1_000_000_000
 
 def read_zone_file(path: Path, origin: Name | None) -> "ZoneText":
     """Read a zone file; raises UnreadableError if it cannot be read at all."""
-    from rrdns.dns.zonefile import read_zone
+    from rrdns.zonefile.reader import read_zone
 
     try:
         include = _include_below(path.parent, _octets)
@@ -259,7 +259,7 @@ def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
 
     `read` returns the octets of a file, or raises ValueError in an operator's words.
     """
-    from rrdns.dns.zonefile import read_zone
+    from rrdns.zonefile.reader import read_zone
 
     path = Path(shown)
     try:

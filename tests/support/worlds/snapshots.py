@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.model.hosts import Choice, Host, Member, Selection
 from rrdns.model.names import Name, from_text
 from rrdns.model.snapshot import HostAnswer, Snapshot
 from rrdns.model.targets import Family, Health, ProbeSettings, Target
 from rrdns.model.zones import Contents, Profile, RRset, Soa, Zone
+from rrdns.zonefile.records_file import parse_zone_file
 
 
 def soa(ttl_seconds: int = 3600, minimum_seconds: int = 60, *, in_zone: bool = True) -> Soa:

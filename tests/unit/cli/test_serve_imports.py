@@ -26,7 +26,7 @@ LATE = {
     "prometheus_client",
     "rich",
     "rrdns.features.audit.report",
-    "rrdns.dns.zonefile",
+    "rrdns.zonefile.reader",
     "rrdns.model.spf",
     "rrdns.server.udp",
     "rrdns.features.domain_sources.sql",

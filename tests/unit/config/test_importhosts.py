@@ -4,10 +4,10 @@ import pytest
 
 from rrdns.config.importhosts import chosen_hosts, mail_hosts, unchecked_hosts
 from rrdns.config.importzone import ImportedZone
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import A
 from rrdns.model.zones import RRset
+from rrdns.zonefile.records_file import parse_zone_file
 
 APEX = from_text("example.com.")
 

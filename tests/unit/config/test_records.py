@@ -8,10 +8,10 @@ from support.worlds.snapshots import host
 
 from rrdns.config.records import RecordReader, Rrsets
 from rrdns.config.shape import check
-from rrdns.dns.rdata import parse_rdata
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, NS, TXT, A
 from rrdns.model.zones import RRset
+from rrdns.zonefile.rdata import parse_rdata
 
 APEX = from_text("example.com.")
 DNAME = 39

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from rrdns.config.resolve import Inputs, referenced_files, resolve
 from rrdns.config.shape import check
 from rrdns.config.sources import SourceFile
-from rrdns.dns.rdata import parse_rdata
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.model.texts import in_utf_8
+from rrdns.zonefile.rdata import parse_rdata
+from rrdns.zonefile.records_file import parse_zone_file
 
 CONFIGURATIONS = sorted(Path(__file__).parents[3].glob("config/*.yaml")) + sorted(
     Path(__file__).parents[2].glob("config/good/*.yaml")

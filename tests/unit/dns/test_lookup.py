@@ -5,10 +5,10 @@ from support.worlds.snapshots import contents, host, snapshot, soa
 
 from rrdns.dns.lookup import Kind, Outcome, lookup
 from rrdns.dns.places import find_place
-from rrdns.dns.rdata import rdata_text
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import AAAA, A, type_number, type_text
 from rrdns.model.snapshot import Snapshot
+from rrdns.zonefile.rdata import rdata_text
 
 ZONE = """
 www A 192.0.2.80

@@ -2,8 +2,6 @@ from dataclasses import replace
 
 from rrdns.config.resolve import Inputs, resolve
 from rrdns.config.shape import check
-from rrdns.dns.rdata import parse_rdata
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.features.audit.expected import (
     Exchange,
     exchanges_of,
@@ -15,6 +13,8 @@ from rrdns.model.names import ROOT, from_text
 from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config
 from rrdns.model.zones import Contents, RRset, Whole, Zone
+from rrdns.zonefile.rdata import parse_rdata
+from rrdns.zonefile.records_file import parse_zone_file
 
 TEXT = """\
 nodes: {server1: {primary: 192.0.2.11}}

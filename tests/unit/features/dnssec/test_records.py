@@ -2,12 +2,12 @@
 
 from support.worlds.signing import make_key
 
-from rrdns.dns.rdata import rdata_text
 from rrdns.features.dnssec.key_import import read_key
 from rrdns.features.dnssec.keys import Timing
 from rrdns.features.dnssec.records import SHA384, ds_rdata, ds_rrset, key_rrsets
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CDNSKEY, CDS, DNSKEY, DS
+from rrdns.zonefile.rdata import rdata_text
 
 ZONE = from_text("example.com.")
 # RFC 6605, section 6.1.

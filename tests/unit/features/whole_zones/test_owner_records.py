@@ -2,9 +2,9 @@
 
 from rrdns.config.document import Document
 from rrdns.config.report import Report
-from rrdns.dns.zonefile import read_zone
 from rrdns.features.whole_zones.owner_records import read_records
 from rrdns.model.names import from_text
+from rrdns.zonefile.reader import read_zone
 
 APEX = from_text("shop.test")
 HEAD = "$ORIGIN shop.test.\n$TTL 60\n@ SOA ns root 1 2 3 4 5\n@ NS ns\n"

@@ -4,9 +4,9 @@ import dns.name
 import dns.rdata
 import pytest
 
-from rrdns.dns.plainrdata import plain_rdata
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import type_number
+from rrdns.zonefile.common_rdata import plain_rdata
 
 ORIGIN = from_text("zone.test.")
 

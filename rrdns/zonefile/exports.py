@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from rrdns.dns.rdata import name_from_text
 from rrdns.model.names import Name
 from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import AAAA, CNAME, A
+from rrdns.zonefile.rdata import name_from_text
 
 # Whoever has one of these has an address.
 LEAD_ON: Final = (A, AAAA, CNAME)

@@ -2,9 +2,9 @@
 
 import pytest
 
-from rrdns.dns.rdata import read_rdata
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import type_number
+from rrdns.zonefile.rdata import read_rdata
 
 ORIGIN = from_text("zone.test.")
 NAME = ORIGIN.hex()

@@ -4,12 +4,12 @@ Text comes in as an argument, and names in it may be internationalised (IDNA 200
 are read here. All others need `anyrdata`, which is imported with the first of them.
 """
 
-from rrdns.dns.plainrdata import plain_rdata
-from rrdns.dns.rarerdata import LOOSE, rare_rdata
 from rrdns.model import names
 from rrdns.model.names import Name
 from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import AAAA, META_TYPES, A, type_text
+from rrdns.zonefile.common_rdata import plain_rdata
+from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
 
 _MAX_OCTETS = 0xFFFF
 _ADDRESSES = {A: "IPv4", AAAA: "IPv6"}
@@ -19,7 +19,7 @@ _DOTS = pattern("(?<!\\\\)[.\u3002\uff0e\uff61]")
 def name_from_text(text: str, origin: Name | None) -> Name:
     """Return the wire form of a name as a zone file writes it; raises ValueError."""
     if not text.isascii():
-        from rrdns.dns.anyrdata import encode_label
+        from rrdns.zonefile.any_rdata import encode_label
 
         try:
             text = ".".join(encode_label(label).decode() for label in _DOTS.split(text))
@@ -56,7 +56,7 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
         plain = rare_rdata(rrtype, text.split(), lambda name: name_from_text(name, origin))
         if plain is not None:
             return plain
-    from rrdns.dns.anyrdata import read_any
+    from rrdns.zonefile.any_rdata import read_any
 
     try:
         found = read_any(rrtype, text, origin)
@@ -71,7 +71,7 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:
     """Return RDATA in presentation format, names absolute; what is none of its type in hex."""
-    from rrdns.dns.anyrdata import any_text
+    from rrdns.zonefile.any_rdata import any_text
 
     try:
         return any_text(rrtype, rdata)
@@ -80,7 +80,7 @@ def rdata_text(rrtype: int, rdata: bytes) -> str:
 
 
 def _is_whole(rrtype: int, rdata: bytes) -> bool:
-    from rrdns.dns.anyrdata import any_text
+    from rrdns.zonefile.any_rdata import any_text
 
     try:
         any_text(rrtype, rdata)

@@ -4,13 +4,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from rrdns.dns.rdata import rdata_text
-from rrdns.dns.recordsfile import parse_zone_file
-from rrdns.dns.zonefile import FileRRset, ZoneText, read_zone
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import type_text
 from rrdns.model.zones import RRset
+from rrdns.zonefile.rdata import rdata_text
+from rrdns.zonefile.reader import FileRRset, ZoneText, read_zone
+from rrdns.zonefile.records_file import parse_zone_file
 
 ORIGIN = from_text("zone.test.")
 

@@ -5,16 +5,16 @@ import sys
 
 import pytest
 
-from rrdns.dns.anyrdata import any_text, encode_label, read_any
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import type_number
+from rrdns.zonefile.any_rdata import any_text, encode_label, read_any
 
 ORIGIN = from_text("zone.test.")
 
 IMPORT = """
 import sys
 import rrdns.service.service
-from rrdns.dns.rdata import parse_rdata
+from rrdns.zonefile.rdata import parse_rdata
 parse_rdata(15, "10 mx1", b"\\4test\\0")
 print("dns" in sys.modules)
 parse_rdata(257, '0 issue "ca.test"', b"\\4test\\0")

@@ -1,8 +1,8 @@
 """A file of records for a zone of the configuration."""
 
-from rrdns.dns.recordsfile import parse_zone_file
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
+from rrdns.zonefile.records_file import parse_zone_file
 
 
 def test_all_problems_are_errors_but_remarks() -> None:

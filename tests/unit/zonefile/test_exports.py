@@ -2,9 +2,9 @@
 
 import pytest
 
-from rrdns.dns.zonefile import read_zone
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import type_text
+from rrdns.zonefile.reader import read_zone
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from rrdns.dns.zonelines import Entry, decode, entries, other_format
+from rrdns.zonefile.lines import Entry, decode, entries, other_format
 
 
 @pytest.mark.parametrize("end", ["\n", "\r\n", "\r\r\n", "\r", "\n\r"])

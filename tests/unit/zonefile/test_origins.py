@@ -1,8 +1,8 @@
 """Zone files whose complete names lack the last dot."""
 
-from rrdns.dns.rdata import rdata_text
-from rrdns.dns.zonefile import read_zone
 from rrdns.model.names import to_text
+from rrdns.zonefile.rdata import rdata_text
+from rrdns.zonefile.reader import read_zone
 
 EXPORT = """\
 shop.test IN SOA ns1 host 7 3600 600 86400 300

@@ -2,8 +2,8 @@
 
 import pytest
 
-from rrdns.dns.ttls import Ttls, seconds
 from rrdns.model.rrtypes import SOA, A
+from rrdns.zonefile.ttls import Ttls, seconds
 
 SOA_RDATA = bytes(18) + (300).to_bytes(4, "big")
 

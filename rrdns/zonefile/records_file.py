@@ -7,7 +7,7 @@ from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 
 if TYPE_CHECKING:
-    from rrdns.dns.zonefile import FileRRset
+    from rrdns.zonefile.reader import FileRRset
 
 
 def parse_zone_file(
@@ -21,7 +21,7 @@ def parse_zone_file(
     Those are errors, but for remarks. Such a file has neither `$INCLUDE` nor `$GENERATE`.
     """
     # Most configurations have no such file.
-    from rrdns.dns.zonefile import read_zone
+    from rrdns.zonefile.reader import read_zone
 
     found = read_zone(data, file, origin, default_ttl_seconds=default_ttl_seconds)
     problems = [

@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from rrdns.dns.rdata import name_from_text, parse_rdata, rdata_text, read_rdata
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import type_number
+from rrdns.zonefile.rdata import name_from_text, parse_rdata, rdata_text, read_rdata
 
 ORIGIN = from_text("zone.test.")
 

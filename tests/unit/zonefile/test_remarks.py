@@ -2,8 +2,8 @@
 
 import pytest
 
-from rrdns.dns.zoneremarks import remark
 from rrdns.model.rrtypes import type_number
+from rrdns.zonefile.remarks import remark
 
 CUT, ODD, WEB = "without quotes", "do not read", "something else"
 

@@ -8,13 +8,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import field
 from typing import Final
 
-from rrdns.dns.exports import LEAD_ON, in_comments, is_aside, is_page, meant_owner, without_zone
-from rrdns.dns.generate import generate
-from rrdns.dns.origins import NamelessError, Origin
-from rrdns.dns.rdata import in_words, name_from_text, read_rdata
-from rrdns.dns.ttls import Ttls, seconds
-from rrdns.dns.zonelines import decode, entries, first_word, other_format, without_other_comment
-from rrdns.dns.zoneremarks import remark
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity
@@ -30,6 +23,20 @@ from rrdns.model.rrtypes import (
     type_text,
 )
 from rrdns.model.zones import MAX_TTL_SECONDS, RRset
+from rrdns.zonefile.exports import (
+    LEAD_ON,
+    in_comments,
+    is_aside,
+    is_page,
+    meant_owner,
+    without_zone,
+)
+from rrdns.zonefile.generate import generate
+from rrdns.zonefile.lines import decode, entries, first_word, other_format, without_other_comment
+from rrdns.zonefile.origins import NamelessError, Origin
+from rrdns.zonefile.rdata import in_words, name_from_text, read_rdata
+from rrdns.zonefile.remarks import remark
+from rrdns.zonefile.ttls import Ttls, seconds
 
 _MAX_INCLUDES: Final = 10
 _MAX_SHOWN: Final = 60

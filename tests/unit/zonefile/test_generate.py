@@ -2,7 +2,7 @@
 
 import pytest
 
-from rrdns.dns.generate import generate
+from rrdns.zonefile.generate import generate
 
 
 @pytest.mark.parametrize(
