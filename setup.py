@@ -29,7 +29,7 @@ _FLAGS = ["-O3", "-Wno-unused-function"]
 _SOURCES = {
     "rrdns.model._domainloops": "rrdns/model/_domainloops.pyx",
     "rrdns.features.whole_zones._fast_reader": "rrdns/features/whole_zones/_fast_reader.pyx",
-    "rrdns.sources._reading": "rrdns/sources/_reading.pyx",
+    "rrdns.config.files._reading": "rrdns/config/files/_reading.pyx",
     "rrdns.executor._native": "rrdns/executor/_native.pyx",
     "rrdns.server._loop": "rrdns/server/_loop.pyx",
     "rrdns.server._tcp": "rrdns/server/_tcp.pyx",

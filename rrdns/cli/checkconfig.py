@@ -8,7 +8,9 @@ import click
 
 from rrdns.cli.configreaders import missing, read_later, unreadable
 from rrdns.cli.options import config_option
+from rrdns.config.files.loader import Loaded, load
 from rrdns.config.lists.shrinking import Held, why_held_back
+from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
 from rrdns.features.domain_sources.cli import count_domains, fetch_lists, not_asked
@@ -17,9 +19,7 @@ from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import ConfigError, Problem, Severity
 from rrdns.model.settings import Config
 from rrdns.service.acceptedstart import lost_since_accepted
-from rrdns.sources.files import Loaded, load
 from rrdns.store.lists import kept_list
-from rrdns.survey.ownaddresses import ONLY_THIS_ONE, is_this_one
 
 EXIT_INVALID = 1
 

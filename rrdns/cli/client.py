@@ -18,6 +18,7 @@ import click
 from rrdns.cli.running import control_sockets
 from rrdns.cli.systemd import runs_the_server
 from rrdns.config.document import Scalar, Tree, read_document
+from rrdns.config.files.reading import read_text
 from rrdns.model.errors import (
     ConfigError,
     ControlError,
@@ -27,7 +28,6 @@ from rrdns.model.errors import (
     UnreadableError,
 )
 from rrdns.model.settings import DEFAULT_CONTROL
-from rrdns.sources.reading import read_text
 
 STATUS_TIMEOUT_SECONDS = 10.0
 # A reload reads all domain files before it replies.

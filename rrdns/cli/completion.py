@@ -100,7 +100,7 @@ def complete_types(
 
 
 def _config(ctx: click.Context) -> Config | None:
-    from rrdns.sources.files import load
+    from rrdns.config.files.loader import load
 
     try:
         return load(ctx.obj, tolerant=True).config

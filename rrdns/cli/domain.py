@@ -8,9 +8,9 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import EXIT_REFUSED, config_option
+from rrdns.config.files.reading import read_text
 from rrdns.model.errors import RefusedError, UnreadableError
 from rrdns.model.texts import in_utf_8, printable, without_comment
-from rrdns.sources.reading import read_text
 from rrdns.web.words import age_text
 
 # The most names in one request.

@@ -36,9 +36,9 @@ def explain(path: str, name: Name, rrtype: int, offline: bool) -> None:
 
 
 def _from_file(path: str, name: Name, rrtype: int) -> list[str]:
+    from rrdns.config.files.loader import load
     from rrdns.dns.explain import explain as explain_answer
     from rrdns.selection.snapshot import make_snapshot
-    from rrdns.sources.files import load
 
     snapshot = make_snapshot(load(path, tolerant=True).config, {})
     return explain_answer(snapshot, name, rrtype).lines()

@@ -11,6 +11,7 @@ import click
 from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
 from rrdns.cli.options import config_option
+from rrdns.config.files.loader import load
 from rrdns.health.transaction import judge_transaction
 from rrdns.model.errors import RrdnsError
 from rrdns.model.targets import Check, CheckKind, Outcome, Reason, Sample, Target
@@ -18,7 +19,6 @@ from rrdns.prober.command_check import CommandRunner
 from rrdns.prober.dane import probe_hosts
 from rrdns.prober.hostname import full_host_name
 from rrdns.prober.slow_probes import Transcript, probe_agent, probe_command, probe_transaction
-from rrdns.sources.files import load
 from rrdns.web.targets import Checked, Subject, checked, read_document
 
 EXIT_FAILED = 1

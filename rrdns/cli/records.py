@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from rrdns.cli.options import CustomerName, config_option
+from rrdns.config.files.loader import load
 from rrdns.config.lists.websites import websites
 from rrdns.features.audit.cli_domains import profile_elsewhere
 from rrdns.features.audit.expected import exchanges_of, exchanges_of_hosts
@@ -15,7 +16,6 @@ from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
 from rrdns.model.zones import Profile
-from rrdns.sources.files import load
 
 PLACEHOLDER = from_text("customer.example.")
 # The TTL of the records if the configuration has no profiles.

@@ -14,7 +14,7 @@ from rrdns.cli.options import config_option
 from rrdns.process import logs
 
 if TYPE_CHECKING:
-    from rrdns.sources.files import Loaded
+    from rrdns.config.files.loader import Loaded
 
 log = logging.getLogger(__name__)
 PORT = click.IntRange(0, 65535)
@@ -58,11 +58,11 @@ def serve(path: str, strict: bool) -> None:
 
 def _load(path: str, *, strict: bool) -> "Loaded":
     """Load a configuration tolerantly, set up the log by it, and log its problems."""
+    from rrdns.config.files.loader import load
     from rrdns.features.whole_zones.service import kept_zones
     from rrdns.process.memory import uncollected
     from rrdns.service.acceptedstart import load_or_recall
     from rrdns.service.reloads import log_problems
-    from rrdns.sources.files import load
     from rrdns.store.lists import kept_list
 
     # A reload has the whole path. What it reads has to bear the same names.

@@ -1,5 +1,5 @@
 """The configuration's language: text in, Config out.
 
-Only this room imports yaml and idna. `rrdns.sources.files` reads the files and passes in
+Only this room imports yaml and idna. `rrdns.config.files.loader` reads the files and passes in
 the parsers of RDATA and zone files, which are in the room `dns`.
 """

@@ -15,10 +15,10 @@ from typing import IO, NamedTuple, NoReturn, cast
 
 import click
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import StartError
 from rrdns.process.signals import ignore_signals
 from rrdns.service.service import serve
-from rrdns.sources.files import load
 
 IPV4 = "127.0.0.1"
 IPV6 = "::1"

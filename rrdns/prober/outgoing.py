@@ -17,8 +17,8 @@ from array import array
 from contextlib import suppress
 from typing import Final
 
+from rrdns.dns.client.own_addresses import is_local
 from rrdns.health.watched import REFUSED_HERE
-from rrdns.survey.ownaddresses import is_local
 
 # struct tcp_info of linux/tcp.h, an ABI that only ever grows at its end: tcpi_state, tcpi_retrans
 # (retransmissions under way), tcpi_total_retrans (tries of one).

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 from functools import partial
 from pathlib import Path
 
+from rrdns.config.files.reading import Stamp, stamp
 from rrdns.model.settings import Config
 from rrdns.process.aside import start_aside
 from rrdns.service.lists import DomainLists
@@ -13,7 +14,6 @@ from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.sources.reading import Stamp, stamp
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.config.lists.shrinking import Counts, lost
 from rrdns.features.whole_zones.files import Known
 from rrdns.features.whole_zones.service import kept_zones
@@ -20,7 +21,6 @@ from rrdns.model.patterns import pattern
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.texts import in_utf_8
 from rrdns.service.acceptedzones import KeptFiles, with_kept_zones
-from rrdns.sources.files import Loaded, load
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import kept_list
 

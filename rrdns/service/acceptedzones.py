@@ -4,13 +4,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.reading import Reader, Stamp, stamp
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.files import Known
 from rrdns.features.whole_zones.replacing import with_last_good
 from rrdns.model.errors import RrdnsError
 from rrdns.model.texts import in_utf_8
-from rrdns.sources.files import Loaded, load
-from rrdns.sources.reading import Reader, Stamp, stamp
 from rrdns.store.accepted import Accepted, AcceptedFile
 from rrdns.store.lists import kept_list
 

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, 
 from functools import partial
 from pathlib import Path
 
+from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
 from rrdns.config.lists.listlog import change_text, digest_of, whole_text
@@ -15,7 +16,6 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
 from rrdns.process.aside import in_background
-from rrdns.sources.files import Loaded
 from rrdns.store.guard import guard
 from rrdns.store.lists import ListFiles
 

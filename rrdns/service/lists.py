@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import Lists, contested, fitted, followed
 from rrdns.config.lists.listed import note_contested, read_texts
 from rrdns.config.lists.listlog import change_text, has_many_changes, read_list, whole_text
@@ -32,7 +33,6 @@ from rrdns.process.aside import in_background
 from rrdns.service.keptlists import KeptLists
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.sources.files import Loaded
 from rrdns.store.lists import ListFiles
 
 _log = logging.getLogger("rrdns.sources")

@@ -10,6 +10,9 @@ from dataclasses import replace
 from functools import partial
 
 from rrdns.config.changes import changes
+from rrdns.config.files.loader import Loaded, Recall, load
+from rrdns.config.files.reading import Reader, Stamp, stamp
+from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.shrinking import Counts
 from rrdns.features.dnssec.changes import has_lost_its_key, key_changes
 from rrdns.features.mta_sts.config import lost_names
@@ -26,9 +29,6 @@ from rrdns.service.acceptedzones import with_kept_zones
 from rrdns.service.lists import DomainLists
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.sources.files import Loaded, Recall, load
-from rrdns.sources.reading import Reader, Stamp, stamp
-from rrdns.sources.watch import Watcher
 from rrdns.web.view import Reloaded, ReloadState
 
 _log = logging.getLogger("rrdns")

@@ -28,11 +28,11 @@ from rrdns.service.publisher import Publisher
 from rrdns.service.serialsaves import SerialSaves, Served
 from rrdns.store.saver import Saver
 from rrdns.store.serials import SerialFile, Serials
+from rrdns.table.serials import numbering as serials
+from rrdns.table.serials.configuration import above, continued, is_ahead, renumbered
+from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.profile_members import losers, maybe_moved, members
 from rrdns.table.table import Table
-from rrdns.transfer import serials
-from rrdns.transfer.configserials import above, continued, is_ahead, renumbered
-from rrdns.transfer.profilemembers import losers, maybe_moved, members
-from rrdns.transfer.serials import Numbered
 
 _QUICK_CHANGES = 32
 

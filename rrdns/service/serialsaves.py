@@ -12,9 +12,9 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.zonemap import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
 from rrdns.store.serials import SerialFile, Serials
-from rrdns.transfer import serials
-from rrdns.transfer.profilemembers import members_after
-from rrdns.transfer.serials import Numbered
+from rrdns.table.serials import numbering as serials
+from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.profile_members import members_after
 
 NOBODY: Final[Mapping[str, int]] = {}
 

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
+from rrdns.config.files.loader import Loaded
 from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.alerts.service import Alerts
 from rrdns.features.alerts.store import AlertFile
@@ -60,7 +61,6 @@ from rrdns.service.reloads import EVERYTHING, Reloads
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.sources.files import Loaded
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile

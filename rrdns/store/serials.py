@@ -17,7 +17,7 @@ from rrdns.model.names import Name, from_text, to_text
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 from rrdns.store.jsonfiles import as_text, restored
-from rrdns.transfer.serials import Numbered
+from rrdns.table.serials.numbering import Numbered
 
 # The log may be as long as the file, or this long.
 _SHORT_OCTETS = 1 << 16

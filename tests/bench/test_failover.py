@@ -12,8 +12,8 @@ from bench.failover.contestants import CONTESTANTS, Contestant
 from bench.failover.events import Kind, addresses
 from bench.failover.run import read, section, shown
 from bench.failover.watching import Asker, Plan, Seen, watch
+from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
-from rrdns.sources.files import load
 
 
 class Node:

@@ -12,10 +12,10 @@ from support.servers.serving import nodes_at, serving, start_node
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
 from rrdns.model.names import to_text
 from rrdns.model.targets import Family
-from rrdns.sources.files import load
 
 SHIPPED = Path(__file__).parents[2] / "config/rrdns.yaml"
 HOSTS = ("mx1", "mx2", "mx3", "mx4")

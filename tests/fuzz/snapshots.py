@@ -5,11 +5,11 @@ from pathlib import Path
 from golden.case import DIRECTORY
 from support.worlds.signing import sealed, signed
 
+from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 
 
 def golden_snapshots(path: Path = DIRECTORY / "golden.yaml") -> list[Snapshot]:

@@ -11,6 +11,7 @@ from golden.case import DIRECTORY
 from support.stages.executors import BUILT
 
 from fuzz.inputs import NOW
+from rrdns.config.files.loader import load
 from rrdns.dns.options import Asker, Transport, cookie_time
 from rrdns.dns.query import limit_octets, scan
 from rrdns.dns.responder import respond
@@ -22,7 +23,6 @@ from rrdns.model.settings import Limits
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.server.tcp import TcpServer, _Connection
-from rrdns.sources.files import load
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import SLOTS
 

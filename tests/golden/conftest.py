@@ -3,11 +3,11 @@
 import pytest
 
 from golden.case import DIRECTORY
+from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 
 
 @pytest.fixture(scope="session")

@@ -21,6 +21,7 @@ from support.worlds.strategies import (
     queries,
 )
 
+from rrdns.config.files.loader import load
 from rrdns.dns.lookup import Kind, lookup
 from rrdns.dns.options import Asker, Transport, cookie_time
 from rrdns.dns.query import limit_octets, scan
@@ -42,7 +43,6 @@ from rrdns.model.rrtypes import (
 )
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 

@@ -16,9 +16,9 @@ import yaml
 from support.machines.programs import require_namespaces, require_systemd_analyze
 
 from rrdns.cli import VERBS, cli
+from rrdns.config.files.loader import load
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
-from rrdns.sources.files import load
 from rrdns.zonefile.records_file import parse_zone_file
 from tools.fences import ALL, OPERATOR, PAGES, ROOT, Fence, commands, of
 

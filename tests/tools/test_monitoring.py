@@ -14,7 +14,7 @@ from support.servers.monitoring import ALERT_CASES, DASHBOARD, DEPLOY, EXPRESSIO
 from support.wire.metrics_page import page
 from support.worlds.views import cluster
 
-from rrdns.sources.files import load
+from rrdns.config.files.loader import load
 from rrdns.web.metrics import FAMILIES
 from tools import alerts
 

@@ -53,7 +53,7 @@ OWNERS = {
         "features.domain_sources.sql_connection",
         "features.domain_sources.sql_notifications",
     ),
-    "watchfiles": ("sources.watch",),
+    "watchfiles": ("config.files.watch",),
     "yaml": ("config",),
 }
 

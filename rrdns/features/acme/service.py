@@ -9,6 +9,8 @@ from collections.abc import Callable, Collection
 from contextlib import AsyncExitStack
 from functools import partial
 
+from rrdns.dns.client.exchange import exchange_over_tcp
+from rrdns.dns.tsig import Chain
 from rrdns.features.acme import updates as acme
 from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.replacing import with_zones
@@ -20,8 +22,6 @@ from rrdns.model.zonemap import own_zones
 from rrdns.process.tasks import Tasks
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.survey.exchange import exchange_over_tcp
-from rrdns.transfer.tsig import Chain
 
 _log = logging.getLogger("rrdns")
 

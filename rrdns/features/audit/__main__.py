@@ -13,11 +13,11 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 
+from rrdns.dns.client.resolver import CannotAskError
 from rrdns.features.audit.codes import Finding
 from rrdns.features.audit.report import entry
 from rrdns.features.audit.survey import Subject, survey
 from rrdns.model.names import Name
-from rrdns.survey.asker import CannotAskError
 
 _NICENESS = 10
 # Each write wakes the server, which then has less time for answers.

@@ -14,6 +14,7 @@ import click
 
 from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option
 from rrdns.config.document import Scalar
+from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
 from rrdns.features.audit.cli_domains import accepted, expected_by_domain, tell
 from rrdns.features.audit.expected import Expected
@@ -21,7 +22,6 @@ from rrdns.features.audit.report import Document, allowed, entry, summary, worst
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Endpoint
-from rrdns.sources.files import load
 
 EXIT_FINDINGS = 1
 EXIT_NOT_ASKED = 2
@@ -106,8 +106,8 @@ def audit(
     Examples: rrdns audit customer.test
               rrdns audit --file customers.txt --csv > findings.csv
     """
+    from rrdns.dns.client.resolver import CannotAskError, system_resolvers
     from rrdns.features.audit.survey import Subject, Terms, survey
-    from rrdns.survey.asker import CannotAskError, system_resolvers
 
     with _beginning():
         config = load(path, tolerant=True).config

@@ -6,9 +6,9 @@ import re
 import socket
 from typing import TYPE_CHECKING
 
+from rrdns.dns.client.resolver import Asker
 from rrdns.features.audit.observed import StsPolicy
 from rrdns.model.names import Name, from_text, to_text
-from rrdns.survey.asker import Asker
 
 if TYPE_CHECKING:
     import aiohttp

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable
 
+from rrdns.dns.client.replies import Reply, records
+from rrdns.dns.client.resolver import Asker, Shared
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.mta_sts_lookup import Policies
 from rrdns.features.audit.observed import Observed, Outcome
@@ -19,8 +21,6 @@ from rrdns.model.rrtypes import (
     SERVFAIL,
     A,
 )
-from rrdns.survey.asker import Asker, Shared
-from rrdns.survey.replies import Reply, records
 
 # Resolvers cap TTLs at a day, and count down from there while they have the records: what comes
 # with more than this may have a TTL of more than a day.

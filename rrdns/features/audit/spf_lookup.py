@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from rrdns.dns.client.resolver import Asker, Shared
 from rrdns.features.audit.codes import shown
 from rrdns.features.audit.observed import SpfRecord
 from rrdns.model.names import Name
@@ -14,7 +15,6 @@ from rrdns.model.spf import (
     read_spf,
     spf_records,
 )
-from rrdns.survey.asker import Asker, Shared
 
 
 class SpfReader:

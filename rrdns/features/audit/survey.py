@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
+from rrdns.dns.client.resolver import Asker
 from rrdns.features.audit.codes import Code, Finding
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.findings import judge
@@ -12,7 +13,6 @@ from rrdns.features.audit.report import confirmed
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
-from rrdns.survey.asker import Asker
 
 SECOND_LOOK_SECONDS = 60.0
 

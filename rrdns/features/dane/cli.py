@@ -11,6 +11,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import config_option
+from rrdns.config.files.loader import load
 from rrdns.features.dane.matching import fitting
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Host, Member, tlsa_text
@@ -18,7 +19,6 @@ from rrdns.model.names import to_text
 from rrdns.model.targets import Check, ProbeResult
 from rrdns.prober.hostname import full_host_name
 from rrdns.prober.probe import probe
-from rrdns.sources.files import load
 
 EXIT_MISMATCH = 1
 

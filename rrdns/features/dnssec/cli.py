@@ -12,6 +12,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import DomainName, config_option
+from rrdns.config.files.loader import load
 from rrdns.features.dnssec.algorithms import ALGORITHMS
 from rrdns.features.dnssec.export import have_no_zsk, state_text, steps
 from rrdns.features.dnssec.key_directory import KeyDirectory
@@ -24,7 +25,6 @@ from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config
-from rrdns.sources.files import load
 
 
 class HolderName(DomainName):

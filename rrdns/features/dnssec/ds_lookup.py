@@ -1,10 +1,10 @@
 """The DS records of a zone at its parent, as a resolver sees them."""
 
+from rrdns.dns.client.replies import records
+from rrdns.dns.client.resolver import Asker, CannotAskError
 from rrdns.features.dnssec.rollover import Parent
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import DS, NOERROR, NXDOMAIN, RCODE_MNEMONICS, RRSIG, SOA
-from rrdns.survey.asker import Asker, CannotAskError
-from rrdns.survey.replies import records
 
 # In the RDATA of an RRSIG: the type that it covers, and that RRset's original TTL.
 _COVERED, _TTL = slice(0, 2), slice(4, 8)

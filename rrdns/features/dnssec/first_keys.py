@@ -11,6 +11,7 @@ from collections import ChainMap
 from collections.abc import Collection, Iterable, Mapping, Set
 from contextlib import suppress
 
+from rrdns.dns.client.resolver import Asker, CannotAskError
 from rrdns.features.dnssec.algorithms import ALGORITHMS
 from rrdns.features.dnssec.ds_lookup import ask_parent
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
@@ -23,7 +24,6 @@ from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.exampleaddresses import is_example
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config, Endpoint
-from rrdns.survey.asker import Asker, CannotAskError
 
 _log = logging.getLogger("rrdns")
 

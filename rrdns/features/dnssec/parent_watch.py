@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 
+from rrdns.dns.client.resolver import Asker, CannotAskError
 from rrdns.features.dnssec.ds_lookup import ask_parent
 from rrdns.features.dnssec.rollover import (
     PROPAGATION_SECONDS,
@@ -29,7 +30,6 @@ from rrdns.features.dnssec.zones import Holder
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.survey.asker import Asker, CannotAskError
 
 _log = logging.getLogger("rrdns")
 

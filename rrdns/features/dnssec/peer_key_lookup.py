@@ -9,13 +9,13 @@ import ipaddress
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from rrdns.dns.client.exchange import encoded, exchange
+from rrdns.dns.client.own_addresses import is_local
+from rrdns.dns.client.replies import read_reply, records
 from rrdns.model.exampleaddresses import is_example
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.rrtypes import AAAA, DNSKEY, NOERROR, NOTAUTH, NS, REFUSED, SOA, A
 from rrdns.model.settings import Config, Endpoint
-from rrdns.survey.exchange import encoded, exchange
-from rrdns.survey.ownaddresses import is_local
-from rrdns.survey.replies import read_reply, records
 
 _PORT = 53
 _TRY_SECONDS = 0.4

@@ -4,6 +4,7 @@ import asyncio
 from collections import Counter
 from typing import NamedTuple
 
+from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import merged
 from rrdns.config.lists.listed import read_texts
 from rrdns.config.lists.taken import taken_by
@@ -12,7 +13,6 @@ from rrdns.features.domain_sources.fetcher import FetchError, Kind, fetcher_for
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
-from rrdns.sources.files import Loaded
 
 
 class FetchedList(NamedTuple):

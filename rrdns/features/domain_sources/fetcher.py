@@ -12,13 +12,13 @@ from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from typing import ClassVar, Protocol, TypeAlias, TypeVar
 
+from rrdns.config.files.reading import read_text
 from rrdns.config.lists.domains import parse_domain_file
 from rrdns.config.lists.filekind import what_else
 from rrdns.features.domain_sources.config import Origin
 from rrdns.model.sources import Source
 from rrdns.model.texts import printable
 from rrdns.process.aside import in_background
-from rrdns.sources.reading import read_text
 
 T = TypeVar("T")
 

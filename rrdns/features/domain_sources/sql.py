@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
 from rrdns.config import fields, urls
+from rrdns.config.files.reading import stamp
 from rrdns.config.lists.domains import written_lines
 from rrdns.features.domain_sources import sql_notifications as sqllisten
 from rrdns.features.domain_sources.config import Here
@@ -30,7 +31,6 @@ from rrdns.features.domain_sources.sql_connection import (
     read_address,
 )
 from rrdns.process.aside import aside
-from rrdns.sources.reading import stamp
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection

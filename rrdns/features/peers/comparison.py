@@ -13,6 +13,9 @@ from datetime import date
 from itertools import chain
 from typing import Final, NamedTuple
 
+from rrdns.dns.client.direct import ask_server
+from rrdns.dns.client.exchange import encoded, what_fails
+from rrdns.dns.client.replies import Reply, read_reply, records
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
 from rrdns.features.dnssec.keys import tag_of
@@ -35,9 +38,6 @@ from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zonemap import own_zones, packed_zones
 from rrdns.model.zones import Contents
-from rrdns.survey.direct import ask_server
-from rrdns.survey.exchange import encoded, what_fails
-from rrdns.survey.replies import Reply, read_reply, records
 from rrdns.zonefile.rdata import rdata_text
 
 # What was answered, in words.

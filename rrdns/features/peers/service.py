@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 
+from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     Question,
@@ -28,7 +29,6 @@ from rrdns.selection.overrides import Done
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
-from rrdns.survey.ownaddresses import ONLY_THIS_ONE, is_this_one
 from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")

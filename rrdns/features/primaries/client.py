@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable, MutableMapping, Sequence
 from functools import partial
 from typing import TypeVar
 
+from rrdns.dns.tsig import Chain
 from rrdns.features.primaries.model import Primary, PrimarySettings
 from rrdns.features.primaries.queries import request
 from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
@@ -16,7 +17,6 @@ from rrdns.features.primaries.versions import Version
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AXFR, IXFR, NOTAUTH
-from rrdns.transfer.tsig import Chain
 
 T = TypeVar("T")
 

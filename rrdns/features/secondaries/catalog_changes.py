@@ -19,7 +19,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zonemap import other_names, packed_zones
 from rrdns.model.zones import Contents, Profile
-from rrdns.transfer.serials import changed, floor_of
+from rrdns.table.serials.numbering import changed, floor_of
 
 # Of names that are gone, the serials of this many are known one by one.
 MOST_GONE = 20_000

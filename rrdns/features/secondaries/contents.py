@@ -15,7 +15,7 @@ from rrdns.model.rrtypes import AAAA, NS, SOA, A
 from rrdns.model.serials import at_time, is_newer
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
-from rrdns.transfer.serials import floor_of
+from rrdns.table.serials.numbering import floor_of
 
 Owned = tuple[Prefix, RRset]
 

@@ -15,6 +15,7 @@ from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import replace
 
+from rrdns.dns.tsig import Chain
 from rrdns.features.secondaries.model import Notified, TsigKey
 from rrdns.features.secondaries.notify import held, judged, notify, question, reply_to
 from rrdns.features.secondaries.notify_state import OpenZone, Stage, Width, socket_to
@@ -23,7 +24,6 @@ from rrdns.model.rrtypes import SERVFAIL
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Endpoint
 from rrdns.model.zones import RRset
-from rrdns.transfer.tsig import Chain
 
 _log = logging.getLogger("rrdns.server")
 

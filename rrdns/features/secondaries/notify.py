@@ -3,11 +3,11 @@
 import struct
 
 from rrdns.dns.query import HEADER_OCTETS, OPCODE_NOTIFY, read_name
+from rrdns.dns.tsig import Chain, fault
 from rrdns.features.secondaries.streams import TO_QUESTION, encode
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, NOERROR, RCODE_MNEMONICS, SOA
 from rrdns.model.zones import RRset
-from rrdns.transfer.tsig import Chain, fault
 
 _AA = 0x0400
 _QR = 0x80

@@ -7,11 +7,11 @@ import socket
 from collections.abc import Iterable
 from enum import Enum, auto
 
+from rrdns.dns.tsig import Chain
 from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.settings import Endpoint
 from rrdns.model.zones import RRset
-from rrdns.transfer.tsig import Chain
 
 MOST_UNDER_WAY = 100
 FEWEST_UNDER_WAY = 10

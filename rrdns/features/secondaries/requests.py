@@ -21,6 +21,7 @@ from rrdns.dns.query import (
     read_name,
 )
 from rrdns.dns.responder import respond_to, say
+from rrdns.dns.tsig import ERROR_MNEMONICS, Chain, check, refuse
 from rrdns.features.acme.updates import Update, read_update
 from rrdns.features.primaries.notify import judge, why_ignored
 from rrdns.features.secondaries import catalog, streams
@@ -43,7 +44,6 @@ from rrdns.model.rrtypes import (
 from rrdns.model.serials import is_newer
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
-from rrdns.transfer.tsig import ERROR_MNEMONICS, Chain, check, refuse
 
 _KINDS = {AXFR: "axfr", IXFR: "ixfr", SOA: "soa"}
 _SOA_NUMBERS_OCTETS = 20

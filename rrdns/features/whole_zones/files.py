@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from rrdns.config.files.reading import Reader, Stamp, listing
 from rrdns.config.resolve import Resolved
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.file_names import doubt, named_after
@@ -17,7 +18,6 @@ from rrdns.features.whole_zones.readings import Earlier, WholeFile
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
-from rrdns.sources.reading import Reader, Stamp, listing
 
 if TYPE_CHECKING:
     from rrdns.zonefile.reader import Include, ZoneText

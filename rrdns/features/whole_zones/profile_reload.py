@@ -3,11 +3,11 @@
 from contextlib import closing
 from dataclasses import replace
 
+from rrdns.config.files.loader import Loaded, Recall, load
+from rrdns.config.files.reading import Reader
 from rrdns.features.whole_zones.files import Known
 from rrdns.features.whole_zones.profile_update import with_known_zones
 from rrdns.model.settings import Config
-from rrdns.sources.files import Loaded, Recall, load
-from rrdns.sources.reading import Reader
 
 # To look at fewer files takes no time that anybody would notice.
 MANY_FILES = 1000

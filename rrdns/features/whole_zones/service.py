@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from rrdns import __version__
+from rrdns.config.files.reading import Stamp
 from rrdns.features.whole_zones.files import Known, KnownFile
 from rrdns.features.whole_zones.readings import Earlier
 from rrdns.features.whole_zones.store import MadeZone, ZoneCacheFile
@@ -22,7 +23,6 @@ from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.sources.reading import Stamp
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 

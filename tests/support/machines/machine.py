@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from rrdns.sources.files import load
+from rrdns.config.files.loader import load
 from support.machines.netns import namespace
 from support.machines.processes import Background, background
 from support.machines.programs import require_program

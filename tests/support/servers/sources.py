@@ -6,8 +6,8 @@ from typing import Any
 
 import yaml
 
+from rrdns.config.files.loader import load
 from rrdns.features.domain_sources.fetcher import fetcher_for
-from rrdns.sources.files import load
 
 REST = """\
 nodes: {server1: {primary: 192.0.2.11}}

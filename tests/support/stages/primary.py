@@ -9,10 +9,10 @@ import dns.message
 import dns.rrset
 
 from rrdns.dns.query import find_tsig
+from rrdns.dns.tsig import Chain, check
 from rrdns.features.primaries.model import Primary
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.names import from_text
-from rrdns.transfer.tsig import Chain, check
 
 KEY = TsigKey(from_text("panel"), "hmac-sha256", b"0123456789abcdef")
 

@@ -8,10 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.model.settings import Endpoint
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.service.service import Service
-from rrdns.sources.files import Loaded, load
 from support.machines.ports import free_port
 from support.smtp.peers import Handler, script
 from support.wire.accepting import accepting

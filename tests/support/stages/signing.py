@@ -4,13 +4,13 @@ import time
 from contextlib import AsyncExitStack
 from pathlib import Path
 
+from rrdns.config.files.loader import load
 from rrdns.features.dnssec.presigning_service import DomainSeals
 from rrdns.features.dnssec.service import Signing
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.statedirectory import StateDirectory
-from rrdns.sources.files import load
 
 ZONE = from_text("example.com.")
 TEXT = """\

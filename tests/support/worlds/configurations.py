@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
+from rrdns.config.files.loader import load
 from rrdns.model.settings import Config
-from rrdns.sources.files import load
 
 BASE = """\
 nodes:

@@ -5,13 +5,13 @@ from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
+from rrdns.config.files.loader import load
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health, TargetKey
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import SLOTS, Table
 

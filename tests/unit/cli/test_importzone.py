@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from support.stages.verbs import Rrdns
 
+from rrdns.config.files.loader import load
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, NS, A
-from rrdns.sources.files import load
 
 ZONE = """\
 $ORIGIN example.com.

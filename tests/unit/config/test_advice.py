@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.sources.files import load
+from rrdns.config.files.loader import load
 
 HOSTS = "{mx1: {role: primary}, mx2: {role: secondary}}"
 

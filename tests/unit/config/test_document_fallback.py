@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from rrdns.config import document
+from rrdns.config.files.loader import load
 from rrdns.model.errors import ConfigError
-from rrdns.sources.files import load
 
 ROOT = Path(__file__).parents[3]
 

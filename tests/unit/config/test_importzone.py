@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from support.worlds.configurations import load_text
 
 from rrdns.cli.importproof import differences
+from rrdns.config.files.loader import load
 from rrdns.config.importhosts import mail_hosts
 from rrdns.config.importzone import ImportedZone, configuration
 from rrdns.model.hosts import Node
@@ -16,7 +17,6 @@ from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.settings import Config
 from rrdns.model.zones import RRset
-from rrdns.sources.files import load
 from rrdns.zonefile.rdata import rdata_text
 from rrdns.zonefile.records_file import parse_zone_file
 

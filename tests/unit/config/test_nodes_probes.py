@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from support.worlds.configurations import load_text
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import ConfigError
 from rrdns.model.index import targets_of
 from rrdns.model.targets import (
@@ -18,7 +19,6 @@ from rrdns.model.targets import (
     Target,
     TransactionSettings,
 )
-from rrdns.sources.files import load
 
 # key -> what is written, the field of ProbeSettings, its value
 SETTINGS = {

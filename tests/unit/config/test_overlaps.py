@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from support.worlds.reports import make_report, said
 
+from rrdns.config.files.loader import load
 from rrdns.config.overlaps import check_overlaps
 from rrdns.model.settings import Endpoint
-from rrdns.sources.files import load
 
 V4 = Endpoint("192.0.2.1", 53)
 EVERY_V4, EVERY_V6 = Endpoint("0.0.0.0", 53), Endpoint("::", 53)

@@ -8,10 +8,10 @@ from dns.rdataclass import IN
 from dns.rdatatype import RdataType
 
 from rrdns.config.document import Scalar
+from rrdns.config.files.loader import load
 from rrdns.config.recordvalues import presentation
 from rrdns.model.names import from_text, prefix_to_text
 from rrdns.model.rrtypes import type_text
-from rrdns.sources.files import load
 
 GOOD = Path(__file__).parents[2] / "config/good"
 

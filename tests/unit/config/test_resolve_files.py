@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import RrdnsError, Severity
 from rrdns.model.names import from_text, prefix_to_text, to_text
 from rrdns.model.settings import Config
-from rrdns.sources.files import load
 
 ROOT = Path(__file__).parents[3]
 BAD = sorted((ROOT / "tests/config/bad").glob("*.yaml"))

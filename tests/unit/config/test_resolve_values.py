@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 from support.worlds.configurations import BASE, load_text
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import ConfigError, Severity, UnreadableError
 from rrdns.model.settings import Endpoint, Limits
-from rrdns.sources.files import load
 
 
 def test_defaults_of_server_and_limits(tmp_path: Path) -> None:

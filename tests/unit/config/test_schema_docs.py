@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from rrdns.config import schema, slow_checks
+from rrdns.config.files.loader import load
 from rrdns.config.models import Model
 from rrdns.config.schema import MtaStsModel
 from rrdns.features.alerts.config import AlertsModel, HookModel
@@ -15,7 +16,6 @@ from rrdns.features.domain_sources.sql import SqlQuery
 from rrdns.features.domain_sources.url import WebPage
 from rrdns.features.secondaries import schema as transferschema
 from rrdns.model.errors import Severity
-from rrdns.sources.files import load
 
 PAGE = (Path(__file__).parents[3] / "docs/configuration.md").read_text()
 SECTIONS: dict[str, type[Model]] = {

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import ConfigError, UnreadableError
-from rrdns.sources.files import load
 
 FIRST, SECOND = bytes(range(16)), bytes(range(16, 32))
 CONFIGURATION = """\

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import RrdnsError
 from rrdns.model.targets import Sample, TransactionSettings
-from rrdns.sources.files import load
 from rrdns.web.targets import checked, document, read_document
 
 IMPLICIT = TransactionSettings(is_implicit=True)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rrdns.sources.files import load
+from rrdns.config.files.loader import load
 
 TEXT = """\
 nodes: {{one: {{primary: 192.0.2.1, weight: {weight}}}, two: {{primary: 192.0.2.2}}}}

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from support.worlds.configurations import BASE, load_text
 
+from rrdns.config.files.loader import load
 from rrdns.model.names import from_text
-from rrdns.sources.files import load
 
 
 def test_a_zone_has_its_name_servers_and_their_addresses(tmp_path: Path) -> None:

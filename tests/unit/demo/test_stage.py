@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from support.machines.ports import free_port
 
+from rrdns.config.files.loader import load
 from rrdns.demo.stage import (
     ADDRESSES,
     NodeProcess,
@@ -16,7 +17,6 @@ from rrdns.demo.stage import (
     write_trust_anchor,
 )
 from rrdns.model.errors import StartError
-from rrdns.sources.files import load
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ from support.stages.domain_loops import KINDS, use_loops
 from support.stages.executors import Maker
 from support.worlds.snapshots import contents
 
+from rrdns.config.files.loader import load
 from rrdns.dns.lookup import Kind, lookup
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
@@ -20,7 +21,6 @@ from rrdns.model.settings import Config, Limits, ServerSettings
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Profile, Zone
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 

@@ -9,11 +9,11 @@ import pytest
 from support.stages.service import Stage
 from support.waiting import until
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.model.errors import ConfigError, UnreadableError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.zonemap import packed_zones
 from rrdns.service.acceptedstart import _state_directories, load_or_recall
-from rrdns.sources.files import Loaded, load
 from rrdns.store.accepted import AcceptedFile
 
 DOMAINS = "\ndomains:\n  - {file: domains.txt}\n"

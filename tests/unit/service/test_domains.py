@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.features.primaries.zones import PrimaryZones
 from rrdns.model.errors import NoListError, UnfitChangeError
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
 from rrdns.service.domains import Domains
-from rrdns.sources.files import load
 
 
 @pytest.fixture

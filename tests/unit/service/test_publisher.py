@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 from support.worlds.tables import CONFIGURATION
 
+from rrdns.config.files.loader import load
 from rrdns.model.index import Index, targets_of
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health
 from rrdns.service import publisher as module
 from rrdns.service.publisher import Inputs, Publisher
-from rrdns.sources.files import load
 from rrdns.table.table import Table
 
 

@@ -10,9 +10,9 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.service import reloads
 from rrdns.service.service import Service
-from rrdns.sources.files import Loaded, load
 
 # --- reloading --------------------------------------------------------------------------------
 

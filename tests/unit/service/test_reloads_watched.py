@@ -10,12 +10,12 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
 
+from rrdns.config.files import watch as watch_module
+from rrdns.config.files.loader import load
 from rrdns.model.domains import have_same_blocks
 from rrdns.model.names import from_text
 from rrdns.service import reloads
 from rrdns.service.service import Service
-from rrdns.sources import watch as watch_module
-from rrdns.sources.files import load
 
 NAMES = [f"customer{number}.test" for number in range(100)]
 

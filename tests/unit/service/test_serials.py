@@ -11,6 +11,7 @@ import pytest
 from support.waiting import until
 from support.worlds.tables import CONFIGURATION
 
+from rrdns.config.files.loader import load
 from rrdns.features.dnssec.key_directory import KeyFileError
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
@@ -21,7 +22,6 @@ from rrdns.model.zonemap import packed_zones
 from rrdns.service import serials as module
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.serials import ZoneSerials, resumed
-from rrdns.sources.files import load
 
 APEX, OTHER = from_text("example.com"), from_text("wild.example")
 TRANSFERS = """\

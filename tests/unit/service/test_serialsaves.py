@@ -14,8 +14,8 @@ from rrdns.model.zonemap import ZoneMap
 from rrdns.model.zones import Profile, Zone
 from rrdns.service.serialsaves import SerialSaves
 from rrdns.store.serials import SerialFile
-from rrdns.transfer.profilemembers import members
-from rrdns.transfer.serials import with_serial
+from rrdns.table.serials.numbering import with_serial
+from rrdns.table.serials.profile_members import members
 
 APEXES = [from_text(f"shop{number}.test") for number in range(4)]
 

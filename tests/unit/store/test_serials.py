@@ -9,7 +9,7 @@ import pytest
 
 from rrdns.model.names import from_text
 from rrdns.store.serials import SerialFile, Serials
-from rrdns.transfer.serials import Numbered
+from rrdns.table.serials.numbering import Numbered
 
 KEPT = Serials(
     {"example.com.": Numbered(7, "ab", "cd", floor=3, signing="gh")},

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from support.wire.queries import make_query
 from support.worlds.tables import UDP4, configure, expected
 
+from rrdns.config.files.loader import load
 from rrdns.dns.message import Encoded
 from rrdns.executor.python import PythonExecutor
 from rrdns.model.index import targets_of
@@ -17,7 +18,6 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 from rrdns.table import compiler, templates
 from rrdns.table.compiler import compile_table
 from rrdns.table.variants import bodies_of, signed_bodies, turned_entry

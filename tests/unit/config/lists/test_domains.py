@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 from support.stages.domain_loops import KINDS, use_loops
 
 from rrdns.config import hostnames
+from rrdns.config.files.loader import load
 from rrdns.config.lists import domains
 from rrdns.config.lists.domains import DomainList, as_lines
 from rrdns.model import domains as domainmap
 from rrdns.model.errors import ConfigError, Severity
 from rrdns.model.names import Name, from_text, to_text
-from rrdns.sources.files import load
 
 CONFIGURATION = """\
 nodes: {server1: {primary: 192.0.2.11}}

@@ -8,6 +8,7 @@ from support.servers.sources import REST
 from support.worlds.reports import make_report, said
 from support.worlds.snapshots import contents
 
+from rrdns.config.files.loader import load
 from rrdns.config.lists.domains import MAX_TOLD
 from rrdns.config.lists.domainset import CONFIGURATION, NOTHING_READ, DomainSet, ReadDomains
 from rrdns.config.shape import check
@@ -16,7 +17,6 @@ from rrdns.model.domains import have_same_blocks
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.zones import Profile
-from rrdns.sources.files import load
 
 PROFILES = {name: Profile(name, contents("", "test.")) for name in ("default", "parked")}
 OWN = {from_text("own.test."): "is a zone of its own here"}

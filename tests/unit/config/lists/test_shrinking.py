@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 from support.worlds.snapshots import contents
 
+from rrdns.config.files.loader import load
 from rrdns.config.lists.shrinking import Counts, Held, lost, why_held_back
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import from_text
 from rrdns.model.zones import Profile, Whole, Zone
-from rrdns.sources.files import load
 
 PROFILE = Profile("default", contents("", "test."))
 

@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 from support.worlds.reports import make_report, said
 
+from rrdns.config.files.loader import load
 from rrdns.config.lint import World
 from rrdns.config.shape import check
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
-from rrdns.sources.files import load
 
 
 def read(alerts: str) -> tuple[AlertSettings, list[str]]:

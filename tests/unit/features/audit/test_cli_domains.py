@@ -6,11 +6,11 @@ import pytest
 from support.stages.control_stub import ControlStub
 from support.stages.verbs import CONFIGURATION
 
+from rrdns.config.files.loader import load
 from rrdns.features.audit.cli_domains import expected_by_domain
 from rrdns.features.audit.expected import Expected
 from rrdns.model.errors import ControlError
 from rrdns.model.names import from_text, to_text
-from rrdns.sources.files import load
 
 PAGE = "/api/v1/domains?limit=100000"
 

@@ -5,11 +5,11 @@ from aiohttp import StreamReader
 from aiohttp.base_protocol import BaseProtocol
 from support.servers.fake_resolver import fake_resolver
 
+from rrdns.dns.client.resolver import Asker
 from rrdns.features.audit import mta_sts_lookup as policies
 from rrdns.features.audit.mta_sts_lookup import parse_policy
 from rrdns.features.audit.observed import StsPolicy
 from rrdns.model.names import from_text
-from rrdns.survey.asker import Asker
 
 
 @pytest.mark.parametrize(

@@ -7,13 +7,13 @@ from dataclasses import replace
 import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
+from rrdns.dns.client.replies import Record, Reply
+from rrdns.dns.client.resolver import Asker
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.queries import Looker, parent_of
 from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.rrtypes import MX, NOERROR
-from rrdns.survey.asker import Asker
-from rrdns.survey.replies import Record, Reply
 
 MX1 = from_text("mx1.example.com.")
 EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))

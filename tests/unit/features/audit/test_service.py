@@ -9,12 +9,12 @@ import pytest
 from support.servers.fake_resolver import fake_resolver
 from support.waiting import until
 
+from rrdns.config.files.loader import load
 from rrdns.features.audit import service as audit_module
 from rrdns.features.audit.service import Audits
 from rrdns.features.audit.store import AuditFile
 from rrdns.model.settings import AuditSettings, Config
 from rrdns.service.publisher import Publisher
-from rrdns.sources.files import load
 
 CONFIGURATION = """\
 nodes: {server1: {primary: 192.0.2.11}}

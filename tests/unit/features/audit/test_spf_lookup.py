@@ -3,9 +3,9 @@
 import pytest
 from support.servers.fake_resolver import fake_resolver
 
+from rrdns.dns.client.resolver import Asker
 from rrdns.features.audit.spf_lookup import SpfReader
 from rrdns.model.names import from_text
-from rrdns.survey.asker import Asker
 
 OURS = '_spf.example.com. 300 TXT "v=spf1 ip4:192.0.2.0/24 -all"'
 

@@ -7,12 +7,12 @@ import dns.rrset
 import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
+from rrdns.dns.client import resolver as asker
+from rrdns.dns.client.resolver import CannotAskError
 from rrdns.features.audit.codes import Finding
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.survey import Subject, Terms, survey
 from rrdns.model.names import Name, from_text, to_text
-from rrdns.survey import asker
-from rrdns.survey.asker import CannotAskError
 
 MX1 = from_text("mx1.example.com.")
 EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))

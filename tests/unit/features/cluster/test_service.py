@@ -10,6 +10,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.features.cluster import membership
 from rrdns.features.cluster.keys import Member
 from rrdns.features.cluster.overrides import SharedOverrides
@@ -24,7 +25,6 @@ from rrdns.service.checks import NodeChecks
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
 from rrdns.service.publisher import Publisher
-from rrdns.sources.files import load
 
 CONFIGURATION = """\
 server: {state_directory: null}

@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 import trustme
 
+from rrdns.config.files.loader import load
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import TLSA
 from rrdns.model.settings import DnssecSettings, Endpoint
-from rrdns.sources.files import load
 
 TEXT = """\
 server: {{state_directory: state}}

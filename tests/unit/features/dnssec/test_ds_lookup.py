@@ -4,9 +4,9 @@ import dns.rrset
 import pytest
 from support.servers.fake_resolver import fake_resolver
 
+from rrdns.dns.client.resolver import Asker, CannotAskError
 from rrdns.features.dnssec.ds_lookup import ask_parent
 from rrdns.model.names import from_text
-from rrdns.survey.asker import Asker, CannotAskError
 
 ZONE = from_text("example.com.")
 # A cache counts the TTL down to 7 s; the parent gives an hour.
@@ -23,7 +23,7 @@ async def test_the_ttl_is_the_one_that_the_parent_gives(records: tuple[str], ttl
 
 
 async def test_no_ds_is_something_else_than_no_knowledge(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rrdns.survey.asker._TIMEOUT_SECONDS", 0.05)
+    monkeypatch.setattr("rrdns.dns.client.resolver._TIMEOUT_SECONDS", 0.05)
     with fake_resolver() as resolver:
         asker = Asker(resolver.endpoint, 10_000)
         assert not (await ask_parent(asker, ZONE, 5)).rdatas

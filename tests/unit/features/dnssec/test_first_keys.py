@@ -7,6 +7,7 @@ import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 from support.worlds.signing import make_key
 
+from rrdns.config.files.loader import load
 from rrdns.features.dnssec import first_keys as firstkeys
 from rrdns.features.dnssec import peer_key_lookup as otherkeys
 from rrdns.features.dnssec.first_keys import OtherKeyError, UndecidedError, first_keys, told_key
@@ -14,7 +15,6 @@ from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.keys import Timing
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
-from rrdns.sources.files import load
 
 ZONE = from_text("example.com.")
 KEY = make_key(ZONE)

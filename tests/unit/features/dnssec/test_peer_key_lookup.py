@@ -6,10 +6,10 @@ import pytest
 from support.servers.fake_resolver import fake_resolver
 from support.worlds.signing import make_key
 
+from rrdns.config.files.loader import load
 from rrdns.features.dnssec.peer_key_lookup import Company, ask_keys, company, secondaries
 from rrdns.model.names import from_text
 from rrdns.model.settings import Endpoint
-from rrdns.sources.files import load
 
 ZONE = from_text("example.com.")
 TEXT = """\

@@ -13,6 +13,7 @@ from support.stages.signing import ZONE, SigningStage
 from support.waiting import until
 from support.worlds.signing import make_key
 
+from rrdns.dns.client.replies import Reply, read_reply
 from rrdns.features.dnssec import parent_watch as parents
 from rrdns.features.dnssec import rollover_service as module
 from rrdns.features.dnssec import service as signing
@@ -22,7 +23,6 @@ from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.settings import Endpoint
-from rrdns.survey.replies import Reply, read_reply
 
 
 class Parent:

@@ -10,6 +10,7 @@ from support.stages.signing import SigningStage
 from support.waiting import until
 from support.worlds.signing import make_key
 
+from rrdns.config.files.loader import load
 from rrdns.config.lists.shrinking import Counts
 from rrdns.features.dnssec.first_keys import OtherKeyError, first_keys
 from rrdns.features.dnssec.key_directory import KeyDirectory
@@ -17,7 +18,6 @@ from rrdns.features.dnssec.signer import Signer
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.model.names import from_text
 from rrdns.service.publisher import Publisher
-from rrdns.sources.files import load
 from rrdns.store.accepted import AcceptedFile
 
 TEXT = """\

@@ -4,8 +4,8 @@ from pathlib import Path
 
 from support.servers.sources import REST
 
+from rrdns.config.files.loader import load
 from rrdns.features.domain_sources.cli import FetchedList, not_asked
-from rrdns.sources.files import load
 
 URL = "url: {url: 'http://127.0.0.1:1/'}"
 SQL = "sql: {url: 'sqlite:///x.db', query: select 1}"

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.features.domain_sources.command import Command
 from rrdns.features.domain_sources.config import ApiDomains, former_lists
 from rrdns.features.domain_sources.sql import SqlQuery
@@ -11,7 +12,6 @@ from rrdns.features.domain_sources.url import WebPage
 from rrdns.model.errors import ConfigError
 from rrdns.model.settings import SourceSettings
 from rrdns.model.sources import Source
-from rrdns.sources.files import Loaded, load
 
 BASE = """\
 nodes: {server1: {primary: 192.0.2.11}}

@@ -9,12 +9,12 @@ from support.waiting import until
 from support.worlds.tables import rcode
 
 from rrdns.config import fields
+from rrdns.config.files import loader as files
+from rrdns.config.files.loader import load
 from rrdns.features.domain_sources import kinds
 from rrdns.features.domain_sources.config import Here
 from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Kind, Texts, Trouble
 from rrdns.model.errors import ConfigError
-from rrdns.sources import files
-from rrdns.sources.files import load
 
 
 class Mailboxes(Kind):

@@ -3,11 +3,11 @@
 import pytest
 from support.worlds.tables import configure
 
+from rrdns.config.files.loader import load
 from rrdns.features.mta_sts.config import lost_names
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, TXT
-from rrdns.sources.files import load
 
 APEX = from_text("example.com.")
 CONFIGURATION = """

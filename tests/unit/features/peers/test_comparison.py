@@ -10,6 +10,7 @@ import pytest
 from support.servers.answering import answering
 from support.worlds.configurations import load_text
 
+from rrdns.dns.client.replies import Record, Reply
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     Question,
@@ -27,7 +28,6 @@ from rrdns.model.names import to_text
 from rrdns.model.rrtypes import AAAA, DNSKEY, MX, NOERROR, NS, RRSIG, SOA, A
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.survey.replies import Record, Reply
 
 NODES = "{" + ", ".join(f"filter{n}: {{primary: 192.0.2.{n}}}" for n in range(1, 13)) + "}"
 TEXT = f"""\
@@ -163,7 +163,7 @@ async def test_of_very_many_records_some_are_asked_for(tmp_path: Path) -> None:
 
 
 async def test_one_that_says_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rrdns.survey.direct._TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr("rrdns.dns.client.direct._TIMEOUT_SECONDS", 0.01)
     question = Question(Kind.DOMAIN, b"\1a\4test\0", MX)
     async with answering(snapshot(tmp_path)) as other:
         where = other.endpoint

@@ -8,6 +8,7 @@ from support.servers.answering import answering
 from support.stages.service import Stage
 from support.waiting import until
 
+from rrdns.config.files.loader import load
 from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.service import LOOK_SECONDS
@@ -20,7 +21,6 @@ from rrdns.model.settings import Endpoint
 from rrdns.model.targets import ProbeSettings, Verdict
 from rrdns.selection.overrides import OverrideRequest
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 
 ONE, TWO, THREE = "127.0.4.1", "127.0.4.2", "127.0.4.3"
 

@@ -127,7 +127,7 @@ def test_what_a_difference_is_about(
 async def test_it_is_silent_after_two_looks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("rrdns.survey.direct._TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr("rrdns.dns.client.direct._TIMEOUT_SECONDS", 0.01)
     here = snapshot(tmp_path, FILTERED)
     async with answering(here) as other:
         where = other.endpoint

@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.features.primaries.catalog import Listing
 from rrdns.features.primaries.catalog_members import catalogs_of, fitting, tell_of_kept
 from rrdns.model.names import from_text
 from rrdns.model.zones import Whole, Zone
-from rrdns.sources.files import load
 
 SHOP, BANK, ONE, TWO = (from_text(f"{name}.test") for name in ("shop", "bank", "one", "two"))
 TEXT = """\

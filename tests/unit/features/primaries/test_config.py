@@ -5,13 +5,13 @@ from pathlib import Path
 import pytest
 from support.worlds.configurations import FILTERED
 
+from rrdns.config.files.loader import load
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
-from rrdns.sources.files import load
 
 KEYS = "transfers: {keys: {panel: {secret_file: panel.key}}, max_records: 5, timeout: 2s}\n"
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.features.primaries import zones as primaryzones
 from rrdns.features.primaries.model import Primary, PrimarySource
 from rrdns.features.primaries.versions import Version
@@ -17,7 +18,6 @@ from rrdns.model.rrtypes import MX, NS, PTR, SOA, TXT, A
 from rrdns.model.settings import Config
 from rrdns.model.zonemap import packed_zones
 from rrdns.model.zones import Profile, RRset, Zone
-from rrdns.sources.files import load
 
 SHOP, CATALOG = from_text("shop.test"), from_text("catalog.test")
 SERVER = RRset(NS, 60, (from_text("ns.panel.test"),))

@@ -25,7 +25,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Whole, Zone
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.transfer.serials import with_serial
+from rrdns.table.serials.numbering import with_serial
 
 CONFIG = configure()
 SERVED = make_snapshot(CONFIG, {})

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.features.secondaries.model import Catalog, Secondary, Transfers, TsigKey
 from rrdns.model.names import from_text
-from rrdns.sources.files import Loaded, load
 
 ZONE = """\
 nodes: {server1: {primary: 192.0.2.11}, server2: {primary: 192.0.2.12}}

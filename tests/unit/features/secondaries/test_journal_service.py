@@ -8,13 +8,13 @@ import pytest
 from support.waiting import until
 from support.worlds.tables import CONFIGURATION
 
+from rrdns.config.files.loader import load
 from rrdns.features.secondaries import journal_service as journals
 from rrdns.features.secondaries.differences import serial_of, since
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.serials import ZoneSerials, resumed
-from rrdns.sources.files import load
 from rrdns.store import saver
 
 SHOP = from_text("shop.test.")

@@ -6,11 +6,11 @@ import dns.rcode
 import dns.rrset
 import pytest
 
+from rrdns.dns.tsig import BADKEY, Chain
 from rrdns.features.secondaries.catalog import soa
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.features.secondaries.notify import held, judged, notify, question, reply_to
 from rrdns.model.names import from_text
-from rrdns.transfer.tsig import BADKEY, Chain
 
 ZONE = from_text("example.com")
 

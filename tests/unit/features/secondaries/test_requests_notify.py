@@ -11,13 +11,13 @@ from support.worlds.secondaries import ADDRESS, APEX, FLEET, ask, axfr, rcode, w
 
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import scan
+from rrdns.dns.tsig import Chain
 from rrdns.features.primaries.model import Primary, PrimarySource
 from rrdns.features.secondaries.model import TsigKey
 from rrdns.features.secondaries.requests import answer
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Whole
-from rrdns.transfer.tsig import Chain
 
 CATALOG = from_text("catalog.panel.test")
 STRANGER = TsigKey(from_text("stranger"), "hmac-sha256", b"0123456789abcdef")

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from rrdns.config.files.loader import load
 from rrdns.features.secondaries.tsig_files import read_secrets
 from rrdns.model.errors import RrdnsError
-from rrdns.sources.files import load
 
 SECRET, BASE64 = b"0123456789abcdef", "MDEyMzQ1Njc4OWFiY2RlZg=="
 BIND = 'key "{}" {{\n\talgorithm {};\n\tsecret "MDEyMzQ1Njc4OWFiY2RlZg==";\n}};\n'

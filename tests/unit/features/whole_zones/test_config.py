@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from support.worlds.configurations import OF_FILES
 
+from rrdns.config.files.loader import load
 from rrdns.features.whole_zones import config as wholezones
 from rrdns.features.whole_zones.overlay import Overlaid, Sets
 from rrdns.model.errors import ConfigError, Severity
@@ -16,7 +17,6 @@ from rrdns.model.rrtypes import CNAME, DNAME, DNSKEY, DS, MX, NS, A
 from rrdns.model.settings import Config
 from rrdns.model.zonemap import packed_zones
 from rrdns.model.zones import Zone
-from rrdns.sources.files import load
 
 BAD = Path(__file__).parents[3] / "config/bad"
 HEAD = """\

@@ -8,11 +8,11 @@ import pytest
 from support.machines.programs import missing
 from support.zones.shapes import MAKERS, changed
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.features.whole_zones import fast_reader as plainzones
 from rrdns.features.whole_zones.fast_reader import cover_of, pack_plain
 from rrdns.model.names import Name
 from rrdns.model.zonemap import packed_zones
-from rrdns.sources.files import Loaded, load
 
 HEAD = (
     "$TTL 3600\n@ SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ NS ns.panel.test.\n"

@@ -7,14 +7,14 @@ import pytest
 from support.stages.executors import require_native
 from support.worlds.configurations import OF_FILES
 
+from rrdns.config.files import reading
+from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.reading import Reader, stamp
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones.files import read_changed, read_whole_file
 from rrdns.features.whole_zones.readings import WholeFile
 from rrdns.model.names import from_text
 from rrdns.model.zonemap import packed_zones
-from rrdns.sources import reading
-from rrdns.sources.files import Loaded, load
-from rrdns.sources.reading import Reader, stamp
 
 _SOA = "@ 60 IN SOA ns.panel.test. hostmaster.panel.test. 1 7200 900 1209600 300\n"
 

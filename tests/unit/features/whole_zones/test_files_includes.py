@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 from support.worlds.configurations import OF_FILES
 
+from rrdns.config.files.loader import load
 from rrdns.features.whole_zones.files import read_zone_file
 from rrdns.model.errors import UnreadableError
 from rrdns.model.names import from_text, to_text
-from rrdns.sources.files import load
 
 APEX = from_text("test.")
 START = "@ 60 IN SOA ns hostmaster 1 2 3 4 5\n@ 60 IN NS ns\n"

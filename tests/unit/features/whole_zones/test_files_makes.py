@@ -7,13 +7,13 @@ import pytest
 from support.worlds.configurations import OF_FILES
 from support.zones.shapes import MAKERS, address_of, changed
 
+from rrdns.config.files.loader import load
 from rrdns.dns.lookup import lookup
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, A
 from rrdns.model.settings import Config
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.sources.files import load
 from rrdns.zonefile.reader import read_zone
 
 FILES = 300

@@ -6,10 +6,10 @@ import pytest
 from support.machines.programs import require_extension
 from support.worlds.configurations import OF_FILES
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.features.whole_zones.profile_update import with_known_zones
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
-from rrdns.sources.files import Loaded, load
 
 HEAD = "@ 60 SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ 60 NS ns.panel.test.\n"
 PROFILES = OF_FILES.replace(

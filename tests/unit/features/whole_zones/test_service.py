@@ -8,6 +8,7 @@ from support.machines.ports import free_port
 from support.stages.service import Stage
 from support.waiting import until
 
+from rrdns.config.files.loader import Loaded, load
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones import service as zonecache
 from rrdns.features.whole_zones.readings import WholeFile
@@ -16,7 +17,6 @@ from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.model.names import Name, from_text
 from rrdns.model.zonemap import packed_zones
 from rrdns.service.acceptedstart import load_or_recall
-from rrdns.sources.files import Loaded, load
 
 # A text without quotes is left to the long way.
 ZONE = (

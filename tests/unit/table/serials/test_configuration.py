@@ -12,8 +12,8 @@ from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.transfer.configserials import continued, is_ahead, renumbered
-from rrdns.transfer.serials import Numbered, digest
+from rrdns.table.serials.configuration import continued, is_ahead, renumbered
+from rrdns.table.serials.numbering import Numbered, digest
 
 NOW = 1_798_000_000
 FILES = "\ndomains:\n  - {zone_files: '*.zone'}\n"

@@ -3,10 +3,10 @@
 Nothing is remembered, and nothing waits for long: a server that says nothing costs four seconds.
 """
 
+from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
+from rrdns.dns.client.replies import Reply, read_reply
 from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
-from rrdns.survey.exchange import encoded, exchange, exchange_over_tcp
-from rrdns.survey.replies import Reply, read_reply
 
 _TIMEOUT_SECONDS = 2.0
 _TRIES = 2

@@ -4,7 +4,7 @@ from support.worlds.tables import configure
 
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import from_text
-from rrdns.transfer.profilemembers import losers, maybe_moved, members, members_after
+from rrdns.table.serials.profile_members import losers, maybe_moved, members, members_after
 
 DEFAULT, WILD = configure().profiles.values()
 ONE, TWO, THREE = (from_text(f"{name}.test") for name in ("one", "two", "three"))

@@ -6,9 +6,9 @@ import dns.rcode
 import dns.rrset
 import pytest
 
+from rrdns.dns.client.replies import Reply, read_reply, records
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, DS, MX, NS, NXDOMAIN, TXT, A
-from rrdns.survey.replies import Reply, read_reply, records
 
 OWNER, HOST = from_text("shop.test."), from_text("mail.shop.test.")
 

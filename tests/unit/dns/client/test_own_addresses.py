@@ -5,12 +5,12 @@ import sys
 import pytest
 from support.machines.netns import namespace
 
+from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.model.settings import Endpoint
-from rrdns.survey.ownaddresses import is_this_one
 
 OWN = ["10.25.0.1", "10.25.0.2", "127.0.0.9", "fd25::1", "fd25::2", "::1"]
 OTHERS = ["10.25.1.1", "192.0.2.1", "fd25:1::1", "2001:db8::1"]
-SHOW = "from rrdns.survey.ownaddresses import is_local; print(*filter(is_local, {!r}))"
+SHOW = "from rrdns.dns.client.own_addresses import is_local; print(*filter(is_local, {!r}))"
 
 
 def test_an_address_that_can_be_bound_may_be_of_another_machine() -> None:

@@ -9,10 +9,7 @@ import dns.rcode
 import pytest
 from support.machines.ports import free_port
 
-from rrdns.model.names import from_text
-from rrdns.model.rrtypes import MX
-from rrdns.model.settings import Endpoint
-from rrdns.survey.exchange import (
+from rrdns.dns.client.exchange import (
     CHECKING_DISABLED,
     RECURSION_DESIRED,
     _place,
@@ -20,6 +17,9 @@ from rrdns.survey.exchange import (
     exchange,
     what_fails,
 )
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import MX
+from rrdns.model.settings import Endpoint
 
 NAME = from_text("Customer.test.")
 QUESTION = encoded(NAME, MX, RECURSION_DESIRED)

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from support.worlds.configurations import BASE
 
+from rrdns.config.files.loader import load
+from rrdns.config.files.reading import stamp
 from rrdns.model.errors import ConfigError, UnreadableError
-from rrdns.sources.files import load
-from rrdns.sources.reading import stamp
 
 DOMAINS = """\
 profiles:

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 import watchfiles
 
-from rrdns.sources import watch
-from rrdns.sources.reading import Stamp, stamp
-from rrdns.sources.watch import Places, Watcher
+from rrdns.config.files import watch
+from rrdns.config.files.reading import Stamp, stamp
+from rrdns.config.files.watch import Places, Watcher
 
 DEADLINE_SECONDS = 20.0
 

@@ -8,6 +8,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import TypeAlias
 
+from rrdns.config.files.reading import Reader, Stamp, read_file
 from rrdns.config.lists.shrinking import Held, LastList, why_held_back
 from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
 from rrdns.config.shape import Checked, check
@@ -20,7 +21,6 @@ from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
-from rrdns.sources.reading import Reader, Stamp, read_file
 from rrdns.zonefile.rdata import parse_rdata
 from rrdns.zonefile.records_file import parse_zone_file
 

@@ -1,6 +1,6 @@
 """Reads many small files in one call.
 
-`rrdns.sources.reading` says what it means. Whatever is not a small regular file of UTF-8 text is
+`rrdns.config.files.reading` says what it means. Whatever is not a small regular file of UTF-8 text is
 left to it, with all errors.
 """
 

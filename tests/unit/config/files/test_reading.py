@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from support.machines.programs import missing
 
-from rrdns.sources import reading
-from rrdns.sources.reading import Reader, find, stamp
+from rrdns.config.files import reading
+from rrdns.config.files.reading import Reader, find, stamp
 
 
 @pytest.fixture
@@ -63,8 +63,8 @@ def test_files_that_were_read_ahead_are_at_hand(
 def test_many_files_are_read_alike_with_and_without_the_extension(
     directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    if find_spec("rrdns.sources._reading") is None:
-        missing("rrdns.sources._reading is not built: RRDNS_NATIVE=require pip install -e .")
+    if find_spec("rrdns.config.files._reading") is None:
+        missing("rrdns.config.files._reading is not built: RRDNS_NATIVE=require pip install -e .")
     texts = {
         "empty": b"",
         "large": b"x" * ((1 << 16) + 1),

@@ -17,8 +17,8 @@ from contextlib import aclosing
 from pathlib import Path
 from typing import NamedTuple, ParamSpec, TypeVar
 
+from rrdns.config.files.reading import Stamp, stamp
 from rrdns.process.aside import aside
-from rrdns.sources.reading import Stamp, stamp
 
 _log = logging.getLogger("rrdns")
 

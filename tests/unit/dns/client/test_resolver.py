@@ -5,12 +5,12 @@ import asyncio
 import pytest
 from support.servers.fake_resolver import fake_resolver
 
+from rrdns.dns.client import resolver as asker_module
+from rrdns.dns.client.replies import records
+from rrdns.dns.client.resolver import Asker, CannotAskError, Pace, Shared, system_resolvers
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, SERVFAIL
 from rrdns.model.settings import Endpoint
-from rrdns.survey import asker as asker_module
-from rrdns.survey.asker import Asker, CannotAskError, Pace, Shared, system_resolvers
-from rrdns.survey.replies import records
 
 HOST = from_text("mx.test.")
 

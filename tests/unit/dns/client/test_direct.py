@@ -7,12 +7,12 @@ import dns.message
 import dns.rrset
 from support.machines.ports import free_port
 
+from rrdns.dns.client.direct import ask_server
+from rrdns.dns.client.replies import records
 from rrdns.features.dnssec.keys import tag_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import DNSKEY, SOA
 from rrdns.model.settings import Endpoint
-from rrdns.survey.direct import ask_server
-from rrdns.survey.replies import records
 
 APEX = from_text("example.com.")
 # RFC 6605, section 6.1, with its tag.

@@ -14,8 +14,8 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zonemap import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
-from rrdns.transfer import serials
-from rrdns.transfer.serials import Numbered, floor_of
+from rrdns.table.serials import numbering as serials
+from rrdns.table.serials.numbering import Numbered, floor_of
 
 _NEWS_SECONDS = 10
 

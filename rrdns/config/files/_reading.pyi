@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from rrdns.sources.reading import Stamp
+from rrdns.config.files.reading import Stamp
 
 def read_small(
     paths: Sequence[str], most: int, stamp: type[Stamp], /
 ) -> list[tuple[Stamp, bytes] | None]:
-    """See `rrdns.sources.reading.read_small`."""
+    """See `rrdns.config.files.reading.read_small`."""

@@ -20,8 +20,8 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health
 from rrdns.model.zones import Contents, Zone
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.transfer.configserials import above
-from rrdns.transfer.serials import (
+from rrdns.table.serials.configuration import above
+from rrdns.table.serials.numbering import (
     Numbered,
     addresses,
     caught_up,

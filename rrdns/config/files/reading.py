@@ -57,7 +57,7 @@ def read_small(
 
 _read_small_ones = read_small
 with suppress(ImportError):
-    from rrdns.sources._reading import read_small as _read_small_ones
+    from rrdns.config.files._reading import read_small as _read_small_ones
 
 
 class Reader:

@@ -11,9 +11,7 @@ import dns.tsigkeyring
 import pytest
 
 from rrdns.dns.query import find_tsig, scan
-from rrdns.features.secondaries.model import TSIG_HASHES, TsigKey
-from rrdns.model.names import from_text
-from rrdns.transfer.tsig import (
+from rrdns.dns.tsig import (
     BADKEY,
     BADSIG,
     BADTIME,
@@ -24,6 +22,8 @@ from rrdns.transfer.tsig import (
     fault,
     refuse,
 )
+from rrdns.features.secondaries.model import TSIG_HASHES, TsigKey
+from rrdns.model.names import from_text
 
 SECRET = b"0123456789abcdef0123456789abcdef"
 KEY = TsigKey(from_text("fleet"), "hmac-sha256", SECRET)

@@ -1,0 +1,1 @@
+"""A DNS client, for features that query resolvers and other name servers."""

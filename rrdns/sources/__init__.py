@@ -1,1 +1,0 @@
-"""Where the configuration and the lists of domains come from."""

@@ -1,0 +1,1 @@
+"""The SOA serials of zones: a new one exactly when the contents change."""
