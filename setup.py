@@ -27,7 +27,7 @@ from rrdns.process.version import version  # noqa: E402
 # Portable code: a wheel runs on any machine of its architecture.
 _FLAGS = ["-O3", "-Wno-unused-function"]
 _SOURCES = {
-    "rrdns.model._domainloops": "rrdns/model/_domainloops.pyx",
+    "rrdns.model._domain_loops": "rrdns/model/_domain_loops.pyx",
     "rrdns.features.whole_zones._fast_reader": "rrdns/features/whole_zones/_fast_reader.pyx",
     "rrdns.config.files._reading": "rrdns/config/files/_reading.pyx",
     "rrdns.executor._native": "rrdns/executor/_native.pyx",

@@ -13,7 +13,7 @@ def main() -> None:
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
     if {"probe", "tlsa"} & set(sys.argv):
         # OpenSSL reads it once, when something first needs it.
-        from rrdns.prober.hiring import prepare_handshakes
+        from rrdns.prober.spawn import prepare_handshakes
 
         prepare_handshakes(os.environ)
     from rrdns.cli import main as run

@@ -14,7 +14,7 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import NS, TXT, A
 from rrdns.model.settings import Config, Endpoint, Limits, ServerSettings
 from rrdns.model.targets import ProbeSettings, Target
-from rrdns.model.zonemap import ZoneMap, with_own
+from rrdns.model.zone_map import ZoneMap, with_own
 from rrdns.model.zones import Contents, RRset, Soa, Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table

@@ -27,7 +27,7 @@ EXIT_UNREADABLE = 2
 VERBS = {
     "serve": ("cli.serve", "serve", "Run the server in the foreground."),
     "check-config": (
-        "cli.checkconfig",
+        "cli.check_config",
         "check_config",
         "Check the configuration and all files it names.",
     ),
@@ -56,7 +56,7 @@ VERBS = {
         "audit",
         "Ask the public DNS whether customers' mail passes the filter.",
     ),
-    "import-zone": ("cli.importzone", "import_zone", "Turn zone files into a configuration."),
+    "import-zone": ("cli.import_zone", "import_zone", "Turn zone files into a configuration."),
     "demo": ("cli.serve", "demo", "Run a server with three small nodes of its own, to play with."),
     "completion": ("cli.completion", "completion", "Print the completion script of a shell."),
 }
@@ -108,7 +108,7 @@ class Verbs(click.Group):
 def _tell_version(ctx: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted and not ctx.resilient_parsing:
         from rrdns.process.version import version
-        from rrdns.server.kinds import available
+        from rrdns.server.implementations import available
 
         root = Path(__file__).parents[2]
         click.echo(f"{PROGRAM} {version(root)} (executor {available()})")

@@ -15,7 +15,7 @@ from urllib.parse import quote
 
 import click
 
-from rrdns.cli.running import control_sockets
+from rrdns.cli.control_sockets import control_sockets
 from rrdns.cli.systemd import runs_the_server
 from rrdns.config.document import Scalar, Tree, read_document
 from rrdns.config.files.reading import read_text

@@ -15,8 +15,8 @@ from rrdns.cli.options import config_option
 from rrdns.config.scalars import duration_text
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RefusedError, RrdnsError
-from rrdns.model.nearnames import near_names
 from rrdns.model.settings import Endpoint
+from rrdns.model.similar_names import near_names
 from rrdns.web.words import age_text
 
 # Nobody takes a node out for less than a TTL: who says so without a unit meant another one.

@@ -16,7 +16,7 @@ from rrdns.health.transaction import judge_transaction
 from rrdns.model.errors import RrdnsError
 from rrdns.model.targets import Check, CheckKind, Outcome, Reason, Sample, Target
 from rrdns.prober.command_check import CommandRunner
-from rrdns.prober.dane import probe_hosts
+from rrdns.prober.host_names import probe_hosts
 from rrdns.prober.hostname import full_host_name
 from rrdns.prober.slow_probes import Transcript, probe_agent, probe_command, probe_transaction
 from rrdns.web.targets import Checked, Subject, checked, read_document

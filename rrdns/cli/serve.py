@@ -40,7 +40,7 @@ def serve(path: str, strict: bool) -> None:
     """
     # Modules stay. To look at them for garbage would take a tenth of the start, until `_load` does.
     gc.disable()
-    from rrdns.prober.hiring import fork_checker
+    from rrdns.prober.spawn import fork_checker
 
     # First of all, while there are no threads, and nothing that only the server needs.
     checker = fork_checker()
@@ -61,7 +61,7 @@ def _load(path: str, *, strict: bool) -> "Loaded":
     from rrdns.config.files.loader import load
     from rrdns.features.whole_zones.service import kept_zones
     from rrdns.process.memory import uncollected
-    from rrdns.service.acceptedstart import load_or_recall
+    from rrdns.service.cold_start import load_or_recall
     from rrdns.service.reloads import log_problems
     from rrdns.store.lists import kept_list
 
@@ -101,7 +101,7 @@ def demo(port: int, http_port: int, smtp_port: int) -> None:
     Example: rrdns demo
              dig @127.0.0.1 -p 5300 mx1.example.com
     """
-    from rrdns.demo import stage
+    from rrdns.demo import runner as stage
 
     logs.set_up("info", "text")
     stage.run(port, http_port, smtp_port)

@@ -27,7 +27,7 @@ class _Status(click.Command):
         except click.UsageError as error:
             if not is_check:
                 raise
-            from rrdns.cli.check import unknown
+            from rrdns.cli.monitoring_plugin import unknown
 
             code, line = unknown(error.format_message())
             click.echo(line)
@@ -57,7 +57,7 @@ def status(path: str, as_json: bool, watch: bool, check: bool) -> None:
               rrdns status --check
     """
     if check:
-        from rrdns.cli.check import check as judge
+        from rrdns.cli.monitoring_plugin import check as judge
 
         code, line = judge(
             lambda: client.fetch_status(client.find_server(path, warn=False), CHECK_SECONDS)

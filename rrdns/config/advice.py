@@ -5,15 +5,15 @@ import re
 from collections.abc import Iterator, Sequence
 
 from rrdns.config.document import Document, Path
-from rrdns.config.handwritten import check_handwriting, scalars
+from rrdns.config.mistyped_names import check_handwriting, scalars
 from rrdns.config.report import Report
+from rrdns.config.role_usage import check_usage
 from rrdns.config.scalars import duration_text
 from rrdns.config.schema import RootModel
-from rrdns.config.usage import check_usage
 from rrdns.config.weights import check_weights
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem
-from rrdns.model.exampleaddresses import is_example
+from rrdns.model.example_addresses import is_example
 from rrdns.model.hosts import Host, Node
 from rrdns.model.patterns import pattern
 

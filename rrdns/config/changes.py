@@ -5,13 +5,13 @@ from dataclasses import fields, replace
 from typing import Any, TypeVar
 
 from rrdns.model.abridged import abridged
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.hosts import Host
 from rrdns.model.names import Name, to_text
-from rrdns.model.packedserials import say_the_same
+from rrdns.model.packed_serials import say_the_same
 from rrdns.model.settings import Config, ServerSettings
-from rrdns.model.zonemap import changed_zones, packed_zones
+from rrdns.model.zone_map import changed_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
 
 Key = TypeVar("Key")

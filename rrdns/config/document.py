@@ -8,7 +8,7 @@ import re
 from collections.abc import Hashable, Iterator, Sequence
 from typing import Any
 
-from rrdns.config.slips import advice, odd_key, odd_value
+from rrdns.config.yaml_hints import advice, odd_key, odd_value
 from rrdns.config.yamlimport import yaml
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem

@@ -5,8 +5,8 @@ from typing import Annotated, Any
 
 from rrdns.config import scalars
 from rrdns.config.document import Broken
-from rrdns.config.models import BeforeValidator, PlainValidator, Read
 from rrdns.config.scalars import DAY_SECONDS
+from rrdns.config.schema_reader import BeforeValidator, PlainValidator, Read
 from rrdns.model.settings import Endpoint
 from rrdns.model.zones import MAX_TTL_SECONDS
 

@@ -10,7 +10,7 @@ from rrdns.config.schema import HostModel
 from rrdns.features.dane.config import TlsaReader
 from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Node
 from rrdns.model.names import Name, Prefix, to_text
-from rrdns.model.nearnames import near_names
+from rrdns.model.similar_names import near_names
 from rrdns.model.targets import Check, Dane
 
 MAX_HOST_TTL_SECONDS = 300

@@ -5,7 +5,7 @@ from dataclasses import field
 
 from rrdns.config.document import Broken, Tree
 from rrdns.config.hostnames import from_key, prefix
-from rrdns.config.recordvalues import Apex, presentation, same_key
+from rrdns.config.record_values import Apex, presentation, same_key
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import RecordModel
 from rrdns.model.dataclasses import dataclass

@@ -6,22 +6,22 @@ from collections.abc import Collection, Mapping
 from dataclasses import field
 
 from rrdns.config.advice import advise
+from rrdns.config.cookie_secrets import read_secrets
 from rrdns.config.hostnames import absolute, check_hostname
 from rrdns.config.hosts import HostMaker
 from rrdns.config.lint import World, lint
+from rrdns.config.listen_conflicts import check_families, check_overlaps
+from rrdns.config.lists.domain_set import CONFIGURATION, DomainSet
 from rrdns.config.lists.domains import count_lines
-from rrdns.config.lists.domainset import CONFIGURATION, DomainSet
-from rrdns.config.lists.taken import MAX_DOMAIN_OCTETS, hiding_names, taken_names
+from rrdns.config.lists.reserved_names import MAX_DOMAIN_OCTETS, hiding_names, taken_names
 from rrdns.config.nodes import Targets
-from rrdns.config.overlaps import check_families, check_overlaps
 from rrdns.config.records import RdataParser
 from rrdns.config.report import Report
 from rrdns.config.scalars import is_word, shown
 from rrdns.config.schema import RootModel, ZoneModel
-from rrdns.config.secrets import read_secrets
-from rrdns.config.servernames import name_targets
-from rrdns.config.shape import Checked
+from rrdns.config.server_names import name_targets
 from rrdns.config.sources import SourceFile
+from rrdns.config.validation import Checked
 from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
@@ -42,7 +42,7 @@ from rrdns.model.hosts import Host
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config, Limits, ServerSettings, SourceSettings
 from rrdns.model.sources import SourceState
-from rrdns.model.zonemap import ZoneMap
+from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Profile, Zone
 
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from rrdns.config.document import Broken, Scalar, Tree
-from rrdns.config.slips import lone_address
+from rrdns.config.yaml_hints import lone_address
 from rrdns.model.hosts import MinHealthy
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import ALL, ANY, MAJORITY, Quorum

@@ -30,8 +30,8 @@ from rrdns.config.fields import (
     listed,
     some,
 )
-from rrdns.config.models import BeforeValidator, Model, PlainValidator, WrapValidator
 from rrdns.config.scalars import DAY_SECONDS
+from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
 from rrdns.config.slow_checks import (
     AgentModel,
     CommandModel,

@@ -6,8 +6,8 @@ from typing import Annotated, Any, TypeVar
 from rrdns.config import hostnames, scalars
 from rrdns.config.document import Scalar
 from rrdns.config.fields import Port, Timeout, listed
-from rrdns.config.models import BeforeValidator, Model, PlainValidator, Read, WrapValidator
-from rrdns.config.models import ValidationError as SchemaError
+from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, Read, WrapValidator
+from rrdns.config.schema_reader import ValidationError as SchemaError
 from rrdns.model.targets import AgentSettings, CommandSettings, Sample, TransactionSettings
 
 Settings = TypeVar("Settings", TransactionSettings, AgentSettings, CommandSettings)

@@ -7,8 +7,8 @@ from typing import Any, Protocol
 from rrdns.config.document import Broken
 from rrdns.config.hostnames import check_hostname, prefix, to_ascii, value_as_written
 from rrdns.config.hosts import HostMaker
+from rrdns.config.record_values import Apex, presentation
 from rrdns.config.records import RdataParser, RecordReader, Rrsets, refuse_signing
-from rrdns.config.recordvalues import Apex, presentation
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import ProfileModel, SoaModel, ZoneModel
 from rrdns.features.dane.config import PREFIX

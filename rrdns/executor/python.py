@@ -12,11 +12,11 @@ from collections.abc import Mapping
 from rrdns.dns.options import Transport
 from rrdns.dns.query import HEADER_OCTETS
 from rrdns.executor.envelope import Plan, Planner
-from rrdns.executor.kinship import encloser_of
+from rrdns.executor.rate_limit_keys import encloser_of
 from rrdns.executor.rotation import Rotation
 from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, Name, Prefix
 from rrdns.model.rrtypes import CDNSKEY, CDS, CLASS_IN, DNSKEY, DS, META_TYPES, NSEC, RRSIG
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, Branch, Entry, Node, Table, Template
 
 _MAX_MOVED = 4096

@@ -9,11 +9,11 @@ from collections.abc import Iterator, Mapping
 from itertools import chain
 
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap, have_same_blocks
 from rrdns.model.names import ROOT, Name, suffix_offsets
 from rrdns.model.shards import Shards
-from rrdns.model.zonemap import other_names
+from rrdns.model.zone_map import other_names
 from rrdns.model.zones import Zone
 
 

@@ -24,7 +24,7 @@ from contextlib import suppress
 from itertools import chain, groupby
 from typing import TypeAlias, TypeVar, overload
 
-from rrdns.model.domainloops import (
+from rrdns.model.domain_loops import (
     OFFSET,
     TAG,
     Slots,
@@ -40,7 +40,7 @@ from rrdns.model.zones import Profile
 
 # Compiled ones are many times quicker, where they are built.
 with suppress(ImportError):
-    from rrdns.model._domainloops import insert, parents
+    from rrdns.model._domain_loops import insert, parents
 
 _Default = TypeVar("_Default")
 Newer: TypeAlias = Shards[Profile | None]

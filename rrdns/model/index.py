@@ -11,7 +11,7 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.shards import differing
 from rrdns.model.targets import Target, TargetKey
-from rrdns.model.zonemap import own_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 
 

@@ -19,7 +19,7 @@ from rrdns.model.hosts import Host, Node
 from rrdns.model.names import Name
 from rrdns.model.sources import Source
 from rrdns.model.targets import MAJORITY, ProbeSettings, Quorum, endpoint_text
-from rrdns.model.zonemap import count_whole, origins, own_zones
+from rrdns.model.zone_map import count_whole, origins, own_zones
 from rrdns.model.zones import Profile, Zone
 
 DEFAULT_CONTROL = "/run/rrdns/control.sock"

@@ -11,11 +11,11 @@ from contextlib import suppress
 from itertools import chain, islice, starmap
 from typing import Any, TypeVar, cast
 
-from rrdns.model.domainloops import have_same_keys, other_places, other_values
+from rrdns.model.domain_loops import have_same_keys, other_places, other_values
 from rrdns.model.names import Name
 
 with suppress(ImportError):
-    from rrdns.model._domainloops import have_same_keys, other_places, other_values
+    from rrdns.model._domain_loops import have_same_keys, other_places, other_values
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")

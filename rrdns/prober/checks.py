@@ -16,16 +16,16 @@ from dataclasses import replace
 
 from rrdns.health.combined import configured, inherited
 from rrdns.health.events import describe_change, describe_key
-from rrdns.health.sight import Blindness, blindness
+from rrdns.health.isolation import Blindness, blindness
 from rrdns.health.state import TargetState, health, lapse, new_state, unprobed_state
 from rrdns.health.watched import is_probed
 from rrdns.model.snapshot import Unfit
 from rrdns.model.targets import Health, Reason, Target, TargetKey, Verdict
-from rrdns.prober.hiring import Hired, hire_checker
 from rrdns.prober.messages import Hurry, Line, Report, Watch
 from rrdns.prober.reports import Reports
-from rrdns.process.aside import aside
+from rrdns.prober.spawn import Hired, hire_checker
 from rrdns.process.tasks import Tasks
+from rrdns.process.threads import aside
 
 _log = logging.getLogger("rrdns.health")
 

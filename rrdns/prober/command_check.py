@@ -16,7 +16,7 @@ from typing import Final
 
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.texts import printable
-from rrdns.prober.hiring import prepare_handshakes
+from rrdns.prober.spawn import prepare_handshakes
 
 _MAX_OUTPUT_BYTES: Final = 4096
 _MAX_OUTPUT_LINES: Final = 20

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from functools import partial
 from typing import Any, Final
 
-from rrdns.health.agenda import Agenda
+from rrdns.health.schedule import Agenda
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import TargetKey
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol
 
 from rrdns.model.targets import Check, ProbeResult, ProxyProtocol, Reason, Target, TlsSession
-from rrdns.prober.link import Link
+from rrdns.prober.connection import Link
 from rrdns.smtp.dialogue import (
     Dialogue,
     Event,
@@ -24,7 +24,7 @@ from rrdns.smtp.dialogue import (
     Secured,
     Send,
 )
-from rrdns.smtp.proxyprotocol import End, header
+from rrdns.smtp.proxy_protocol import End, header
 
 if TYPE_CHECKING:
     from rrdns.prober.tls import TlsDialogue

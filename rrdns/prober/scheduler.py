@@ -15,10 +15,10 @@ from typing import Final
 
 from rrdns.features.cluster.quorum import is_news
 from rrdns.health.combined import cautions, configured, step_slow
+from rrdns.health.event_counts import Tally
 from rrdns.health.events import describe_change, describe_fits, describe_result, describe_warning
 from rrdns.health.lateness import BEAT_SECONDS, Pulse, excuses
 from rrdns.health.state import TargetState, health, new_state, next_interval_seconds, step
-from rrdns.health.tally import Tally
 from rrdns.health.watched import Passed, Watched, is_probed, watch
 from rrdns.model.targets import (
     Caution,
@@ -31,7 +31,7 @@ from rrdns.model.targets import (
     TargetKey,
     Verdict,
 )
-from rrdns.prober.dane import probe_hosts
+from rrdns.prober.host_names import probe_hosts
 from rrdns.prober.hostname import HostName
 from rrdns.prober.pacer import Pacer, Run
 from rrdns.prober.probe import Prober

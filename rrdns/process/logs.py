@@ -15,7 +15,7 @@ from typing import Any, TextIO
 
 from rrdns.model.patterns import pattern
 from rrdns.model.texts import escaped
-from rrdns.process.logwriter import LogWriter
+from rrdns.process.log_writer import LogWriter
 
 _STANDARD = frozenset(logging.makeLogRecord({}).__dict__) | {"message", "asctime", "taskName"}
 # time, level and logger

@@ -13,8 +13,8 @@ from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Selection
 from rrdns.model.names import to_text
-from rrdns.model.nearnames import near_names
 from rrdns.model.settings import Config
+from rrdns.model.similar_names import near_names
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.select import Overrides

@@ -16,7 +16,7 @@ from rrdns.model.settings import Config
 from rrdns.model.shards import OrderedShards, differing
 from rrdns.model.snapshot import NOTHING_UNFIT, HostAnswer, HostKey, Snapshot, Unfit
 from rrdns.model.targets import Dane, Family, Health, TargetKey
-from rrdns.model.zonemap import own_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 from rrdns.selection.candidates import candidate
 from rrdns.selection.policies import Orders, round_robin, shuffled, weighted

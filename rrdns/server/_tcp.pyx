@@ -19,7 +19,7 @@ from rrdns.executor._native cimport (
 )
 from rrdns.model._shared cimport __ATOMIC_SEQ_CST, __atomic_load_n, __atomic_store_n, count, counted
 from rrdns.server._batch cimport MSG_DONTWAIT, MSG_TRUNC
-from rrdns.server._door cimport (
+from rrdns.server._connection_limits cimport (
     admit, cut_oldest, door_t, end_reading, first_miss, is_listed, listed, may_sleep,
     note_activity, open_door, put_miss, renew_waiting, take_miss, unlist,
 )

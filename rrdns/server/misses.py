@@ -18,7 +18,7 @@ from rrdns.features.secondaries.requests import Answer, Report, answer, concerns
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot
-from rrdns.server.refusals import Refusals
+from rrdns.server.refusal_log import Refusals
 from rrdns.table.table import SLOTS, Table
 
 # Called with what sends a reply, once that is made.

@@ -18,10 +18,10 @@ from typing import Any, NamedTuple
 
 from rrdns.features.secondaries.tcp_transfers import Transfers
 from rrdns.model.settings import Limits
-from rrdns.server.door import Door
+from rrdns.server.connection_limits import Door
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Later, Misses
-from rrdns.server.turns import MISSES_AT_ONCE, Turns
+from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 
 _log = logging.getLogger("rrdns.server")
 

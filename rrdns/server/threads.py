@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 
-from rrdns.process.promptness import be_prompt
+from rrdns.process.priority import be_prompt
 
 # The kernel's counts for a thread: its time on a core, and its time waiting.
 _SCHEDULE = "/proc/self/task/{}/schedstat"

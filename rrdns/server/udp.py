@@ -22,7 +22,7 @@ from typing import NamedTuple
 from rrdns.dns import cookie
 from rrdns.dns.query import Query
 from rrdns.executor.python import PythonExecutor
-from rrdns.executor.ratelimit import RateLimiter
+from rrdns.executor.rate_limit import RateLimiter
 from rrdns.model.settings import Limits
 from rrdns.server.misses import Misses
 from rrdns.server.mmsg import (

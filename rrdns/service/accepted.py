@@ -8,12 +8,12 @@ from pathlib import Path
 
 from rrdns.config.files.reading import Stamp, stamp
 from rrdns.model.settings import Config
-from rrdns.process.aside import start_aside
+from rrdns.process.threads import start_aside
 from rrdns.service.lists import DomainLists
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver

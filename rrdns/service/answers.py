@@ -11,8 +11,8 @@ from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import Name
 from rrdns.model.settings import Config, Limits
 from rrdns.model.traffic import TrafficCounts
-from rrdns.process.lane import Lane
-from rrdns.server.kinds import choose
+from rrdns.process.loop_thread import Lane
+from rrdns.server.implementations import choose
 from rrdns.server.loops import Loop
 from rrdns.server.traffic import traffic
 from rrdns.service.parts import Part

@@ -9,7 +9,7 @@ from rrdns.health.state import TargetState
 from rrdns.model.settings import Config
 from rrdns.model.targets import TargetKey
 from rrdns.prober.checks import Checks
-from rrdns.prober.hiring import Hired
+from rrdns.prober.spawn import Hired
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver

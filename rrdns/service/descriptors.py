@@ -5,8 +5,8 @@ from contextlib import AsyncExitStack
 
 from rrdns.model.settings import Config
 from rrdns.process.descriptors import Capacity, share
-from rrdns.process.spare import Spare
-from rrdns.server.kinds import cores
+from rrdns.process.spare_descriptors import Spare
+from rrdns.server.implementations import cores
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 

@@ -10,13 +10,13 @@ from weakref import ref
 
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import parse_texts
-from rrdns.config.lists.listed import ListChange, read_change
-from rrdns.config.lists.taken import taken_by
+from rrdns.config.lists.name_validation import ListChange, read_change
+from rrdns.config.lists.reserved_names import taken_by
 from rrdns.features.domain_sources.config import API
 from rrdns.features.primaries.model import WholeState
 from rrdns.features.primaries.service import Primaries
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.domainchanges import Changes
+from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import Name

@@ -15,24 +15,24 @@ from typing import NamedTuple
 
 from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import Lists, contested, fitted, followed
-from rrdns.config.lists.listed import note_contested, read_texts
-from rrdns.config.lists.listlog import change_text, has_many_changes, read_list, whole_text
+from rrdns.config.lists.list_log import change_text, has_many_changes, read_list, whole_text
+from rrdns.config.lists.name_validation import note_contested, read_texts
+from rrdns.config.lists.reserved_names import taken_by
 from rrdns.config.lists.shrinking import lost, why_held_back
-from rrdns.config.lists.taken import taken_by
 from rrdns.features.domain_sources.config import API, ApiDomains, former_lists
 from rrdns.features.domain_sources.fetcher import Texts, fetcher_for
 from rrdns.features.domain_sources.first_fetch import FirstLists
 from rrdns.features.domain_sources.polling import ListSource
-from rrdns.model.domainchanges import Changes
+from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.errors import ConfigError
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source, SourceState
-from rrdns.process.aside import in_background
-from rrdns.service.keptlists import KeptLists
+from rrdns.process.threads import in_background
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
+from rrdns.service.saved_lists import KeptLists
 from rrdns.store.lists import ListFiles
 
 _log = logging.getLogger("rrdns.sources")

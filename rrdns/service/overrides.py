@@ -16,8 +16,8 @@ from pathlib import Path
 
 from rrdns.model.settings import Config
 from rrdns.model.targets import Override
-from rrdns.process.aside import aside
 from rrdns.process.tasks import Tasks
+from rrdns.process.threads import aside
 from rrdns.selection.overrides import (
     Change,
     Done,

@@ -23,8 +23,8 @@ from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import NOTHING_UNFIT, Snapshot, Unfit
 from rrdns.model.targets import Health, TargetKey
-from rrdns.process.aside import in_background
 from rrdns.process.memory import Settling
+from rrdns.process.threads import in_background
 from rrdns.selection.select import NO_OVERRIDES, Overrides
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table

@@ -22,10 +22,10 @@ from rrdns.features.whole_zones.replacing import with_last_good, with_packed
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.process.aside import aside, in_background
 from rrdns.process.tasks import Tasks
+from rrdns.process.threads import aside, in_background
 from rrdns.selection.overrides import released
-from rrdns.service.acceptedzones import with_kept_zones
+from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.lists import DomainLists
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher

@@ -21,11 +21,11 @@ from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.serials import newest
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zonemap import own_zones
-from rrdns.process.aside import in_background
+from rrdns.model.zone_map import own_zones
+from rrdns.process.threads import in_background
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.service.serialsaves import SerialSaves, Served
+from rrdns.service.serial_saver import SerialSaves, Served
 from rrdns.store.saver import Saver
 from rrdns.store.serials import SerialFile, Serials
 from rrdns.table.serials import numbering as serials

@@ -34,10 +34,10 @@ from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.service import ZoneCache
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
-from rrdns.prober.hiring import Hired, hire_checker
+from rrdns.prober.spawn import Hired, hire_checker
 from rrdns.process.descriptors import Capacity
-from rrdns.process.ending import ending_in_time
 from rrdns.process.memory import give_back_large_blocks
+from rrdns.process.shutdown import ending_in_time
 from rrdns.process.signals import acting_on_signals
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.selection.overrides import Done, OverrideRequest
@@ -49,18 +49,18 @@ from rrdns.service.conditions import TargetConditions
 from rrdns.service.descriptors import Descriptors
 from rrdns.service.digest import SharedDigest
 from rrdns.service.domains import Domains
-from rrdns.service.leads import RecentLeads
+from rrdns.service.first_address_counts import RecentLeads
 from rrdns.service.lists import DomainLists
 from rrdns.service.moment import view_of
 from rrdns.service.overrides import OperatorOverrides
-from rrdns.service.pages import ControlSocket, Pages
 from rrdns.service.parts import Part
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
 from rrdns.service.serials import ZoneSerials
+from rrdns.service.state_directory import StateDirectory
 from rrdns.service.state_watcher import StateWatcher
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.web import ControlSocket, Pages
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile

@@ -6,9 +6,9 @@ from collections.abc import Iterable
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
-from rrdns.process.aside import aside
+from rrdns.process.threads import aside
 from rrdns.service.parts import Part
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import Guard, guards_in
 
 _log = logging.getLogger("rrdns.store")

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from rrdns.config.lists.shrinking import Counts
 from rrdns.model.dataclasses import dataclass
 from rrdns.store.guard import guard
-from rrdns.store.jsonfiles import read_json, restored, write_json
+from rrdns.store.json_files import read_json, restored, write_json
 from rrdns.store.lists import ListFiles
 
 if TYPE_CHECKING:

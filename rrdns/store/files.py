@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from rrdns.process.pieces import write_in_pieces
+from rrdns.process.chunked_io import write_in_pieces
 
 
 def replace_file(

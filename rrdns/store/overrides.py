@@ -8,7 +8,7 @@ from rrdns.model.targets import Override, Verdict
 from rrdns.selection.overrides import Place
 from rrdns.selection.select import Overrides
 from rrdns.store.guard import guard
-from rrdns.store.jsonfiles import read_json, write_json
+from rrdns.store.json_files import read_json, write_json
 
 # In the year 5138; functions that read times stop at the year 9999.
 _MAX_TIME = 1e11

@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from rrdns.process.aside import aside, in_background
+from rrdns.process.threads import aside, in_background
 from rrdns.store.guard import guard
 
 _log = logging.getLogger("rrdns.store")

@@ -16,7 +16,7 @@ from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
-from rrdns.store.jsonfiles import as_text, restored
+from rrdns.store.json_files import as_text, restored
 from rrdns.table.serials.numbering import Numbered
 
 # The log may be as long as the file, or this long.

@@ -7,7 +7,7 @@ from typing import Any
 
 from rrdns.health.state import CheckState, Fit, TargetState, new_state, with_fast_verdict
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, TargetKey, Verdict
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 
 EXPIRY_SECONDS = 300.0
 

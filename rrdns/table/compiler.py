@@ -18,7 +18,7 @@ from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DS, A
 from rrdns.model.shards import Shards, differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
-from rrdns.model.zonemap import other_names, own_zones, packed_zones
+from rrdns.model.zone_map import other_names, own_zones, packed_zones
 from rrdns.model.zones import Profile, Zone
 from rrdns.table.table import NO_DOMAIN, NO_ROTOR, UNKNOWN, Entry, Node, Rotor, Table, tally
 from rrdns.table.templates import (

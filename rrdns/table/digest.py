@@ -12,15 +12,15 @@ from hashlib import blake2b
 from typing import Final, Generic, TypeVar
 from zlib import crc32
 
-from rrdns.model.domainchanges import differences
-from rrdns.model.domainloops import some_names
+from rrdns.model.domain_changes import differences
+from rrdns.model.domain_loops import some_names
 from rrdns.model.domains import DomainMap, have_same_blocks
 from rrdns.model.names import Name
-from rrdns.model.packedzones import digest
+from rrdns.model.packed_zones import digest
 from rrdns.model.rrtypes import DNSKEY
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zonemap import own_zones, packed_zones
+from rrdns.model.zone_map import own_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
 
 Value = TypeVar("Value")

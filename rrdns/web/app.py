@@ -13,10 +13,10 @@ from rrdns.features.audit import web as audit_module
 from rrdns.features.dnssec.routes import SignedZones, add_routes
 from rrdns.features.mta_sts.web import add_mta_sts_routes
 from rrdns.model.state_files import StateFileProblem
-from rrdns.web import page
+from rrdns.web import status_page as page
 from rrdns.web.domains import DomainBackend, add_domain_routes
 from rrdns.web.explain import explanation
-from rrdns.web.kept import KEPT_SECONDS, Kept
+from rrdns.web.page_cache import KEPT_SECONDS, Kept
 from rrdns.web.replies import Reply, error_reply, json_reply, text_reply, with_headers
 from rrdns.web.routes import Request, Routes
 from rrdns.web.status import hosts, nodes, summary

@@ -6,7 +6,7 @@ from typing import Any
 from rrdns.health.combined import cautions, failure, failures, tested
 from rrdns.health.state import TargetState, new_state
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Target, TlsSession, Verdict
-from rrdns.web.family import TARGET, Family, Rows, Scrape
+from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import Use, View
 
 

@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 from rrdns.config.lists.claims import Lists, claim
 from rrdns.config.lists.domains import parse_texts
-from rrdns.config.lists.listed import ListChange
+from rrdns.config.lists.name_validation import ListChange
 from rrdns.features.primaries.model import WholeState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, RrdnsError, UnfitChangeError

@@ -9,7 +9,7 @@ from prometheus_client.core import Metric
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
-from rrdns.web.family import Scrape
+from rrdns.web.metric_family import Scrape
 from rrdns.web.metrics import FAMILIES
 from rrdns.web.view import View, in_rotation, uses
 

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from rrdns.model.abridged import abridged
-from rrdns.web import filters
+from rrdns.web import node_concerns as filters
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.filters import SHOWN
 from rrdns.web.flow import flow_text
+from rrdns.web.node_concerns import SHOWN
 from rrdns.web.words import standing
 
 Document = Mapping[str, Any]

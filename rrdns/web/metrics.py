@@ -15,10 +15,10 @@ from rrdns.features.peers import web as others
 from rrdns.features.secondaries.web import FAMILIES as SECONDARIES
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
-from rrdns.web.certificates import CERTIFICATE_FAMILIES
+from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
-from rrdns.web.family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, single
-from rrdns.web.sourcemetrics import SOURCE_FAMILIES
+from rrdns.web.metric_family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, single
+from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
 from rrdns.web.view import Use, exceptions, is_flapping, selections
 

@@ -1,6 +1,6 @@
 """The metric family of problems with state files."""
 
-from rrdns.web.family import Family, Rows, Scrape
+from rrdns.web.metric_family import Family, Rows, Scrape
 
 
 def _problems(scrape: Scrape) -> Rows:

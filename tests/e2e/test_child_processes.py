@@ -20,7 +20,7 @@ main()
 """
 INTERRUPT_A_STARTING_CHECKER = """\
 import os, signal, sys
-from rrdns.prober import hiring
+from rrdns.prober import spawn as hiring
 
 os.register_at_fork(after_in_child=lambda: os.kill(os.getpid(), signal.SIGINT))
 checker = getattr(hiring, sys.argv[1])()
@@ -30,7 +30,7 @@ checker.dismiss()
 """
 DIE_DURING_LONG_WORK = """\
 import os
-from rrdns.process.apart import Apart
+from rrdns.process.worker_process import Apart
 
 kill_and_wait = f'''
 import os, select

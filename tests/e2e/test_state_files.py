@@ -21,7 +21,7 @@ from rrdns.features.dnssec.presignatures import NO_SEALS
 from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.secondaries.store import JournalFile
 from rrdns.features.whole_zones.store import ZoneCacheFile
-from rrdns.store.jsonfiles import write_json
+from rrdns.store.json_files import write_json
 
 BASE = """\
 server:

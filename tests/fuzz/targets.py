@@ -16,7 +16,7 @@ from rrdns.dns.options import Asker, Transport, cookie_time
 from rrdns.dns.query import limit_octets, scan
 from rrdns.dns.responder import respond
 from rrdns.executor.python import PythonExecutor
-from rrdns.executor.ratelimit import RateLimiter
+from rrdns.executor.rate_limit import RateLimiter
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import NOERROR, NXDOMAIN, SERVFAIL
 from rrdns.model.settings import Limits

@@ -13,7 +13,7 @@ from support.worlds.tables import configure
 from rrdns.model.rrtypes import ANY
 from rrdns.model.settings import Limits
 from rrdns.selection.snapshot import make_snapshot
-from rrdns.server.kinds import NativeKind
+from rrdns.server.implementations import NativeKind
 from rrdns.table.compiler import compile_table
 
 _SESSION_SECONDS = 20.0

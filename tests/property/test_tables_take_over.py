@@ -12,7 +12,7 @@ from support.worlds.tables import TCP4
 from rrdns.dns.query import scan
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import ZoneMap, packed_zones
+from rrdns.model.zone_map import ZoneMap, packed_zones
 from rrdns.model.zones import Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from rrdns.cli import VERBS, cli
 from rrdns.config import schema
-from rrdns.config.models import Model
+from rrdns.config.schema_reader import Model
 from rrdns.features.cluster import config as cluster
 from rrdns.features.domain_sources import command, kinds, sql, url
 from rrdns.features.secondaries import schema as transferschema

@@ -11,8 +11,8 @@ from typing import TypeAlias
 from rrdns.config.files.reading import Reader, Stamp, read_file
 from rrdns.config.lists.shrinking import Held, LastList, why_held_back
 from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
-from rrdns.config.shape import Checked, check
 from rrdns.config.sources import SourceFile
+from rrdns.config.validation import Checked, check
 from rrdns.features.dnssec import signed_zone_list as memory
 from rrdns.features.domain_sources.kinds import Item
 from rrdns.features.whole_zones.files import Known, ZoneFiles

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from rrdns.config.sources import SourceFile
 from rrdns.model.texts import in_utf_8, is_utf_16
-from rrdns.process.aside import Patience
-from rrdns.process.pieces import read_in_pieces
+from rrdns.process.chunked_io import read_in_pieces
+from rrdns.process.threads import Patience
 
 # The limit until the first octets of a file; reading a large one may take longer.
 _SECONDS = 2.0

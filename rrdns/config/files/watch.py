@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple, ParamSpec, TypeVar
 
 from rrdns.config.files.reading import Stamp, stamp
-from rrdns.process.aside import aside
+from rrdns.process.threads import aside
 
 _log = logging.getLogger("rrdns")
 

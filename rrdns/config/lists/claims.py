@@ -6,7 +6,7 @@ The order of the lists is that of the mapping.
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, TypeAlias
 
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import NO_DOMAINS, DomainMap, newer_domains
 from rrdns.model.names import Name
 from rrdns.model.zones import Profile

@@ -210,7 +210,7 @@ def plain_names(piece: bytes) -> list[Name] | None:
 
 _plain_names = plain_names
 with suppress(ImportError):
-    from rrdns.model._domainloops import plain_names as _plain_names
+    from rrdns.model._domain_loops import plain_names as _plain_names
 
 
 def _of_line(line: bytes) -> Name:

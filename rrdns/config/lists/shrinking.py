@@ -8,12 +8,12 @@ from typing import TypeAlias
 
 from rrdns.config.lists.domains import as_lines, count_lines, parse_domain_file
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap, DomainMapBuilder
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import count_whole, other_names
+from rrdns.model.zone_map import count_whole, other_names
 from rrdns.model.zones import Contents, Profile, Soa
 
 # What a source had when all was well: as it is in force, or a domain a line.

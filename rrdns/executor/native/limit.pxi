@@ -1,4 +1,4 @@
-# Response rate limiting, as `rrdns.executor.ratelimit` does it: accounts in a fixed number of places,
+# Response rate limiting, as `rrdns.executor.rate_limit` does it: accounts in a fixed number of places,
 # credited every second and debited by every reply. These accounts belong to one executor.
 
 cdef enum:

@@ -18,7 +18,7 @@ cdef struct names_t:
     uint64_t depths[2]
 
 cdef struct whole_t:
-    # A whole zone: its octets are those of `rrdns.model.packedzones`.
+    # A whole zone: its octets are those of `rrdns.model.packed_zones`.
     uint64_t hash
     const uint8_t *apex      # NULL: an empty place
     const uint8_t *zone

@@ -1,5 +1,5 @@
 # The records of a whole zone's answer, written as `rrdns.dns.message` does. Whole zones have them in
-# the form of `rrdns.model.packedzones`.
+# the form of `rrdns.model.packed_zones`.
 
 cdef struct writer_t:
     # An answer's records, and where in them the names are that later ones may point to.

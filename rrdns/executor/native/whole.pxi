@@ -1,4 +1,4 @@
-# Whole zones, read where `rrdns.model.packedzones` has them: a question to the answer's octets. They
+# Whole zones, read where `rrdns.model.packed_zones` has them: a question to the answer's octets. They
 # are those that the responder would say, or the question is a miss.
 
 cdef enum:

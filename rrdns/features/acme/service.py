@@ -18,7 +18,7 @@ from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, REFUSED, SERVFAIL
 from rrdns.model.settings import Config, Endpoint
-from rrdns.model.zonemap import own_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.process.tasks import Tasks
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any, Protocol
 from rrdns.features.alerts.messages import chat, mail, one_line
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.prober.hostname import full_host_name
-from rrdns.process.aside import aside
 from rrdns.process.authorities import unread_authorities
 from rrdns.process.programs import how_ended, why_not_started
+from rrdns.process.threads import aside
 
 if TYPE_CHECKING:
     from smtplib import SMTP

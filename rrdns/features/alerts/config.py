@@ -8,8 +8,8 @@ from rrdns.config import hostnames, scalars, urls
 from rrdns.config.document import Tree
 from rrdns.config.fields import FilePath, Texts, listed
 from rrdns.config.hostnames import absolute
-from rrdns.config.models import BeforeValidator, Model, PlainValidator
 from rrdns.config.report import Report
+from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.model.names import suffix_offsets
 from rrdns.model.patterns import pattern

@@ -18,9 +18,9 @@ from rrdns.features.alerts.promql import Condition, History, Moment, Selector, s
 from rrdns.features.alerts.reasons import Reasons
 from rrdns.features.alerts.rules import RULES, Rule
 from rrdns.features.alerts.templates import written
-from rrdns.web.family import Scrape
 from rrdns.web.flow import is_alarming
 from rrdns.web.headline import headline
+from rrdns.web.metric_family import Scrape
 from rrdns.web.metrics import FAMILIES
 from rrdns.web.status import status
 from rrdns.web.view import View, in_rotation, uses

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.model import Key
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 
 
 class KeptAlerts(NamedTuple):

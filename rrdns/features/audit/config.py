@@ -5,8 +5,8 @@ from typing import Annotated
 
 from rrdns.config import hostnames, scalars
 from rrdns.config.fields import FilePath
-from rrdns.config.models import Model, PlainValidator
 from rrdns.config.scalars import DAY_SECONDS
+from rrdns.config.schema_reader import Model, PlainValidator
 from rrdns.model.settings import AuditSettings, Endpoint
 
 _DEFAULTS = AuditSettings()

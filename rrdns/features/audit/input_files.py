@@ -8,7 +8,7 @@ import re
 from collections.abc import Collection, Mapping
 
 from rrdns.config.lists.domains import parse_domain_file
-from rrdns.config.lists.filekind import what_else
+from rrdns.config.lists.wrong_file import what_else
 from rrdns.config.scalars import is_word, shown
 from rrdns.features.audit.codes import RANKS
 from rrdns.model.dataclasses import dataclass

@@ -4,7 +4,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 
 if TYPE_CHECKING:
     from rrdns.features.audit.report import Report

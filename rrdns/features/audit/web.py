@@ -5,8 +5,8 @@ from html import escape
 from typing import Any, Final
 
 from rrdns.features.audit.codes import Code
-from rrdns.web.family import Family, Rows, Scrape
-from rrdns.web.page import CSS, age, digest
+from rrdns.web.metric_family import Family, Rows, Scrape
+from rrdns.web.status_page import CSS, age, digest
 from rrdns.web.view import Audit
 
 Document = dict[str, Any]

@@ -6,8 +6,8 @@ from typing import Annotated
 from rrdns.config import scalars
 from rrdns.config.document import Tree
 from rrdns.config.fields import FilePath, Word, listed, some
-from rrdns.config.models import BeforeValidator, Model, PlainValidator, WrapValidator
 from rrdns.config.report import Report
+from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
 from rrdns.model.patterns import pattern
 from rrdns.model.settings import ClusterSettings, EtcdSettings
 

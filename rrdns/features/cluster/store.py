@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from rrdns.features.cluster.override_records import Records, decode_all, encode_all, place_of
 from rrdns.selection.overrides import Place, place_text
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 
 
 class KeptOverrides(NamedTuple):

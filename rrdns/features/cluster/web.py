@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any
 
 from rrdns.features.cluster.quorum import disagreement
-from rrdns.web.family import TARGET, Family, Rows, Scrape
+from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import Cluster
 
 

@@ -9,7 +9,7 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import Saver
 
 

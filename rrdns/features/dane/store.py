@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from rrdns.model.names import Name, from_text, to_text
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 
 Times = Mapping[tuple[Name, bytes], float]
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Dane
-from rrdns.web.family import TARGET, Family, Rows, Scrape
+from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import Use, View
 
 MAX_ROWS: Final = 500

@@ -20,12 +20,12 @@ from rrdns.model.abridged import abridged
 from rrdns.model.domains import have_same_blocks, newer_domains
 from rrdns.model.names import Name, to_text
 from rrdns.model.shards import differing
-from rrdns.process.apart import Apart
-from rrdns.process.aside import in_background
 from rrdns.process.memory import give_back_free_pages
+from rrdns.process.threads import in_background
+from rrdns.process.worker_process import Apart
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import BackgroundSaver
 from rrdns.table.table import Table
 

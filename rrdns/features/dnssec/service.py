@@ -35,10 +35,10 @@ from rrdns.model.index import Index
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.state_files import StateFileProblem
-from rrdns.process.aside import Patience, aside
+from rrdns.process.threads import Patience, aside
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import Saver
 
@@ -84,7 +84,7 @@ class Signings:
 
 def _last_accepted(config: Config) -> Config | None:
     # Most starts make no key, and need not load it.
-    from rrdns.service.acceptedstart import last_accepted
+    from rrdns.service.cold_start import last_accepted
 
     return last_accepted(config)
 

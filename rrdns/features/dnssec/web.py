@@ -5,7 +5,7 @@ from html import escape
 from typing import Any
 
 from rrdns.features.dnssec.rollover import ParentState
-from rrdns.web.family import Family, Rows, Scrape
+from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.view import View
 from rrdns.web.words import age_text
 

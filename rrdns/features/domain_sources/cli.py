@@ -6,8 +6,8 @@ from typing import NamedTuple
 
 from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import merged
-from rrdns.config.lists.listed import read_texts
-from rrdns.config.lists.taken import taken_by
+from rrdns.config.lists.name_validation import read_texts
+from rrdns.config.lists.reserved_names import taken_by
 from rrdns.config.lists.websites import about_websites, websites
 from rrdns.features.domain_sources.fetcher import FetchError, Kind, fetcher_for
 from rrdns.model.domains import NO_DOMAINS, DomainMap

@@ -11,9 +11,9 @@ from typing import NamedTuple, Self
 
 from rrdns.config import scalars, urls
 from rrdns.config.document import Tree
-from rrdns.config.models import Model
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel
+from rrdns.config.schema_reader import Model
 from rrdns.model.sources import Source
 
 API = "api"

@@ -14,11 +14,11 @@ from typing import ClassVar, Protocol, TypeAlias, TypeVar
 
 from rrdns.config.files.reading import read_text
 from rrdns.config.lists.domains import parse_domain_file
-from rrdns.config.lists.filekind import what_else
+from rrdns.config.lists.wrong_file import what_else
 from rrdns.features.domain_sources.config import Origin
 from rrdns.model.sources import Source
 from rrdns.model.texts import printable
-from rrdns.process.aside import in_background
+from rrdns.process.threads import in_background
 
 T = TypeVar("T")
 

@@ -7,8 +7,8 @@ from importlib import import_module
 from typing import Annotated, Any
 
 from rrdns.config.fields import read_by
-from rrdns.config.models import Read, WrapValidator
 from rrdns.config.schema import DomainsModel
+from rrdns.config.schema_reader import Read, WrapValidator
 from rrdns.features.domain_sources.config import ApiDomains, api_domains
 
 

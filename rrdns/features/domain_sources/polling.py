@@ -11,7 +11,7 @@ from hashlib import sha256
 
 from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Texts, Trouble, fetcher_for
 from rrdns.model.sources import Source, SourceState
-from rrdns.process.aside import aside, in_background
+from rrdns.process.threads import aside, in_background
 
 _log = logging.getLogger("rrdns.sources")
 

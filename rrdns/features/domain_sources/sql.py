@@ -30,7 +30,7 @@ from rrdns.features.domain_sources.sql_connection import (
     prepare,
     read_address,
 )
-from rrdns.process.aside import aside
+from rrdns.process.threads import aside
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection

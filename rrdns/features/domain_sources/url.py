@@ -14,7 +14,7 @@ from urllib.parse import unquote, urljoin
 
 from rrdns.config import fields, scalars, urls
 from rrdns.config.lists.domains import written_lines
-from rrdns.config.lists.filekind import is_json, is_markup
+from rrdns.config.lists.wrong_file import is_json, is_markup
 from rrdns.features.domain_sources import jsonpath
 from rrdns.features.domain_sources.config import Here
 from rrdns.features.domain_sources.fetcher import (

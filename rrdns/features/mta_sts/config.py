@@ -13,7 +13,7 @@ from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_of
 from rrdns.model.rrtypes import CNAME, MX, NS, TXT
 from rrdns.model.settings import Config
 from rrdns.model.targets import Check
-from rrdns.model.zonemap import own_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import RRset
 
 TTL_SECONDS: Final = 300

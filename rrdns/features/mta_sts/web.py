@@ -10,7 +10,7 @@ from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
-from rrdns.process.aside import aside
+from rrdns.process.threads import aside
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Request, Routes
 

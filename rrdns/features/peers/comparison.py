@@ -36,7 +36,7 @@ from rrdns.model.rrtypes import (
 )
 from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zonemap import own_zones, packed_zones
+from rrdns.model.zone_map import own_zones, packed_zones
 from rrdns.model.zones import Contents
 from rrdns.zonefile.rdata import rdata_text
 

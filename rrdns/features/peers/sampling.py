@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
-from rrdns.model.domainloops import OFFSET
+from rrdns.model.domain_loops import OFFSET
 from rrdns.model.domains import DomainMap, newer_domains
 from rrdns.model.names import Name
 from rrdns.model.shards import Shards

@@ -24,7 +24,7 @@ from rrdns.health.combined import noticing_seconds
 from rrdns.model.names import to_text
 from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config, Endpoint
-from rrdns.model.zonemap import own_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.selection.overrides import Done
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher

@@ -8,7 +8,7 @@ from rrdns.features.peers.comparison import Question, Said
 from rrdns.features.peers.model import Kind
 from rrdns.features.peers.watch import Open
 from rrdns.model.names import from_text, to_text
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 
 # By server, as text.
 Opened = Mapping[str, Sequence[Open]]

@@ -8,7 +8,7 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
 from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.model.settings import Endpoint
-from rrdns.web.family import Family, Rows, Scrape
+from rrdns.web.metric_family import Family, Rows, Scrape
 
 Document = dict[str, Any]
 

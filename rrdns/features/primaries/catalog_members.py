@@ -4,12 +4,12 @@ import logging
 from collections.abc import Collection, Iterable, Mapping
 from itertools import islice
 
-from rrdns.config.lists.taken import refused_names, taken_names
+from rrdns.config.lists.reserved_names import refused_names, taken_names
 from rrdns.features.primaries.catalog import Listing
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.model.names import Name, labels, to_text
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import own_zones
+from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 
 _log = logging.getLogger("rrdns.sources")

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from rrdns.config.hostnames import absolute, check_hostname
 from rrdns.config.lists.domains import parse_names
-from rrdns.config.lists.taken import refused_names
+from rrdns.config.lists.reserved_names import refused_names
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel, RootModel
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource

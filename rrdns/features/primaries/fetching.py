@@ -9,7 +9,7 @@ from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySour
 from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.model.names import Name
-from rrdns.process.lane import Lane
+from rrdns.process.loop_thread import Lane
 
 _AT_ONCE = 10
 # One zone of this size is asked for sooner than the other event loop wakes up, and its answer read.

@@ -24,7 +24,7 @@ from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.versions import Version
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.features.primaries.zones import NOTHING, PrimaryZones, asks_others, is_answered
-from rrdns.health.agenda import Agenda
+from rrdns.health.schedule import Agenda
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState

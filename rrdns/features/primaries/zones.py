@@ -25,7 +25,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
 from rrdns.model.shards import Shards
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Profile, Zone
 
 _log = logging.getLogger("rrdns.sources")

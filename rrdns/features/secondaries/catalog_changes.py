@@ -11,13 +11,13 @@ from rrdns.features.secondaries import catalog
 from rrdns.features.secondaries.differences import followed
 from rrdns.features.secondaries.model import NO_CHANGES, Catalog, Change, Journal, Listing
 from rrdns.model.dataclasses import dataclass
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name
 from rrdns.model.serials import at_time, following, is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zonemap import other_names, packed_zones
+from rrdns.model.zone_map import other_names, packed_zones
 from rrdns.model.zones import Contents, Profile
 from rrdns.table.serials.numbering import changed, floor_of
 

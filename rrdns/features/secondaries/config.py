@@ -18,7 +18,7 @@ from rrdns.features.secondaries.schema import (
 )
 from rrdns.features.secondaries.tsig_files import read_secrets
 from rrdns.model.names import ROOT, Name, is_below, to_text
-from rrdns.model.nearnames import near_names
+from rrdns.model.similar_names import near_names
 
 _LONG_REFRESH_SECONDS = 300
 Keys = Mapping[str, TsigKey | None]

@@ -6,9 +6,9 @@ from itertools import islice
 from rrdns.features.secondaries.differences import difference, followed
 from rrdns.features.secondaries.model import NO_CHANGES, Change, Journal
 from rrdns.model.names import Name
-from rrdns.model.packedzones import contents_of, differing_sets
+from rrdns.model.packed_zones import contents_of, differing_sets
 from rrdns.model.shards import each_differing
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
 # Of all zones together. A journal is for a few changes; another profile changes all zones at once.

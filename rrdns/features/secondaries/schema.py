@@ -6,7 +6,7 @@ from typing import Annotated
 from rrdns.config import scalars
 from rrdns.config.document import Tree
 from rrdns.config.fields import Address, FilePath, Flag, Network, Port, ShortText, Text, Timeout
-from rrdns.config.models import Model, PlainValidator
+from rrdns.config.schema_reader import Model, PlainValidator
 from rrdns.config.sizes import octets
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import TSIG_HASHES

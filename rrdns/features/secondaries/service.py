@@ -17,16 +17,16 @@ from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.notify_state import source_for
 from rrdns.features.secondaries.requests import Report
 from rrdns.features.secondaries.versions import SecondaryVersions
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zonemap import changed_zones, own_zones, packed_zones
+from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Profile, RRset, Zone
-from rrdns.process.aside import in_background
 from rrdns.process.tasks import Tasks
+from rrdns.process.threads import in_background
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.table.table import Table

@@ -7,7 +7,7 @@ from typing import Any
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.model.names import to_text
 from rrdns.model.settings import Endpoint
-from rrdns.web.family import Family, Rows, Scrape
+from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.view import View
 from rrdns.web.words import last_notify, last_transfer, standing
 

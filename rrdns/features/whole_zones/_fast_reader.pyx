@@ -36,7 +36,7 @@ cdef enum:
     TYPE_AAAA = 28
     TYPE_SRV = 33
     TYPE_CAA = 257
-    # As in `rrdns.model.packedzones`.
+    # As in `rrdns.model.packed_zones`.
     HAS_WILDCARDS = 1
     HAS_CUTS = 2
     IS_SERIAL_GIVEN = 8

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping
 
-from rrdns.config.lists.taken import MAX_DOMAIN_OCTETS, refused_names
+from rrdns.config.lists.reserved_names import MAX_DOMAIN_OCTETS, refused_names
 from rrdns.features.whole_zones.file_names import date_in, is_aside, is_copy, named_after
 from rrdns.model.names import Name, to_text
 

@@ -10,8 +10,8 @@ from hashlib import blake2b
 from typing import Final
 
 from rrdns.config.document import Document
+from rrdns.config.lists.domain_set import ReadDomains
 from rrdns.config.lists.domains import MAX_TOLD
-from rrdns.config.lists.domainset import ReadDomains
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import RootModel
 from rrdns.features.whole_zones.apexes import comes_before, why_not
@@ -25,10 +25,10 @@ from rrdns.model.abridged import abridged
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name, to_text
-from rrdns.model.packedzones import origin_of, pack, whole_of
+from rrdns.model.packed_zones import origin_of, pack, whole_of
 from rrdns.model.shards import Shards
 from rrdns.model.sources import SourceState
-from rrdns.model.zonemap import ZoneMap
+from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Profile, Whole, Zone
 
 _SHOWN: Final = 5

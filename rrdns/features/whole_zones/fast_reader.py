@@ -15,7 +15,7 @@ from rrdns.features.whole_zones.file_names import plainly_named_after
 from rrdns.features.whole_zones.overlay import MX_BELOW, NAMESERVERS, has_policy, over
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix
-from rrdns.model.packedzones import packed_origin, packed_set
+from rrdns.model.packed_zones import packed_origin, packed_set
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS
 from rrdns.model.zones import Profile, RRset
 

@@ -11,10 +11,10 @@ from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.features.whole_zones.fast_reader import Cover
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
-from rrdns.model.packedserials import say_the_same, serial_of
-from rrdns.model.packedzones import HEAD, origin_of, packed_origin, with_serial
+from rrdns.model.packed_serials import say_the_same, serial_of
+from rrdns.model.packed_zones import HEAD, origin_of, packed_origin, with_serial
 from rrdns.model.serials import is_newer
-from rrdns.model.zonemap import Packed
+from rrdns.model.zone_map import Packed
 
 Following: TypeAlias = Callable[[int, int, bool], int]
 # Packed zones, and the names of those that need the long way: their octets are what they were.

@@ -9,7 +9,7 @@ from rrdns.model.domains import have_same_blocks
 from rrdns.model.errors import Severity
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import ZoneMap, own_zones, packed_zones
+from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones
 
 
 def with_known_zones(

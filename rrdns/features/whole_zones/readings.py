@@ -4,14 +4,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import field
 from typing import NamedTuple, TypeAlias
 
-from rrdns.config.lists.domainset import NOTHING_READ, ReadDomains
+from rrdns.config.lists.domain_set import NOTHING_READ, ReadDomains
 from rrdns.config.zones import FileRecords
 from rrdns.features.whole_zones.fast_reader import Cover
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
-from rrdns.model.packedzones import HEAD, origin_of, packed_origin
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.packed_zones import HEAD, origin_of, packed_origin
+from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import ZoneMap, origins, own_zones, packed_zones
+from rrdns.model.zone_map import ZoneMap, origins, own_zones, packed_zones
 from rrdns.model.zones import Zone
 
 

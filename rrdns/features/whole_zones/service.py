@@ -18,11 +18,11 @@ from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.shards import Shards, differing
-from rrdns.model.zonemap import ZoneMap, packed_zones
+from rrdns.model.zone_map import ZoneMap, packed_zones
 from rrdns.service.parts import Part
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 

@@ -8,11 +8,11 @@ from rrdns.features.secondaries.contents import soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
-from rrdns.model.packedzones import PackedSets, contents_of, with_serial
+from rrdns.model.packed_zones import PackedSets, contents_of, with_serial
 from rrdns.model.serials import at_time, is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zonemap import ZoneMap, own_zones, packed_zones, with_own
+from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
 from rrdns.table.serials import numbering as serials
 from rrdns.table.serials.numbering import Numbered, floor_of

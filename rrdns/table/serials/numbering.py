@@ -12,16 +12,16 @@ from hashlib import blake2b
 
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.whole_zones.packed_overlay import renewed as renewed_whole
-from rrdns.model import packedzones
+from rrdns.model import packed_zones as packedzones
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
-from rrdns.model.packedzones import PackedSets
+from rrdns.model.packed_zones import PackedSets
 from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.serials import at_time, at_time_after, floor_above, following, is_newer
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
-from rrdns.model.zonemap import own_zones, with_own
+from rrdns.model.zone_map import own_zones, with_own
 from rrdns.model.zones import Contents, Zone
 
 Answers = Mapping[HostKey, HostAnswer]

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Mapping
 from zlib import crc32
 
-from rrdns.model.domainchanges import differences
+from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.serials import newest
 

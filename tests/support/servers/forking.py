@@ -27,7 +27,7 @@ RRDNS = [sys.executable, "-m", "rrdns"]
 SMTP_NODE = [sys.executable, str(Path(__file__).parents[1] / "smtp" / "node.py")]
 IMPORTED = (
     "rrdns.__main__",
-    "rrdns.cli.checkconfig",
+    "rrdns.cli.check_config",
     "rrdns.cli.domain",
     "rrdns.cli.node",
     "rrdns.cli.serve",

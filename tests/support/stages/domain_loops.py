@@ -3,12 +3,14 @@
 import pytest
 
 from rrdns.config.lists import domains
-from rrdns.model import domainchanges, domainloops, domainrevision
+from rrdns.model import domain_changes as domainchanges
+from rrdns.model import domain_loops as domainloops
+from rrdns.model import domain_revision as domainrevision
 from rrdns.model import domains as domainmap
 from support.machines.programs import missing
 
 try:
-    from rrdns.model import _domainloops as _domains
+    from rrdns.model import _domain_loops as _domains
 except ImportError:
     _domains = None  # type: ignore[assignment]
 
@@ -18,7 +20,7 @@ KINDS = ("python", "compiled")
 def use_loops(kind: str, patch: pytest.MonkeyPatch) -> None:
     """Have the domain map and the reader of domain files use one kind until `patch` ends."""
     if kind == "compiled" and _domains is None:
-        missing("rrdns.model._domainloops is not built: RRDNS_NATIVE=require pip install -e .")
+        missing("rrdns.model._domain_loops is not built: RRDNS_NATIVE=require pip install -e .")
     lines, maps = (_domains, _domains) if kind == "compiled" else (domains, domainloops)
     patch.setattr(domains, "_plain_names", lines.plain_names)
     for name in ("insert", "parents"):

@@ -10,7 +10,7 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.service.publisher import Inputs, Publisher
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 
 ZONE = from_text("example.com.")
 TEXT = """\

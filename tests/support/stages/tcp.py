@@ -14,7 +14,7 @@ from rrdns.model.rrtypes import TXT
 from rrdns.model.settings import Limits
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
-from rrdns.server.desk import MissDesk
+from rrdns.server.miss_scheduler import MissDesk
 from rrdns.server.tcp import TcpServer
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
@@ -68,7 +68,7 @@ def make_server(kind: str, limits: Limits, table: Table, threads: int = 2) -> An
         return TcpServer(limits, PythonExecutor(table))
     require_native()
     from rrdns.executor._native import NativeTable
-    from rrdns.server.nativetcp import NativeTcpServer
+    from rrdns.server.native_tcp import NativeTcpServer
 
     return NativeTcpServer(limits, NativeTable(table), 0, threads)
 

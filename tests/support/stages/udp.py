@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 from rrdns.model.names import from_text
 from rrdns.model.settings import Endpoint, Limits
-from rrdns.server.kinds import Kind, NativeKind, PythonKind
+from rrdns.server.implementations import Kind, NativeKind, PythonKind
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Misses
 from rrdns.server.mmsg import MSG_DONTWAIT

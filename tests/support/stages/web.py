@@ -8,7 +8,7 @@ from typing import Any
 from aiohttp import ClientSession, UnixConnector
 
 from rrdns.config.lists.claims import Lists, merged
-from rrdns.config.lists.listed import ListChange
+from rrdns.config.lists.name_validation import ListChange
 from rrdns.features.dnssec.rollover import UnsafeError
 from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.features.primaries.model import WholeState
@@ -18,10 +18,10 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
 from rrdns.web.app import make_app
-from rrdns.web.callers import known_hosts
 from rrdns.web.connections import Bounds, serve
+from rrdns.web.control_api import add_verbs
+from rrdns.web.host_header import known_hosts
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
-from rrdns.web.verbs import add_verbs
 from rrdns.web.view import Reloaded, View
 
 

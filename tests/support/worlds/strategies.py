@@ -17,7 +17,7 @@ from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import AAAA, CNAME, DS, MX, NS, SOA, TXT, A
 from rrdns.model.settings import Config, Endpoint, Limits, ServerSettings
 from rrdns.model.targets import Check, Health, Override, ProbeSettings, Target, TargetKey, Verdict
-from rrdns.model.zonemap import ZoneMap
+from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Contents, Profile, RRset, Soa, Whole, Zone
 from rrdns.selection.select import Overrides
 from support.wire.queries import message, opt, question

@@ -12,7 +12,7 @@ from support.stages.verbs import Rrdns
 from rrdns import __version__, cli
 from rrdns.cli import VERBS
 from rrdns.process.version import version
-from rrdns.server.kinds import available
+from rrdns.server.implementations import available
 
 
 def test_version(rrdns: Rrdns) -> None:

@@ -10,7 +10,7 @@ START = """
 import sys
 from rrdns.prober.checker import run
 from rrdns.service.service import serve
-from rrdns.service.acceptedstart import load_or_recall
+from rrdns.service.cold_start import load_or_recall
 load_or_recall(sys.argv[1])
 print(*sys.modules)
 """

@@ -6,7 +6,7 @@ import pytest
 
 from rrdns.config.document import Broken
 from rrdns.config.fields import listed, some
-from rrdns.config.models import Model, ValidationError, WrapValidator
+from rrdns.config.schema_reader import Model, ValidationError, WrapValidator
 
 
 class _Model(Model):

@@ -7,7 +7,7 @@ from support.worlds.reports import make_report, said
 from support.worlds.snapshots import host
 
 from rrdns.config.records import RecordReader, Rrsets
-from rrdns.config.shape import check
+from rrdns.config.validation import check
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import CNAME, NS, TXT, A
 from rrdns.model.zones import RRset

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from rrdns.config.resolve import Inputs, referenced_files, resolve
-from rrdns.config.shape import check
 from rrdns.config.sources import SourceFile
+from rrdns.config.validation import check
 from rrdns.model.texts import in_utf_8
 from rrdns.zonefile.rdata import parse_rdata
 from rrdns.zonefile.records_file import parse_zone_file

@@ -7,8 +7,8 @@ import pytest
 
 from rrdns.config import schema, slow_checks
 from rrdns.config.files.loader import load
-from rrdns.config.models import Model
 from rrdns.config.schema import MtaStsModel
+from rrdns.config.schema_reader import Model
 from rrdns.features.alerts.config import AlertsModel, HookModel
 from rrdns.features.domain_sources.command import Command
 from rrdns.features.domain_sources.kinds import Item

@@ -15,8 +15,8 @@ from support.worlds.tables import UDP4, expected, snapshot_of
 
 from rrdns.dns.cookie import is_valid, server_cookie
 from rrdns.dns.query import Query
-from rrdns.executor.kinship import Kinship
-from rrdns.executor.ratelimit import PLACES, RateLimiter, account
+from rrdns.executor.rate_limit import PLACES, RateLimiter, account
+from rrdns.executor.rate_limit_keys import Kinship
 from rrdns.table.compiler import compile_table
 
 SECRETS = (bytes(range(16)), b"secret of before")

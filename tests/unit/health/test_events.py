@@ -5,9 +5,9 @@ import json
 import logging
 from dataclasses import replace
 
+from rrdns.health.event_counts import Tally
 from rrdns.health.events import describe_change, describe_fits, describe_result, describe_target
 from rrdns.health.state import Fit, TargetState, new_state, step
-from rrdns.health.tally import Tally
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, Verdict
 from rrdns.process.logs import set_up
 

@@ -16,8 +16,8 @@ from rrdns.health.state import TargetState, new_state, step
 from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, Target, Verdict
 from rrdns.prober import checks as module
 from rrdns.prober.checks import Checks
-from rrdns.prober.hiring import Hired, hire_checker
 from rrdns.prober.messages import Line, Report
+from rrdns.prober.spawn import Hired, hire_checker
 
 ONE, TWO = "127.0.4.31", "127.0.4.32"
 BUSY = script(b"421 busy\r\n")

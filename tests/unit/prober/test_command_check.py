@@ -11,7 +11,7 @@ from support.waiting import until
 
 from rrdns.prober import command_check
 from rrdns.prober.command_check import CommandRunner, CommandState, expand_arguments
-from rrdns.prober.hiring import prepare_handshakes
+from rrdns.prober.spawn import prepare_handshakes
 
 # Writes the ID of a background process into the file $0, and waits for it.
 HANGS = 'sleep 600 & echo $! >"$0.new"; mv "$0.new" "$0"; wait'

@@ -108,7 +108,7 @@ async def test_nobody_starves_while_others_flap() -> None:
 async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     """However the starts are bunched at first: jitter goes where there is room."""
     # So a few hundred targets have to spread as thousands do.
-    monkeypatch.setattr("rrdns.health.agenda._TOGETHER", 0)
+    monkeypatch.setattr("rrdns.health.schedule._TOGETHER", 0)
     settings = replace(SETTINGS, interval_seconds=5.0)
     many = [target(f"10.0.{number // 250}.{number % 250}", settings) for number in range(150)]
     async with Stage(*many) as stage:

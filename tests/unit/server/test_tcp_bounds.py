@@ -19,7 +19,7 @@ from support.worlds.tables import TCP4, expected, rcode
 from rrdns.model.rrtypes import ANY, NOERROR
 from rrdns.model.settings import Limits
 from rrdns.server import tcp as tcp_module
-from rrdns.server.turns import MISSES_AT_ONCE, Turns
+from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 
 # --- bounds -----------------------------------------------------------------------------------
 

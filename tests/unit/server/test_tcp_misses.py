@@ -14,7 +14,7 @@ from support.worlds.tables import TCP4, expected
 
 from rrdns.model.rrtypes import ANY
 from rrdns.server import tcp as tcp_module
-from rrdns.server import turns as turns_module
+from rrdns.server import tcp_fairness as turns_module
 
 MISSES_A_TURN, MISSES_AT_ONCE = 4, 2
 MISS = make_query(MX1, ANY)

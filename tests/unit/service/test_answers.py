@@ -14,7 +14,7 @@ from support.worlds.tables import CONFIGURATION, configure, first_address
 from rrdns.model.errors import StartError
 from rrdns.model.names import Name, from_text
 from rrdns.model.settings import Endpoint
-from rrdns.server import kinds
+from rrdns.server import implementations as kinds
 from rrdns.service import answers
 from rrdns.service.answers import Answers
 from rrdns.service.publisher import Publisher

@@ -12,8 +12,8 @@ from support.worlds.tables import CONFIGURATION, configure
 
 from rrdns.health.state import TargetState, new_state, step
 from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, TargetKey
-from rrdns.prober.hiring import Hired
 from rrdns.prober.messages import Channel, Report
+from rrdns.prober.spawn import Hired
 from rrdns.service.checks import NodeChecks
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.store.verdicts import VerdictFile

@@ -15,10 +15,10 @@ from rrdns.config.files.loader import load
 from rrdns.features.dnssec.key_directory import KeyFileError
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
-from rrdns.model.packedzones import contents_of
+from rrdns.model.packed_zones import contents_of
 from rrdns.model.serials import is_newer
 from rrdns.model.targets import Health, TargetKey
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.service import serials as module
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.serials import ZoneSerials, resumed

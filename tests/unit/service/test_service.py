@@ -14,7 +14,7 @@ from support.worlds.tables import rcode
 from rrdns.model.errors import StartError
 from rrdns.model.index import targets_of
 from rrdns.model.settings import Endpoint
-from rrdns.server.kinds import available, cores
+from rrdns.server.implementations import available, cores
 from rrdns.server.udp import UdpLoop
 from rrdns.service import answers
 from rrdns.service.service import serve
@@ -174,7 +174,7 @@ async def test_the_default_state_directory_may_be_missing(
 ) -> None:
     stage.write("127.0.4.1", check="none")
     directory = str(stage.path.parent / "missing")
-    monkeypatch.setattr("rrdns.store.statedirectory.DEFAULT_STATE_DIRECTORY", directory)
+    monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", directory)
     async with stage.running(state_directory=directory):
         assert rcode(await stage.ask()) == 0
     assert "nothing will be kept for a restart" in caplog.text

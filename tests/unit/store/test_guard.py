@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from rrdns.store.guard import UnreadableFileError, guard, problems_in
-from rrdns.store.jsonfiles import restored, write_json
+from rrdns.store.json_files import restored, write_json
 from rrdns.store.serials import SerialFile, Serials
-from rrdns.store.statedirectory import open_directory
+from rrdns.store.state_directory import open_directory
 
 
 def problems(directory):
@@ -90,6 +90,6 @@ def test_the_default_directory_of_another_user_is_not_taken_for_empty(tmp_path, 
         raise PermissionError(errno.EACCES, "Permission denied")
 
     (tmp_path / "overrides.json").touch()
-    monkeypatch.setattr("rrdns.store.statedirectory.DEFAULT_STATE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", str(tmp_path))
     monkeypatch.setattr(Path, "write_bytes", refuse)
     assert open_directory(str(tmp_path)) == tmp_path

@@ -15,7 +15,7 @@ from rrdns.model.rrtypes import A
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health
-from rrdns.model.zonemap import ZoneMap
+from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table

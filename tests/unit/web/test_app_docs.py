@@ -12,7 +12,7 @@ from aiohttp import ClientSession, UnixConnector
 from support.stages.service import REFUSES, set_up
 
 from rrdns.web.app import make_app
-from rrdns.web.verbs import add_verbs
+from rrdns.web.control_api import add_verbs
 
 PAGE = (Path(__file__).parents[3] / "docs/api.md").read_text()
 # Their keys are names of the world, not ours.

@@ -10,7 +10,7 @@ from support.stages.web import FakeBackend, control_client, tcp_client
 from support.worlds.snapshots import contents
 from support.worlds.views import cluster
 
-from rrdns.config.lists.listed import ListChange
+from rrdns.config.lists.name_validation import ListChange
 from rrdns.features.primaries.model import WholeState
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError

@@ -16,7 +16,7 @@ from support.worlds.views import NO_TRAFFIC, cluster, host, make_view, member, s
 
 from rrdns.model.targets import ProbeResult, Reason, Verdict
 from rrdns.web.exposition import SLICE, Exposition
-from rrdns.web.family import Scrape
+from rrdns.web.metric_family import Scrape
 from rrdns.web.metrics import FAMILIES
 from rrdns.web.view import View, in_rotation, uses
 

@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry, ProcessCollector
 from rrdns.model.rrtypes import RCODE_MNEMONICS
 from rrdns.model.targets import Family, Verdict
 from rrdns.smtp.steps import PHASES
-from rrdns.web.family import TARGET
+from rrdns.web.metric_family import TARGET
 from rrdns.web.metrics import FAMILIES
 
 ROOT = Path(__file__).parents[3]
@@ -62,7 +62,7 @@ def test_the_values_of_labels_are_those_of_the_code() -> None:
         "proto": {"udp", "tcp"},
         "family": {str(family) for family in Family},
         "rcode": set(RCODE_MNEMONICS.values()),
-        "action": _counted(r'_counts\["(\w+)"\]', "rrdns/executor/ratelimit.py"),
+        "action": _counted(r'_counts\["(\w+)"\]', "rrdns/executor/rate_limit.py"),
         "state": {str(verdict) for verdict in Verdict if verdict is not Verdict.UNKNOWN},
         "vote": {"up", "down"},
         # Only the fast check has its durations measured.

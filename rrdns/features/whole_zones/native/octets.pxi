@@ -3,7 +3,7 @@
 cdef bint write_zone(made_t *made, const made_t *rest, bytes mname, uint32_t flags):
     """Write a zone, and `rest` behind its names; false if there is no room.
 
-    `flags` has what the names do not tell; see `rrdns.model.packedzones`.
+    `flags` has what the names do not tell; see `rrdns.model.packed_zones`.
     """
     cdef int number, at, cuts = names[0].is_cut
     cdef uint32_t places

@@ -7,7 +7,7 @@ from support.worlds.reports import make_report, said
 
 from rrdns.config.files.loader import load
 from rrdns.config.lint import World
-from rrdns.config.shape import check
+from rrdns.config.validation import check
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
 

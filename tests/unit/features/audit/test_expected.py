@@ -1,7 +1,7 @@
 from dataclasses import replace
 
 from rrdns.config.resolve import Inputs, resolve
-from rrdns.config.shape import check
+from rrdns.config.validation import check
 from rrdns.features.audit.expected import (
     Exchange,
     exchanges_of,

@@ -9,8 +9,8 @@ from support.worlds.views import UNIX_NOW, cluster
 
 from rrdns.cli.tables import render
 from rrdns.model.targets import Health, Verdict
-from rrdns.web.page import render as page_of
 from rrdns.web.status import status, summary
+from rrdns.web.status_page import render as page_of
 from rrdns.web.view import Cluster, View
 
 MEMBERS = {"ns1": (5.0, "0.2.0", "majority"), "ns2": (6.0, "0.2.0", "majority")}

@@ -14,7 +14,7 @@ from rrdns.features.dane.store import TlsaFile
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.service.publisher import Publisher
-from rrdns.service.statedirectory import StateDirectory
+from rrdns.service.state_directory import StateDirectory
 
 MX1 = from_text("mx1.example.com.")
 

@@ -8,7 +8,7 @@ from support.worlds.views import cluster
 from rrdns.features.peers.model import Difference, Kind, OtherServer, OtherState
 from rrdns.features.peers.web import FAMILIES, document, read_servers, table
 from rrdns.model.settings import Endpoint
-from rrdns.web.family import Scrape
+from rrdns.web.metric_family import Scrape
 
 DIFFERS = OtherServer(
     Endpoint("203.0.113.53", 53),

@@ -16,7 +16,7 @@ from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX, NS, PTR, SOA, TXT, A
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Profile, RRset, Zone
 
 SHOP, CATALOG = from_text("shop.test"), from_text("catalog.test")

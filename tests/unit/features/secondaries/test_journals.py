@@ -10,7 +10,7 @@ from rrdns.features.secondaries.differences import serial_of
 from rrdns.features.secondaries.journals import noted
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import TXT
-from rrdns.model.zonemap import ZoneMap
+from rrdns.model.zone_map import ZoneMap
 from rrdns.model.zones import Contents, Zone
 
 SHOP, OTHER = from_text("shop.test."), from_text("other.test.")

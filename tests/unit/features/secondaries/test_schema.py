@@ -2,7 +2,7 @@
 
 import pytest
 
-from rrdns.config.shape import check
+from rrdns.config.validation import check
 
 
 @pytest.mark.parametrize(

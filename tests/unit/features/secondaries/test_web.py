@@ -5,7 +5,7 @@ from support.worlds.views import make_view
 from rrdns.features.secondaries.model import Notified, SecondaryState, Transferred
 from rrdns.features.secondaries.web import FAMILIES, secondaries, table
 from rrdns.model.names import from_text
-from rrdns.web.family import Scrape
+from rrdns.web.metric_family import Scrape
 
 NEW = SecondaryState("2001:db8::1", 53, 2)
 KNOWN = SecondaryState(

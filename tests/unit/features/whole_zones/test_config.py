@@ -15,7 +15,7 @@ from rrdns.model.errors import ConfigError, Severity
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, DNSKEY, DS, MX, NS, A
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
 BAD = Path(__file__).parents[3] / "config/bad"

@@ -12,7 +12,7 @@ from rrdns.config.files.loader import Loaded, load
 from rrdns.features.whole_zones import fast_reader as plainzones
 from rrdns.features.whole_zones.fast_reader import cover_of, pack_plain
 from rrdns.model.names import Name
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 
 HEAD = (
     "$TTL 3600\n@ SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ NS ns.panel.test.\n"

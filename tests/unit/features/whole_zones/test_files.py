@@ -14,7 +14,7 @@ from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones.files import read_changed, read_whole_file
 from rrdns.features.whole_zones.readings import WholeFile
 from rrdns.model.names import from_text
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 
 _SOA = "@ 60 IN SOA ns.panel.test. hostmaster.panel.test. 1 7200 900 1209600 300\n"
 

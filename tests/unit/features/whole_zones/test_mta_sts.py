@@ -11,7 +11,7 @@ from rrdns.features.whole_zones.mail_warnings import remarks
 from rrdns.features.whole_zones.overlay import overlaid, remaining
 from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
 from rrdns.model.names import from_text
-from rrdns.model.packedzones import pack
+from rrdns.model.packed_zones import pack
 from rrdns.model.shards import Shards
 from rrdns.model.zones import Profile, Whole, Zone
 

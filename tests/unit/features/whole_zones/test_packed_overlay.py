@@ -24,8 +24,8 @@ from rrdns.features.whole_zones.packed_overlay import (
     under_changes,
 )
 from rrdns.model.names import Name, from_text
-from rrdns.model.packedserials import serial_in
-from rrdns.model.packedzones import IS_PARTIAL, pack, with_serial
+from rrdns.model.packed_serials import serial_in
+from rrdns.model.packed_zones import IS_PARTIAL, pack, with_serial
 from rrdns.model.rrtypes import SOA
 from rrdns.model.shards import Shards
 from rrdns.model.zones import Profile, RRset

@@ -16,7 +16,7 @@ from rrdns.features.whole_zones import packed_overlay as recover
 from rrdns.features.whole_zones.profile_reload import load_without_files
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.service import reloads
 
 HEAD = "@ 60 SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n@ 60 NS ns.panel.test.\n"

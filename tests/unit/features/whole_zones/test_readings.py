@@ -6,7 +6,7 @@ from support.worlds.configurations import OF_FILES
 
 from rrdns.config.files.loader import load
 from rrdns.model.names import from_text
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 
 
 def test_a_zone_holds_as_long_as_its_profile_does(tmp_path: Path) -> None:

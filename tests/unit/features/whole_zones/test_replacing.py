@@ -10,7 +10,7 @@ from rrdns.config.files.loader import load
 from rrdns.features.whole_zones.replacing import with_last_good, with_packed, with_zones
 from rrdns.model.names import from_text, to_text
 from rrdns.model.settings import Config
-from rrdns.model.zonemap import packed_zones
+from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
 HEAD = """\

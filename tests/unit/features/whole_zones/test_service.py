@@ -15,8 +15,8 @@ from rrdns.features.whole_zones.readings import WholeFile
 from rrdns.features.whole_zones.service import kept_zones
 from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.model.names import Name, from_text
-from rrdns.model.zonemap import packed_zones
-from rrdns.service.acceptedstart import load_or_recall
+from rrdns.model.zone_map import packed_zones
+from rrdns.service.cold_start import load_or_recall
 
 # A text without quotes is left to the long way.
 ZONE = (

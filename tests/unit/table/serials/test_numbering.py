@@ -13,7 +13,7 @@ from support.worlds.wholezones import PLAIN, WHOLE
 
 from rrdns.model.index import targets_of
 from rrdns.model.names import from_text, to_text
-from rrdns.model.packedzones import contents_of, pack
+from rrdns.model.packed_zones import contents_of, pack
 from rrdns.model.serials import is_newer
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot

@@ -1,0 +1,119 @@
+"""The verb that checks a configuration; it needs no running server."""
+
+import sys
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+import click
+
+from rrdns.cli.file_permissions import missing, read_later, unreadable
+from rrdns.cli.options import config_option
+from rrdns.config.files.loader import Loaded, load
+from rrdns.config.lists.shrinking import Held, why_held_back
+from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
+from rrdns.features.audit.cli_domains import about_files
+from rrdns.features.dnssec.cli_key_check import about_keys
+from rrdns.features.domain_sources.cli import count_domains, fetch_lists, not_asked
+from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
+from rrdns.model.domains import NO_DOMAINS
+from rrdns.model.errors import ConfigError, Problem, Severity
+from rrdns.model.settings import Config
+from rrdns.service.cold_start import lost_since_accepted
+from rrdns.store.lists import kept_list
+
+EXIT_INVALID = 1
+
+
+@click.command("check-config")
+@click.option("--strict", is_flag=True, help="Exit with 1 also for warnings.")
+@click.option("--fetch", is_flag=True, help="Also fetch the lists of databases, pages, programs.")
+@config_option()
+@click.pass_obj
+def check_config(path: str, strict: bool, fetch: bool) -> None:
+    """Check the configuration and all files that it names; change nothing.
+
+    All problems are printed at once on stderr, each as FILE:LINE:COLUMN: PATH: MESSAGE.
+    Exit 0: valid, 1: invalid, 2: FILE cannot be read. With --fetch, a list that cannot be had is
+    exit 1, too. Root is told which files the service's own user cannot read.
+
+    \b
+    Example: rrdns check-config -c /etc/rrdns/rrdns.yaml --strict
+    """
+    try:
+        loaded = load(path)
+    except ConfigError as error:
+        _tell(error.problems)
+        sys.exit(EXIT_INVALID)
+    later = read_later(loaded.config)
+    problems = (
+        *loaded.problems,
+        *loaded.advice,
+        *_about_lists(path, loaded),
+        *about_keys(path, loaded.config),
+        *about_files(path, loaded.config),
+        *_about_others(path, loaded.config),
+        *missing(path, later),
+    )
+    _tell(problems)
+    for line in unreadable([*loaded.files, *later], loaded.config.server.user):
+        click.echo(line, err=True)
+    fetched = fetch_lists(loaded.config) if fetch else []
+    for each in fetched:
+        click.echo(str(each), err=each.trouble is not None)
+    count = count_domains(loaded, fetched) if fetched else loaded.config.domain_count
+    rest = "" if fetch else not_asked(loaded.config)
+    click.echo(f"{path}: valid: {_summary(loaded.config, count)}{rest}")
+    if any(each.trouble is not None for each in fetched):
+        click.echo(f"{path}: not all lists can be had", err=True)
+        sys.exit(EXIT_INVALID)
+    if strict and any(problem.severity is Severity.WARNING for problem in problems):
+        click.echo(f"{path}: refused by --strict because of its warnings", err=True)
+        sys.exit(EXIT_INVALID)
+
+
+def _about_lists(path: str, loaded: Loaded) -> Iterator[Problem]:
+    """Yield a warning for each loss that a server would not take, and what it cannot fetch.
+
+    The last good lists are in the state directory, which not every user can read.
+    """
+    settings, found = loaded.config.sources, loaded
+    for name, text in loaded.texts.items():
+        last = kept_list(loaded.config.server.state_directory, name) if settings.keep else None
+        if last is None or last == text:
+            continue
+        new, zones = loaded.lists.get(name, NO_DOMAINS), loaded.config.zones
+        why = why_held_back(last, new, settings.max_shrink, zones)
+        if why is not None:
+            yield replace(Held(why, last).problem(name), severity=Severity.WARNING)
+            # A start goes by the last good list, so this is no loss of the configuration's.
+            found = load(path, tolerant=True, recall=kept_list)
+    _, gone = lost_since_accepted(path, found)
+    for problem in gone:
+        yield replace(problem, file=path, severity=Severity.WARNING)
+    for source in settings.others:
+        try:
+            fetcher_for(source)
+        except FetchError as error:
+            yield Problem(path, 1, 1, "domains", f"{source.name}: {error}", Severity.WARNING)
+
+
+def _about_others(path: str, config: Config) -> Iterator[Problem]:
+    """Yield a warning if the other name servers are this one, as in a file of another server."""
+    listen, servers = config.server.listen, config.other_servers
+    if servers and all(is_this_one(server, listen) for server in servers):
+        yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)
+
+
+def _tell(problems: Iterable[Problem]) -> None:
+    for problem in problems:
+        click.echo(str(problem), err=True)
+
+
+def _summary(config: Config, domains: int) -> str:
+    counts = {
+        "zone": len(config.zones) - sum(1 for _ in config.whole_zones()),
+        "host": sum(1 for _ in config.hosts()),
+        "node": len(config.nodes),
+        "domain": domains,
+    }
+    return ", ".join(f"{count} {word}{'' if count == 1 else 's'}" for word, count in counts.items())

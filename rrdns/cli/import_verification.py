@@ -1,0 +1,101 @@
+"""Reads an imported configuration back, and finds what it would answer otherwise than its zones."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from rrdns.config.import_zone import ImportedZone, joined
+from rrdns.config.resolve import Inputs, resolve
+from rrdns.config.validation import check
+from rrdns.model.canonical import canonical_rdata
+from rrdns.model.errors import Severity
+from rrdns.model.names import Name, to_text
+from rrdns.model.rrtypes import SOA, type_text
+from rrdns.model.settings import Config
+from rrdns.model.targets import Family
+from rrdns.model.zones import Contents, RRset
+from rrdns.zonefile.rdata import parse_rdata, rdata_text
+from rrdns.zonefile.records_file import parse_zone_file
+
+_FILE = "rrdns.yaml"
+# What a configuration needs and zones without mail hosts do not bring.
+_A_NODE = "nodes: {server1: {primary: 192.0.2.1}}\n"
+
+
+class _Answer(NamedTuple):
+    ttl_seconds: int
+    rdatas: Mapping[bytes, bytes]
+
+
+def differences(text: str, zones: Sequence[ImportedZone]) -> Iterator[str]:
+    """Yield a line for each thing that the configuration answers otherwise than the zones."""
+    config, errors = _read(text)
+    yield from errors
+    if config is None:
+        return
+    for zone in zones:
+        answered = {
+            (owner + zone.apex, rrtype): answer
+            for (owner, rrtype), answer in _answers(config.zones[zone.apex].contents).items()
+        }
+        wanted = {
+            (owner, rrtype): _answer(rrset)
+            for owner, types in zone.rrsets.items()
+            for rrtype, rrset in types.items()
+        }
+        for owner, rrtype in dict.fromkeys((*wanted, *answered)):
+            here, there = answered.get((owner, rrtype)), wanted.get((owner, rrtype))
+            if difference := _difference(rrtype, here, there):
+                yield f"differs: {to_text(owner)} {type_text(rrtype)}: {difference}"
+
+
+def _read(text: str) -> tuple[Config | None, list[str]]:
+    if "\nnodes:" not in text:
+        text += _A_NODE
+    inputs = Inputs(f"/{_FILE}", "", 0.0, {}, parse_rdata, parse_zone_file, bytes)
+    resolved = resolve(check(_FILE, text), inputs)
+    errors = [each for each in resolved.problems if each.severity is Severity.ERROR]
+    return resolved.config, [f"error: {each}" for each in errors]
+
+
+def _difference(rrtype: int, here: _Answer | None, there: _Answer | None) -> str:
+    if here is None:
+        return "the file has it, this configuration does not"
+    if there is None:
+        return "this configuration has it, the file does not"
+    if here.rdatas.keys() != there.rdatas.keys():
+        ours, theirs = (
+            " | ".join(rdata_text(rrtype, rdata) for rdata in each.rdatas.values())
+            for each in (here, there)
+        )
+        return f"{theirs} in the file, {ours} here"
+    if here.ttl_seconds != there.ttl_seconds:
+        return f"the TTL is {there.ttl_seconds} in the file, {here.ttl_seconds} here"
+    return ""
+
+
+def _answer(rrset: RRset) -> _Answer:
+    rdatas = {
+        joined(rrset.rrtype, canonical_rdata(rrset.rrtype, rdata)): rdata for rdata in rrset.rdatas
+    }
+    return _Answer(rrset.ttl_seconds, rdatas)
+
+
+def _answers(contents: Contents) -> dict[tuple[bytes, int], _Answer]:
+    found = {
+        (owner, rrtype): _answer(rrset)
+        for owner, types in contents.rrsets.items()
+        for rrtype, rrset in types.items()
+    }
+    soa = contents.soa
+    numbers = (soa.serial, soa.refresh_seconds, soa.retry_seconds, soa.expire_seconds)
+    rdata = soa.mname + soa.rname
+    rdata += b"".join(number.to_bytes(4, "big") for number in (*numbers, soa.minimum_seconds))
+    found[b"", SOA] = _answer(RRset(SOA, soa.ttl_seconds, (rdata,)))
+    for owner, host in contents.hosts.items():
+        for family in Family:
+            packed: dict[Name, Name] = {
+                member.target.packed: member.target.packed for member in host.considered(family)
+            }
+            if packed:
+                found[owner, family.rrtype] = _Answer(host.ttl_of(family.rrtype), packed)
+    return found

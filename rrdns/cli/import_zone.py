@@ -1,0 +1,225 @@
+"""The verb that turns zone files into a configuration, and compares the answers of both."""
+
+import re
+import sys
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import click
+
+from rrdns.cli.import_verification import differences
+from rrdns.cli.options import DomainName
+from rrdns.config.hostnames import prefix
+from rrdns.config.import_hosts import chosen_hosts, unchecked_hosts
+from rrdns.config.import_zone import ImportedZone, configuration
+from rrdns.features.whole_zones.file_names import named_after
+from rrdns.features.whole_zones.files import read_zone_file
+from rrdns.features.whole_zones.owner_records import soa_of
+from rrdns.features.whole_zones.unsupported_records import MORE_SOAS, LeftOut, answerable
+from rrdns.model.abridged import abridged
+from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
+from rrdns.model.names import Name, Prefix, is_below, labels, to_text
+from rrdns.model.rrtypes import NS, SOA, TYPE_NUMBERS
+from rrdns.model.zones import RRset
+from rrdns.zonefile.rdata import rdata_text
+from rrdns.zonefile.reader import FileRRset, ZoneText
+
+EXIT_DIFFERENT = 1
+# SIG and NXT (RFC 2535) are what RRSIG and NSEC were once; 65534 is what BIND notes about signing.
+_SIGNING = frozenset({
+    24, 30, 65534, *(TYPE_NUMBERS[mnemonic] for mnemonic in (
+        "RRSIG", "NSEC", "NSEC3", "NSEC3PARAM", "DNSKEY", "CDS", "CDNSKEY", "ZONEMD")),
+})  # fmt: skip
+_ALIKE = 3
+_LABELS = 2
+_AUTOMATIC, _USUAL_SECONDS = 1, 300
+_DETAIL = re.compile(r"\S*[.:0-9]\S*")
+
+
+@click.command("import-zone")
+@click.argument(
+    "files", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path)
+)
+@click.option("--zone", "apex", type=DomainName(), help="The zone, where FILE does not name it.")
+@click.option(
+    "--host",
+    "hosts",
+    type=DomainName(),
+    multiple=True,
+    help="A name whose addresses are filtering nodes; can be given several times. Without it: the"
+    " hosts that the zones' MX records name.",
+)
+def import_zone(files: tuple[Path, ...], apex: Name | None, hosts: tuple[Name, ...]) -> None:
+    """Print a configuration that answers as the zones in FILE... do, with their MX hosts checked.
+
+    The addresses of the MX hosts become nodes, everything else becomes static records. The result
+    is read back and compared with the files; what differs is told on stderr, and makes exit 1.
+
+    \b
+    Examples: rrdns import-zone db.example.com > rrdns.yaml
+              rrdns import-zone zones/*.zone > rrdns.yaml
+    """
+    if apex is not None and len(files) > 1:
+        raise click.UsageError("--zone names the zone of one file: import the files one by one")
+    read = [_zone(*_read(file, apex), file) for file in files]
+    zones = [zone for zone, _ in read]
+    _check_distinct(zones)
+    chosen = list(dict.fromkeys(_host(zones, host) for host in hosts)) or chosen_hosts(zones)
+    text = configuration(zones, chosen, rdata_text)
+    click.echo(text, nl=False)
+    if not chosen:
+        _note(
+            "no MX names a host with addresses here, so there are no nodes in this: put its zones"
+            " into the configuration that has your nodes, or name their hosts with --host. A domain"
+            " that is only filtered needs no zone but a line under domains"
+        )
+    if unchecked := [to_text(name) for name in unchecked_hosts(zones, chosen)]:
+        _note(
+            "the addresses of these stay as they are, without checks; if they are those of filters,"
+            f" name them with --host: {_some(unchecked)}"
+        )
+    found = [f"left out: {each}" for _, specials in read for each in specials]
+    found += differences(text, zones)
+    _tell(found)
+    if found:
+        sys.exit(EXIT_DIFFERENT)
+
+
+def _host(zones: Sequence[ImportedZone], host: Name) -> Name:
+    """Return the whole name of a host, which may be given without its zone."""
+    for name in (host, *(host[:-1] + zone.apex for zone in zones)):
+        if any(zone.may_be_host(name) for zone in zones):
+            return name
+    shown = ", ".join(zone.source for zone in zones)
+    raise RrdnsError(f"{shown} has no address for {to_text(host)} that a node can have")
+
+
+# --- one file ---------------------------------------------------------------------------------
+
+
+def _read(file: Path, wanted: Name | None) -> tuple[ZoneText, Name | None]:
+    """Return a file, and the name of its zone as far as the file or the operator says it."""
+    found = read_zone_file(file, wanted)
+    named = named_after(str(file)) if found.nameless else None
+    if named is None or len(labels(named)) < _LABELS:
+        return found, wanted
+    _note(f"{file} does not name its zone: it is {to_text(named)} by the file's name")
+    return read_zone_file(file, named), named
+
+
+def _zone(
+    found: ZoneText, wanted: Name | None, file: Path
+) -> tuple[ImportedZone, Sequence[Problem]]:
+    """Return a zone, and what is left out although its server answers with it."""
+    specials = [problem for _, problem in found.specials]
+    problems = [each for each in found.problems if each not in specials]
+    errors = [each for each in problems if each.severity is Severity.ERROR]
+    if found.nameless:
+        raise RrdnsError(f"{file} does not name its zone: say which it is, as --zone example.com")
+    if errors:
+        raise ConfigError(errors)
+    _tell(map(str, (*problems, *found.remarks)))
+    apex = wanted or found.apex
+    if apex is None:
+        raise RrdnsError(f"{file} has no SOA: it is no whole zone")
+    rrsets: dict[Name, dict[int, RRset]] = {}
+    sets: dict[Prefix, dict[int, RRset]] = {}
+    for each in _kept(found.rrsets, apex, file):
+        if each.rrset.rrtype == SOA and each.owner == apex:
+            rrsets[apex] = {SOA: replace(each.rrset, rdatas=each.rrset.rdatas[:1])}
+            if len(each.rrset.rdatas) > 1:
+                _note(f"{file}: {LeftOut(apex, SOA, MORE_SOAS)}")
+        else:
+            sets.setdefault(prefix(each.owner, apex), {})[each.rrset.rrtype] = each.rrset
+    fitting, left = answerable(apex, sets)
+    _tell(f"{file}: {each}" for each in left)
+    for owner, types in fitting.items():
+        if types:
+            rrsets.setdefault(owner + apex, {}).update(_with_usual_ttls(types))
+    if any(
+        rrset.ttl_seconds == _AUTOMATIC for types in fitting.values() for rrset in types.values()
+    ):
+        _note(f"{file}: a TTL of 1 means automatic there: it is {_USUAL_SECONDS} now")
+    own = rrsets.get(apex, {})
+    if SOA not in own:
+        raise RrdnsError(_without_soa(apex, found.apex, file))
+    if NS not in own:
+        # Some providers leave out of an export what cannot be changed there.
+        server = soa_of(own[SOA]).mname
+        own[NS] = RRset(NS, own[SOA].ttl_seconds, (server,))
+        shown = to_text(server)
+        _note(f"{file} has no NS at {to_text(apex)}: {shown} of its SOA is taken, write your own")
+    return ImportedZone(apex, rrsets, str(file)), specials
+
+
+def _with_usual_ttls(types: Mapping[int, RRset]) -> Mapping[int, RRset]:
+    """Return RRsets without the TTL that Cloudflare exports for its automatic one."""
+    return {
+        rrtype: replace(rrset, ttl_seconds=_USUAL_SECONDS)
+        if rrset.ttl_seconds == _AUTOMATIC
+        else rrset
+        for rrtype, rrset in types.items()
+    }
+
+
+def _without_soa(apex: Name, owner: Name | None, file: Path) -> str:
+    shown = f"{file} has no SOA at {to_text(apex)}"
+    if owner is not None and owner != apex:
+        dot = ": is a dot missing at the end of a name?" if is_below(owner, apex) else ""
+        return f"{shown}, but at {to_text(owner)}{dot}"
+    return f"{shown}: is that the zone? --zone names another"
+
+
+def _kept(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator[FileRRset]:
+    """Yield what a configuration can hold, and tell of the rest."""
+    signed, outside, doubled = False, [], []
+    for each in rrsets:
+        if each.rrset.rrtype in _SIGNING:
+            signed = True
+        elif not is_below(each.owner, apex):
+            outside.append(to_text(each.owner))
+        else:
+            if each.owner.endswith(apex[:-1] + apex):
+                doubled.append(to_text(each.owner))
+            yield each
+    if signed:
+        _note(
+            f"{file}: left out what DNSSEC signing made. While the parent zone has a DS, resolvers"
+            " refuse unsigned answers: sign here too, or have the DS removed first"
+        )
+    if outside:
+        _note(f"{file}: left out, since outside the zone {to_text(apex)}: {_some(outside)}")
+    if doubled:
+        _note(f"{file}: is a dot missing at the end of these names? {_some(doubled)}")
+
+
+def _check_distinct(zones: Sequence[ImportedZone]) -> None:
+    first: dict[Name, ImportedZone] = {}
+    for zone in zones:
+        other = first.setdefault(zone.apex, zone)
+        if other is not zone:
+            raise RrdnsError(f"{zone.source} and {other.source} are both {to_text(zone.apex)}")
+
+
+# --- what is told -----------------------------------------------------------------------------
+
+
+def _note(text: str) -> None:
+    click.echo(text, err=True)
+
+
+def _tell(lines: Iterable[str]) -> None:
+    """Print lines; of many that differ in names and numbers only the first, and how many."""
+    alike: dict[str, list[str]] = {}
+    for line in lines:
+        alike.setdefault(_DETAIL.sub("", line), []).append(line)
+    for same in alike.values():
+        if len(same) > _ALIKE:
+            _note(f"{same[0]} (and {len(same) - 1} more like this)")
+        else:
+            _note("\n".join(same))
+
+
+def _some(names: Sequence[str]) -> str:
+    return abridged(list(dict.fromkeys(names)), _ALIKE)

@@ -1,0 +1,62 @@
+"""Which names of imported zones are hosts of filtering nodes."""
+
+import re
+from collections.abc import Sequence
+
+from rrdns.config.import_zone import ImportedZone
+from rrdns.model.names import Name
+from rrdns.model.rrtypes import AAAA, MX, A
+
+# The first label of a host that takes mail, in wire format.
+_LIKE_MX = re.compile(rb".(?:mx|mail|smtp|mta|relay|filter|inbound|spam)[0-9-]*[^a-z]", re.DOTALL)
+
+
+def has_several(zones: Sequence[ImportedZone], host: Name) -> bool:
+    """Return whether a name can be a host of several nodes: an A or AAAA for each."""
+    return any(
+        zone.may_be_host(host)
+        and any(
+            len(zone.rrsets[host][each].rdatas) > 1
+            for each in (A, AAAA)
+            if each in zone.rrsets[host]
+        )
+        for zone in zones
+    )
+
+
+def chosen_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
+    """Return the names that are most likely those of filtering nodes.
+
+    These are the MX exchanges. A filter's own mail may go to one server, though, while the MX hosts
+    of its customers have several addresses each: then it is these.
+    """
+    exchanges = mail_hosts(zones)
+    if any(has_several(zones, host) for host in exchanges):
+        return exchanges
+    names = (name for zone in zones for name in zone.rrsets if _LIKE_MX.match(name))
+    return [name for name in dict.fromkeys(names) if has_several(zones, name)] or exchanges
+
+
+def unchecked_hosts(zones: Sequence[ImportedZone], hosts: Sequence[Name]) -> list[Name]:
+    """Return the other names that may be hosts: MX exchanges, and those with several addresses."""
+    names = dict.fromkeys((*mail_hosts(zones), *(name for zone in zones for name in zone.rrsets)))
+    exchanges = set(mail_hosts(zones)).difference(hosts)
+    return [
+        name
+        for name in names
+        if name in exchanges or (name not in hosts and has_several(zones, name))
+    ]
+
+
+def mail_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
+    """Return the MX exchanges that have addresses in one of the zones, in order of preference."""
+    records = sorted(
+        {
+            (int.from_bytes(rdata[:2], "big"), rdata[2:].lower())
+            for zone in zones
+            for types in zone.rrsets.values()
+            for rdata in (types[MX].rdatas if MX in types else ())
+        }
+    )
+    found = dict.fromkeys(exchange for _, exchange in records)
+    return [name for name in found if any(zone.may_be_host(name) for zone in zones)]

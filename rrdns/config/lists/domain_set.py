@@ -1,0 +1,315 @@
+"""Collects all filtered domains of a configuration with their profiles, and the bad lines."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import field
+from functools import partial
+from operator import itemgetter
+from typing import NamedTuple, Protocol, TypeAlias
+
+from rrdns.config.lists.domains import MAX_TOLD, DomainList, parse_domain_file, parse_names
+from rrdns.config.lists.reserved_names import refused_names
+from rrdns.config.lists.websites import about_websites, websites
+from rrdns.config.lists.wrong_file import what_else
+from rrdns.config.report import Place, Report
+from rrdns.config.schema import DomainsModel
+from rrdns.model.dataclasses import dataclass
+from rrdns.model.domain_revision import FarError, Revision
+from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
+from rrdns.model.errors import Problem, Severity
+from rrdns.model.names import Name, to_text
+from rrdns.model.zones import Profile
+
+Locate = Callable[[int], Place]
+Builder: TypeAlias = DomainMapBuilder | Revision
+
+# The keys of an item that say where domains come from.
+_ORIGINS = ("names", "file", "zone_files", "primaries")
+# The source of the names in the configuration itself.
+CONFIGURATION = "configuration"
+_UTF_16 = "this file is UTF-16 text: if its bad lines look right in your editor, save it as UTF-8"
+
+
+class ReadDomains(NamedTuple):
+    """All domains of a configuration and its files, and those of each source by its name."""
+
+    domains: DomainMap
+    lists: Mapping[str, DomainMap]
+
+
+NOTHING_READ = ReadDomains(NO_DOMAINS, {})
+
+
+class _Source(Protocol):
+    @property
+    def shown(self) -> str: ...
+    @property
+    def data(self) -> bytes: ...
+    @property
+    def failure(self) -> str | None: ...
+    @property
+    def was_utf_16(self) -> bool: ...
+
+
+@dataclass(slots=True)
+class _Lines:
+    """Bad lines: the first ones, their count, and the number of the last one.
+
+    A line has its message, or the name if that is a duplicate.
+    """
+
+    first: list[tuple[int, str | Name]] = field(default_factory=list)
+    total: int = 0
+    last: int = 0
+
+    def add(self, lines: Sequence[tuple[int, str | Name]]) -> None:
+        if lines:
+            self.first.extend(lines[: MAX_TOLD - len(self.first)])
+            self.total += len(lines)
+            self.last = lines[-1][0]
+
+
+@dataclass(slots=True)
+class _List:
+    """One list: how to read it (again), the place of its lines, and the bad ones.
+
+    `item` is its place in the configuration, `profile` None where that names none. `source` is the
+    file as the configuration calls it, or CONFIGURATION; `data` has the file's octets. `note` may
+    explain the bad lines.
+    """
+
+    read: Callable[[], Iterable[DomainList]]
+    locate: Locate
+    problems: list[Problem]
+    item: Place
+    profile: Profile | None
+    source: str = CONFIGURATION
+    data: bytes = b""
+    note: str | None = None
+    names: int = 0
+    bad: _Lines = field(default_factory=_Lines)
+    twice: _Lines = field(default_factory=_Lines)
+    # Names in the configuration that a zone has, too: a server leaves them out, as in a file.
+    taken: _Lines = field(default_factory=_Lines)
+
+
+class DomainSet:
+    """Collects the domains; errors of files' lines are kept apart from all other problems.
+
+    `taken` has the names that cannot be filtered domains, each with the reason; `expected` is
+    about how many domains there will be. Where little differs from the `earlier` result, the new
+    one shares its memory.
+    """
+
+    def __init__(
+        self,
+        report: Report,
+        taken: Mapping[Name, str],
+        expected: int = 0,
+        earlier: ReadDomains = NOTHING_READ,
+    ) -> None:
+        self.report = report
+        self.taken = taken
+        self.bad_lines: list[Problem] = []
+        self._expected = expected
+        self._earlier = earlier
+        self._lists: list[_List] = []
+        self._all: Builder = DomainMapBuilder()
+        self._by_source: dict[str, Builder] = {}
+
+    def add(
+        self,
+        index: int,
+        entry: DomainsModel,
+        profile: Profile | None,
+        profiles: Sequence[str],
+        file: _Source | None,
+    ) -> None:
+        """Add one item of `domains`; `profiles` are the names of all profiles."""
+        report, item = self.report, self.report.at("domains", index)
+        if profile is None:
+            listed = ", ".join(profiles) or "none"
+            message = f"there is no profile {entry.profile}: the profiles are {listed}"
+            report.error(report.at("domains", index, "profile"), message, needs=["profiles"])
+        keys = (*_ORIGINS, *entry.kinds())
+        if not any(getattr(entry, key) for key in keys):
+            message = f"this item has no domain: give it {', '.join(keys[:-1])} or {keys[-1]}"
+            report.error(item, message, needs=["domains"])
+        # With primaries, each name has a zone of its own.
+        if entry.names and not entry.primaries:
+            names, here = parse_names(entry.names), ("domains", index, "names")
+            self._lists.append(
+                _List(
+                    lambda: [names],
+                    lambda number: report.at(*here, number),
+                    report.problems,
+                    item,
+                    profile,
+                )
+            )
+        if entry.file is not None and file is not None and file.failure is None:
+            read, shown = partial(parse_domain_file, file.data), file.shown
+            self._lists.append(
+                _List(
+                    read,
+                    lambda line: Place(shown, line, 1),
+                    self.bad_lines,
+                    item,
+                    profile,
+                    entry.file,
+                    file.data,
+                    _UTF_16 if file.was_utf_16 else None,
+                )
+            )
+        elif file is not None:
+            message = f"cannot read {file.shown}: {file.failure}"
+            report.error(report.at("domains", index, "file"), message)
+
+    def finish(self) -> ReadDomains:
+        """Read all lists, report their bad lines, and return the domains."""
+        try:
+            found = self._revise()
+        except FarError:
+            found = self._read(DomainMapBuilder(self._expected), lambda _: DomainMapBuilder())
+        self._tell()
+        return found
+
+    def _revise(self) -> ReadDomains:
+        """Read the lists, and compare them with the earlier ones; raises FarError."""
+        earlier, lists = self._earlier
+        profiles = {each.profile.name: each.profile for each in self._lists if each.profile}
+        if not all(profile.name in profiles for profile in earlier.profiles):
+            raise FarError
+        return self._read(
+            Revision(earlier.with_profiles(profiles)),
+            lambda source: Revision(lists.get(source, NO_DOMAINS).with_profiles(profiles)),
+        )
+
+    def _read(self, everything: Builder, part: Callable[[str], Builder]) -> ReadDomains:
+        """Read the lists into these builders: one for all, and one for each source."""
+        sources = list(dict.fromkeys(each.source for each in self._lists))
+        # A single source needs no second map.
+        self._by_source = {source: part(source) for source in sources if len(sources) > 1}
+        self._all = everything
+        for each in self._lists:
+            each.names, each.bad, each.twice, each.taken = 0, _Lines(), _Lines(), _Lines()
+            try:
+                for piece in each.read():
+                    self._add(each, piece)
+            except ValueError as error:
+                self.report.error(each.item, f"too much: {error}")
+        domains = everything.build()
+        lists = {source: builder.build() for source, builder in self._by_source.items()}
+        return ReadDomains(domains, lists or dict.fromkeys(sources, domains))
+
+    def _tell(self) -> None:
+        firsts = self._first_places()
+        for each in self._lists:
+            if not each.names and not each.bad.total:
+                message = "there is no domain in this file: an export that failed leaves it so"
+                self.report.warning(each.locate(1), message)
+            self._tell_websites(each)
+            kind = what_else(each.data) if each.bad.total else None
+            if kind is not None:
+                # This explains all bad lines.
+                each.problems.append(_problem(each.locate(1), kind, Severity.ERROR))
+                continue
+            if each.bad.total and each.note is not None:
+                each.problems.append(_problem(each.locate(1), each.note, Severity.ERROR))
+            for lines, problems, severity, kind in (
+                (each.bad, each.problems, Severity.ERROR, "bad"),
+                (each.taken, self.bad_lines, Severity.ERROR, "bad"),
+                (each.twice, self.report.problems, Severity.WARNING, "repeated"),
+            ):
+                for line, said in lines.first:
+                    message = said if isinstance(said, str) else self._twice(said, firsts, severity)
+                    problems.append(_problem(each.locate(line), message, severity))
+                if lines.total > MAX_TOLD:
+                    message = (
+                        f"{lines.total} {kind} lines in all, of which the first {MAX_TOLD} are told"
+                    )
+                    problems.append(_problem(each.locate(lines.last), message, severity))
+
+    def _tell_websites(self, each: _List) -> None:
+        """Warn of names such as www.customer.test without the domain that gets the mail."""
+        if b"www." not in each.data and b"WWW." not in each.data:
+            return
+        found = [
+            (piece, alone)
+            for piece in each.read()
+            if (alone := websites(piece.names, self._all.get))
+        ]
+        if found:
+            piece, alone = found[0]
+            line = piece.lines[piece.names.index(alone[0])]
+            message = about_websites([name for _, alone in found for name in alone])
+            self.report.warning(each.locate(line), message)
+
+    def _add(self, each: _List, piece: DomainList) -> None:
+        names, lines, profile = piece.names, piece.lines, each.profile
+        each.names += len(names)
+        bad: list[tuple[int, str | Name]] = list(piece.errors)
+        refused = refused_names(names, self.taken)
+        if refused:
+            pairs = list(zip(lines, names, strict=True))
+            taken = [(line, refused[name]) for line, name in pairs if name in refused]
+            if each.source == CONFIGURATION:
+                each.taken.add(taken)
+            else:
+                bad += taken
+            lines = [line for line, name in pairs if name not in refused]
+            names = [name for name in names if name not in refused]
+        twice: list[tuple[int, str | Name]] = []
+        if profile is None:
+            known: Sequence[int] = range(len(names))
+        else:
+            known = self._all.add(names, profile)
+        for index in known:
+            name = names[index]
+            other = self._all.get(name)
+            if other is not None:
+                (twice if other is profile else bad).append((lines[index], name))
+        if each.source in self._by_source and profile is not None:
+            if known:
+                names = [name for name in names if self._all.get(name) is profile]
+            self._by_source[each.source].add(names, profile)
+        bad.sort(key=itemgetter(0))
+        each.bad.add(bad)
+        each.twice.add(twice)
+
+    def _twice(self, name: Name, firsts: Mapping[Name, Place], severity: Severity) -> str:
+        shown, first = _shown(name), firsts[name]
+        if severity is Severity.WARNING:
+            return f"{shown} stands already at {first}: remove one"
+        other = self._all.get(name)
+        profile = "" if other is None else other.name
+        return f"{shown} has already the profile {profile} at {first}: keep one of the two"
+
+    def _first_places(self) -> dict[Name, Place]:
+        """Return the first place of each duplicate name."""
+        wanted = {
+            said
+            for each in self._lists
+            for lines in (each.bad, each.twice)
+            for _, said in lines.first
+            if isinstance(said, bytes)
+        }
+        firsts: dict[Name, Place] = {}
+        for each in self._lists:
+            if not wanted:
+                break
+            for piece in each.read():
+                if wanted.isdisjoint(piece.names):
+                    continue
+                for line, name in zip(piece.lines, piece.names, strict=True):
+                    if name in wanted:
+                        wanted.discard(name)
+                        firsts[name] = each.locate(line)
+        return firsts
+
+
+def _shown(name: Name) -> str:
+    return to_text(name).removesuffix(".")
+
+
+def _problem(place: Place, message: str, severity: Severity) -> Problem:
+    return Problem(place.file, place.line, place.column, place.path, message, severity)

@@ -1,0 +1,68 @@
+"""Names that cannot be filtered domains, because a zone of our own has them.
+
+A domain is a zone of its own: it would hide the records at and below its name.
+"""
+
+from collections.abc import Mapping, Sequence, Set
+
+from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
+from rrdns.model.rrtypes import DS, NS
+from rrdns.model.zone_map import own_zones, packed_zones
+from rrdns.model.zones import Contents, Zone
+
+# With RNAME's hostmaster before it, a longer name would not fit (RFC 1035, section 2.3.4).
+MAX_DOMAIN_OCTETS = 244
+_IS_A_ZONE = "is a zone of its own here"
+
+
+def taken_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
+    """Return the names that cannot be domains because of some zones, each with the reason."""
+    taken: dict[Name, str] = {}
+    for apex, contents in zones.items():
+        why = f"would hide records of the zone {to_text(apex)}"
+        ours = _handed_to_us(contents)
+        taken |= {prefix + apex: why for prefix in contents.prefixes if prefix not in ours}
+    taken |= hiding_names(zones) | dict.fromkeys(zones, _IS_A_ZONE)
+    taken.pop(ROOT, None)
+    return taken
+
+
+def _handed_to_us(contents: Contents) -> Set[Prefix]:
+    """Return the delegations to the zone's own name servers: they are for a domain."""
+    ours = contents.rrsets.get(b"", {}).get(NS)
+    return {
+        cut
+        for cut in contents.cuts
+        if ours is not None
+        and contents.rrsets[cut].keys() <= {NS, DS}
+        and set(contents.rrsets[cut][NS].rdatas) <= set(ours.rdatas)
+    }
+
+
+def taken_by(zones: Mapping[Name, Zone]) -> dict[Name, str]:
+    """Do the same for the zones of a configuration in force."""
+    own = taken_names({apex: zone.contents for apex, zone in own_zones(zones).items()})
+    return own | dict.fromkeys(packed_zones(zones), _IS_A_ZONE)
+
+
+def hiding_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
+    """Return the names at and above hosts that would hide these if they were apexes."""
+    return {
+        host.name[offset:]: f"would hide the host {to_text(host.name)} of the zone {to_text(apex)}"
+        for apex, contents in zones.items()
+        for host in contents.hosts.values()
+        for offset in suffix_offsets(host.name)
+        if offset < len(host.name) - len(apex)
+    }
+
+
+def refused_names(names: Sequence[Name], taken: Mapping[Name, str]) -> dict[Name, str]:
+    """Return those of the names that cannot be domains, each with a message."""
+    if taken.keys().isdisjoint(names) and max(map(len, names), default=0) <= MAX_DOMAIN_OCTETS:
+        return {}
+    return {
+        name: f"{to_text(name).removesuffix('.')}"
+        f" {taken.get(name, 'is too long for a mail domain')}: remove it"
+        for name in names
+        if name in taken or len(name) > MAX_DOMAIN_OCTETS
+    }

@@ -1,0 +1,119 @@
+"""Warnings about names typed as people know them: whole, as web addresses, with a port."""
+
+import re
+from collections.abc import Iterable, Iterator
+
+from rrdns.config.document import Path, Scalar, Tree
+from rrdns.config.hostnames import absolute, from_key
+from rrdns.config.record_values import names_in, presentation
+from rrdns.config.report import Report
+from rrdns.model.names import ROOT, Name, to_text
+from rrdns.model.patterns import pattern
+
+# What people write around the name of a host.
+_SCHEME = pattern(r"^(?:[a-z]+:)?//+", re.IGNORECASE)
+_INCLUDE = pattern(r"^(?:.*\s)?[+?~-]?include:", re.IGNORECASE)
+_TEXT = pattern(r'"((?:[^"\\]|\\.)*)"')
+_MORE = pattern(r"[/:,;\s]")
+_ADDRESS = pattern(r"[0-9]+(?:\.[0-9]+){3}")
+# Enough words for a value of any type.
+_WORDS = "x " * 9
+_TARGETS = ("target", "targetname", "exchange", "value", "replacement")
+
+
+def scalars(tree: Tree, path: Path = ()) -> Iterator[tuple[Path, Scalar]]:
+    """Yield all scalars of a document with their paths."""
+    if isinstance(tree, dict):
+        for key, value in tree.items():
+            yield from scalars(value, (*path, key))
+    elif isinstance(tree, list):
+        for index, value in enumerate(tree):
+            yield from scalars(value, (*path, index))
+    elif isinstance(tree, Scalar):
+        yield path, tree
+
+
+def check_handwriting(report: Report) -> None:
+    """Warn of names that are valid, but hardly what was meant."""
+    tree = report.document.tree
+    for section in ("zones", "profiles"):
+        for name, zone in tree.get(section, {}).items():
+            apex = absolute(name) if section == "zones" else None
+            records = zone.get("records") if isinstance(zone, dict) else None
+            for key, models in (records or {}).items():
+                path: Path = (section, name, "records", key)
+                _check_key(report, path, key, apex)
+                for index, model in enumerate(models if isinstance(models, list) else [models]):
+                    _check_record(report, (*path, index), model)
+    for where, scalar in scalars(tree):
+        if where[-1] == "helo" and _ADDRESS.fullmatch(scalar.text):
+            message = f"strict servers refuse an address without brackets: write [{scalar.text}]"
+            report.warning(report.at(*where), message)
+        elif where[-1] == "ttl" and scalar.text == "1":
+            message = "1 means automatic at Cloudflare, but here that resolvers ask each second"
+            report.warning(report.at(*where), message)
+        elif where[-1] == "spf_include":
+            # People also paste the whole SPF record.
+            _check_name(report, where, scalar.text, _INCLUDE.sub("", scalar.text))
+
+
+def _check_key(report: Report, path: Path, key: str, apex: Name | None) -> None:
+    place = report.at_key(*path)
+    if _meant(key) != key:
+        report.warning(place, f"{key!r} is one name here: write a key of its own for each name")
+    elif apex is not None and not key.endswith("."):
+        name = from_key(key, apex)
+        if name.endswith(apex[:-1] + apex):
+            message = f"means {to_text(name)}: keys are relative to the zone; end it in a dot"
+            report.warning(place, message)
+
+
+def _check_record(report: Report, path: Path, model: Tree) -> None:
+    """Look at the names in the values of a record."""
+    if not isinstance(model, dict) or not isinstance(model.get("type"), Scalar):
+        return
+    mnemonic = model["type"].text.upper()
+    values = list(scalars({key: model.get(key) for key in ("value", "values")}, path))
+    if mnemonic in ("TXT", "SPF"):
+        _check_spf(report, values)
+    for where, scalar in values:
+        if isinstance(where[-1], int) or len(where) == len(path) + 1:
+            for word in names_in(mnemonic, scalar.text):
+                _check_name(report, where, word)
+        elif where[-1] in _TARGETS and names_in(mnemonic, _WORDS):
+            _check_name(report, where, scalar.text)
+
+
+def _check_spf(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
+    """Warn of SPF records that receivers refuse (RFC 7208)."""
+    from rrdns.model.spf import read_spf, spf_records
+
+    is_second = False
+    for where, scalar in values:
+        record = "".join(_TEXT.findall(presentation("TXT", scalar, None)))
+        if not spf_records([record]):
+            continue
+        mistake = "there is one before" if is_second else read_spf(record, ROOT).mistake
+        if mistake:
+            report.warning(report.at(*where), f"receivers refuse this SPF record: {mistake}")
+        is_second = True
+
+
+def _check_name(report: Report, path: Path, word: str, name: str | None = None) -> None:
+    """Warn if a word, or the `name` in it, is not that of a host."""
+    meant = _meant(word if name is None else name)
+    if meant not in (word, name):
+        message = f"{word!r} is no name of a host: write {meant}"
+        report.warning(report.at(*path), message)
+
+
+def _meant(word: str) -> str:
+    """Return the name of a host without what stands around it.
+
+    A slash alone is right: parts of reverse zones are called so (RFC 2317).
+    """
+    name = _SCHEME.sub("", word, count=1)
+    is_path = re.search(r"\.[^.]*/[^.]*\.?$", name) is not None
+    if name == word and not is_path and set(name).isdisjoint(":,;\"' \t") and "@" not in name[1:]:
+        return word
+    return _MORE.split(name.strip("\"' \t").rpartition("@")[2], maxsplit=1)[0]

@@ -1,0 +1,154 @@
+"""Response rate limiting: the last step before a UDP reply is sent, for hits and misses.
+
+As BIND's `rate-limit`: each client prefix and kind of reply has an account. It gets credit every
+second, at most for one second, and each reply costs one. A reply is limited if its account is below
+zero. Memory is constant: there is a fixed number of places for accounts, and on a collision the new
+account replaces the old one.
+"""
+
+import ipaddress
+from array import array
+from collections import Counter
+from collections.abc import Callable, Sequence
+
+from rrdns.dns.message import truncate
+from rrdns.dns.query import HEADER_OCTETS, Query, question_end, scan
+from rrdns.executor.rate_limit_keys import Kinship
+from rrdns.features.secondaries.model import Network
+from rrdns.model.rrtypes import NOERROR, NXDOMAIN
+from rrdns.table.table import Table
+
+PLACES = 1 << 16
+WINDOW_SECONDS = 15
+_MAX_CLIENTS = 1 << 15
+_PREFIX_OCTETS = {4: 3, 16: 7}  # /24 and /56
+
+
+class Accounts:
+    """Accounts in a fixed number of places; on a collision the new one replaces the old one."""
+
+    def __init__(self, per_second: int) -> None:
+        self._per_second = per_second
+        self._tags = array("q", bytes(8 * PLACES))
+        self._balances = array("q", bytes(8 * PLACES))
+        self._credited_at = array("q", bytes(8 * PLACES))
+        self._limited = array("L", bytes(array("L").itemsize * PLACES))
+
+    def debit(self, tag: int, now: int) -> bool:
+        """Take a reply from the account with this tag; tell whether it had credit."""
+        place = tag & PLACES - 1
+        if self._tags[place] != tag:
+            self._tags[place] = tag
+            self._credited_at[place] = now
+            self._balances[place] = self._per_second - 1
+            self._limited[place] = 0
+            return True
+        balance = self._balances[place] - 1
+        elapsed = now - self._credited_at[place]
+        if elapsed:
+            self._credited_at[place] = now
+            balance = min(balance + elapsed * self._per_second, self._per_second - 1)
+        self._balances[place] = max(balance, -WINDOW_SECONDS * self._per_second)
+        return balance >= 0
+
+    def note_limited(self, tag: int) -> int:
+        """Count a reply that was limited; return how many there are by now."""
+        self._limited[tag & PLACES - 1] += 1
+        return self._limited[tag & PLACES - 1]
+
+
+class RateLimiter:
+    """Limits the replies of one UDP loop; `counts` counts what it limited, by action.
+
+    `per_second` replies a second pass on each account, and `all_per_second` to each prefix whatever
+    it asks (0: any number). Every `slip`-th limited one goes out truncated (0: none). `is_known`
+    gets a query and its client's packed address, and returns whether the client has a valid cookie.
+    Such clients are never limited. `table` is the one that answers.
+    """
+
+    def __init__(
+        self,
+        table: Table,
+        per_second: int,
+        slip: int,
+        exempt: Sequence[Network],
+        is_known: Callable[[Query, bytes], bool],
+        counts: Counter[str],
+        all_per_second: int = 0,
+    ) -> None:
+        self._kinship = Kinship(table)
+        self._counts = counts
+        self._slip = slip
+        self._exempt = tuple(exempt)
+        self._is_known = is_known
+        # The prefix for a client's accounts; None for an exempt client.
+        self._prefixes: dict[bytes, bytes | None] = {}
+        self._kinds = Accounts(per_second)
+        # Of prefixes alone, so that no name can push one out.
+        self._totals = Accounts(all_per_second) if all_per_second else None
+
+    def adopt(self, table: Table) -> None:
+        """Count by what the replies of this table have in common from now on."""
+        self._kinship = Kinship(table)
+
+    def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
+        """Return what to send in place of `reply`: itself, itself truncated, or nothing.
+
+        `client` is a packed address, `now` whole seconds of any clock that does not go back.
+        """
+        prefix = self._prefixes.get(client, b"")
+        if prefix is None:
+            return reply
+        if not prefix:
+            prefix = self._new_client(client)
+            if prefix is None:
+                return reply
+        tag = hash((prefix, account(reply, self._kinship)))
+        passes = self._kinds.debit(tag, now)
+        if self._totals is not None:
+            total = hash(prefix)
+            if not self._totals.debit(total, now) and passes:
+                return self._over(self._totals, total, client, packet, reply)
+        return reply if passes else self._over(self._kinds, tag, client, packet, reply)
+
+    def _new_client(self, client: bytes) -> bytes | None:
+        if len(self._prefixes) >= _MAX_CLIENTS:
+            self._prefixes.clear()
+        address = ipaddress.ip_address(client)
+        exempt = any(address in network for network in self._exempt)
+        prefix = None if exempt else client[: _PREFIX_OCTETS[len(client)]]
+        self._prefixes[client] = prefix
+        return prefix
+
+    def _over(
+        self, accounts: Accounts, tag: int, client: bytes, packet: bytes, reply: bytes
+    ) -> bytes | None:
+        query = scan(packet)
+        if query is not None and self._is_known(query, client):
+            return reply
+        limited = accounts.note_limited(tag)
+        if query is None or not self._slip or limited % self._slip:
+            self._counts["dropped"] += 1
+            return None
+        self._counts["slipped"] += 1
+        # An error is as small as its truncated form.
+        return truncate(query, reply) if reply[3] & 15 in (NOERROR, NXDOMAIN) else reply
+
+
+def account(reply: bytes, kinship: Kinship) -> bytes | str | int:
+    """Return the key for counting replies together: QNAME and QTYPE, a zone's name, or an RCODE.
+
+    Positive answers (and truncated ones) go by their question, with the wildcard's name if one
+    answers. Negative answers and referrals go by the owner of the first authority record, which our
+    replies write as a pointer into the question, or by the name of that domain's profile.
+    """
+    rcode = reply[3] & 15
+    end = question_end(reply)
+    if end is None or rcode not in (NOERROR, NXDOMAIN):
+        return rcode
+    if reply[6:8] == b"\0\0" and reply[8:10] != b"\0\0" and reply[end] >= 0xC0:
+        start = int.from_bytes(reply[end : end + 2], "big") & 0x3FFF
+        return kinship.zone_of(reply[start : end - 4].lower())
+    question = reply[HEADER_OCTETS:end].lower()
+    wildcard = kinship.wildcard_of(question[:-4])
+    return question if wildcard is None else wildcard + question[-4:]

@@ -1,0 +1,84 @@
+"""What the replies to different names have in common, for counting them together.
+
+A wildcard gives any number of names the same answer, and all domains of a profile have the same
+negative answers. With an account for each name, a forged client would get as many as it likes.
+"""
+
+from rrdns.dns.places import Place, source_of
+from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, suffix_offsets
+from rrdns.model.zone_map import packed_zones
+from rrdns.table.table import NO_DOMAIN, Branch, Node, Table
+
+_MAX_KNOWN = 8192
+
+
+class Kinship:
+    """Tells what the names of one table have in common; all names are lowercase."""
+
+    def __init__(self, table: Table) -> None:
+        self._table = table
+        self._packed = packed_zones(table.snapshot.zones)
+        self._known: dict[Name, Name | None] = {}
+
+    def zone_of(self, apex: Name) -> Name | str:
+        """Return an apex, or for a filtered domain the name of its profile."""
+        profile = self._table.snapshot.domains.get(apex)
+        return apex if profile is None else profile.name
+
+    def wildcard_of(self, name: Name) -> Name | None:
+        """Return the wildcard that answers for a name; None where the name itself does."""
+        # Most names are asked for again.
+        if name in self._known:
+            return self._known[name]
+        if len(self._known) >= _MAX_KNOWN:
+            self._known.clear()
+        found = self._known[name] = self._find_wildcard(name)
+        return found
+
+    def _find_wildcard(self, name: Name) -> Name | None:
+        offset = 0
+        # A label may have a zero octet, and then the name seems to end there.
+        while offset < len(name):
+            if name[offset:] in self._packed:
+                return self._in_whole_zone(name[offset:], name[:offset])
+            node = self._node(name[offset:])
+            if node is not None and node is not NO_DOMAIN:
+                if not offset:
+                    return None
+                if node.branch is not None:
+                    return _wildcard_below(node.branch, name[:offset], name[offset:])
+            offset += 1 + name[offset]
+        return None
+
+    def _in_whole_zone(self, apex: Name, prefix: Prefix) -> Name | None:
+        snapshot = self._table.snapshot
+        place = Place(apex, prefix, snapshot.zones[apex].contents)
+        source = source_of(snapshot, place, prefix)
+        return None if source is None or source == prefix else source + apex
+
+    def _node(self, name: Name) -> Node | None:
+        node = self._table.names.get(name)
+        if node is None and (profile := self._table.snapshot.domains.get(name)) is not None:
+            return self._table.profiles[profile.name]
+        return node
+
+
+def encloser_of(branch: Branch, prefix: Prefix) -> Prefix | None:
+    """Return the nearest ancestor that exists (RFC 4592, section 3.3.1); None below a cut."""
+    encloser, found = b"", False
+    for offset in suffix_offsets(prefix + ROOT):
+        ancestor = prefix[offset:]
+        if ancestor in branch.cuts:
+            return None
+        if not found and ancestor in branch.prefixes:
+            encloser, found = ancestor, True
+    return encloser
+
+
+def _wildcard_below(branch: Branch, prefix: Prefix, apex: Name) -> Name | None:
+    if prefix in branch.nodes:
+        return None
+    encloser = encloser_of(branch, prefix)
+    if encloser is None or encloser not in branch.wildcards:
+        return None
+    return WILDCARD + encloser + apex

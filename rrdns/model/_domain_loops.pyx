@@ -1,0 +1,302 @@
+"""The loops over a million domains, compiled: each does what the Python function of its name does.
+
+`rrdns.model.domain_loops` and `rrdns.config.lists.domains` have those, say what they mean, and use them where this
+is not built.
+"""
+
+from cpython.bytearray cimport PyByteArray_AS_STRING, PyByteArray_GET_SIZE
+from cpython.buffer cimport PyBUF_SIMPLE, PyBUF_WRITABLE, PyBuffer_Release, PyObject_GetBuffer
+from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from cpython.dict cimport PyDict_Next
+from cpython.object cimport PyObject
+from cpython.tuple cimport PyTuple_GET_ITEM
+from libc.stdint cimport uint8_t, uint64_t
+from libc.string cimport memchr, memcmp
+
+from rrdns.model._shared cimport hash_of
+
+cdef enum:
+    MAX_LABEL_OCTETS = 63
+    MAX_NAME_OCTETS = 255
+    BLOCK_OCTETS = 65536
+    REMEMBERED = 64
+
+cdef uint64_t TAG = 0xFFFFFFFF00000000
+cdef uint64_t OFFSET = 0x00000000FFFFFFFF
+
+
+def insert(bytearray blob, object slots, Py_ssize_t end, list names):
+    cdef Py_buffer view
+    cdef list known = []
+    PyObject_GetBuffer(slots, &view, PyBUF_WRITABLE)
+    try:
+        _insert(blob, <uint64_t *> view.buf, view.len // 8 - 1, end + 1, names, known)
+    finally:
+        PyBuffer_Release(&view)
+    return known
+
+
+cdef int _insert(
+    bytearray blob, uint64_t *slots, uint64_t mask, Py_ssize_t offset, list names, list known
+) except -1:
+    cdef Py_ssize_t index, size
+    cdef uint64_t hashed, place, word
+    cdef bytes name
+    for index in range(len(names)):
+        name = names[index]
+        size = PyBytes_GET_SIZE(name)
+        hashed = <uint64_t> hash(name)
+        place = hashed & mask
+        while True:
+            word = slots[place]
+            if word == 0:
+                slots[place] = hashed & TAG | <uint64_t> offset
+                offset += size + 2
+                break
+            if not (word ^ hashed) & TAG and _stands(blob, (word & OFFSET) + 1, name, size):
+                known.append(index)
+                del blob[offset - 1 : offset + 1 + size]
+                break
+            place = (place + 1) & mask
+    return 0
+
+
+cdef inline bint _stands(bytearray blob, Py_ssize_t at, bytes name, Py_ssize_t size):
+    """Tell whether a name is at this place; the memory of `blob` moves when records are cut out."""
+    return at + size <= PyByteArray_GET_SIZE(blob) and not memcmp(
+        PyByteArray_AS_STRING(blob) + at, PyBytes_AS_STRING(name), size
+    )
+
+
+# --- names above ------------------------------------------------------------------------------
+
+cdef struct parent_t:
+    const uint8_t *name
+    Py_ssize_t size
+    Py_ssize_t count
+
+
+def parents(bytearray blob, Py_ssize_t start):
+    cdef const uint8_t *data = <const uint8_t *> PyByteArray_AS_STRING(blob)
+    cdef const uint8_t *name
+    cdef const uint8_t *stop
+    cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS)
+    cdef Py_ssize_t size, place
+    cdef dict found = {}
+    # The parents that were seen last; most names have one of a few.
+    cdef parent_t seen[REMEMBERED]
+    cdef parent_t *parent
+    for place in range(REMEMBERED):
+        seen[place].size = seen[place].count = 0
+    while start < last:
+        name = data + start + 2
+        stop = <const uint8_t *> memchr(name, 0, data + end - name)
+        if stop == NULL or stop - name >= MAX_NAME_OCTETS:
+            raise ValueError("a record has no end")
+        start = stop + 1 - data
+        if name == stop:
+            continue
+        name += 1 + name[0]
+        size = stop + 1 - name
+        # The octets before the end tell top levels apart.
+        place = size * 31 + (stop[-1] if size > 1 else 0) * 7 + (stop[-2] if size > 2 else 0)
+        parent = &seen[place % REMEMBERED]
+        if parent.size != size or memcmp(parent.name, name, size):
+            _count(found, parent)
+            parent.name = name
+            parent.size = size
+            parent.count = 0
+        parent.count += 1
+    for place in range(REMEMBERED):
+        _count(found, &seen[place])
+    return found, start
+
+
+cdef int _count(dict found, const parent_t *parent) except -1:
+    if parent.count:
+        name = PyBytes_FromStringAndSize(<const char *> parent.name, parent.size)
+        found[name] = found.get(name, 0) + parent.count
+    return 0
+
+
+# --- two maps ---------------------------------------------------------------------------------
+
+
+def strangers(bytearray blob, bytearray other, object slots, list numbers, Py_ssize_t start):
+    cdef const uint8_t *data = <const uint8_t *> PyByteArray_AS_STRING(blob)
+    cdef const uint8_t *there = <const uint8_t *> PyByteArray_AS_STRING(other)
+    cdef const uint8_t *record
+    cdef const uint8_t *stop
+    cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS)
+    cdef Py_ssize_t size, place
+    cdef Py_buffer view
+    cdef list found = []
+    PyObject_GetBuffer(slots, &view, PyBUF_SIMPLE)
+    try:
+        while start < last:
+            record = data + start
+            stop = <const uint8_t *> memchr(record + 2, 0, end - start - 2)
+            if stop == NULL:
+                raise ValueError("a record has no end")
+            start = stop + 1 - data
+            size = stop - record - 1
+            place = _find(
+                there, PyByteArray_GET_SIZE(other), <const uint64_t *> view.buf,
+                view.len // 8 - 1, record + 2, size,
+            )
+            if place < 0 or _number(there + place) != <int> numbers[_number(record)]:
+                found.append(PyBytes_FromStringAndSize(<const char *> record + 2, size))
+    finally:
+        PyBuffer_Release(&view)
+    return found, start
+
+
+def tick(bytearray blob, object slots, bytearray ticks, list names, int number):
+    cdef const uint8_t *data = <const uint8_t *> PyByteArray_AS_STRING(blob)
+    cdef uint8_t *bits = <uint8_t *> PyByteArray_AS_STRING(ticks)
+    cdef Py_ssize_t octets = PyByteArray_GET_SIZE(blob), record, size, index, after = 0
+    cdef Py_buffer view
+    cdef uint8_t bit
+    cdef bytes name
+    cdef list others = [], again = []
+    if PyByteArray_GET_SIZE(ticks) <= octets >> 4:
+        raise ValueError("there are too few ticks")
+    PyObject_GetBuffer(slots, &view, PyBUF_SIMPLE)
+    try:
+        for index in range(len(names)):
+            name = names[index]
+            size = PyBytes_GET_SIZE(name)
+            # Most lists keep their order, so this is mostly the next record.
+            record = after
+            if octets - after < size + 2 or memcmp(data + after + 2, PyBytes_AS_STRING(name), size):
+                record = _find(
+                    data, octets, <const uint64_t *> view.buf, view.len // 8 - 1,
+                    <const uint8_t *> PyBytes_AS_STRING(name), size,
+                )
+            if record < 0:
+                others.append(index)
+                continue
+            after = record + 2 + size
+            bit = 1 << (record >> 1 & 7)
+            if bits[record >> 4] & bit:
+                again.append(index)
+                continue
+            bits[record >> 4] |= bit
+            if _number(data + record) != number:
+                others.append(index)
+    finally:
+        PyBuffer_Release(&view)
+    return others, again
+
+
+def unticked(bytearray blob, bytearray ticks, Py_ssize_t start):
+    cdef const uint8_t *data = <const uint8_t *> PyByteArray_AS_STRING(blob)
+    cdef const uint8_t *bits = <const uint8_t *> PyByteArray_AS_STRING(ticks)
+    cdef const uint8_t *stop
+    cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS), record
+    cdef list found = []
+    if PyByteArray_GET_SIZE(ticks) <= end >> 4:
+        raise ValueError("there are too few ticks")
+    while start < last:
+        record = start
+        stop = <const uint8_t *> memchr(data + record + 2, 0, end - record - 2)
+        if stop == NULL:
+            raise ValueError("a record has no end")
+        start = stop + 1 - data
+        if not bits[record >> 4] >> (record >> 1 & 7) & 1:
+            found.append(
+                PyBytes_FromStringAndSize(<const char *> data + record + 2, start - record - 2)
+            )
+    return found, start
+
+
+cdef inline int _number(const uint8_t *record) noexcept nogil:
+    return record[0] << 8 | record[1]
+
+
+cdef inline Py_ssize_t _find(
+    const uint8_t *blob, Py_ssize_t octets, const uint64_t *slots, uint64_t mask,
+    const uint8_t *name, Py_ssize_t size,
+) noexcept nogil:
+    """Return the offset of a name's record, -1 for none."""
+    cdef uint64_t hashed = hash_of(name, size), place = hashed & mask, word
+    cdef Py_ssize_t offset
+    while True:
+        word = slots[place]
+        if word == 0:
+            return -1
+        if not (word ^ hashed) & TAG:
+            offset = (word & OFFSET) + 1
+            if offset + size <= octets and not memcmp(blob + offset, name, size):
+                return offset - 2
+        place = (place + 1) & mask
+
+
+# --- lines ------------------------------------------------------------------------------------
+
+
+def plain_names(bytes piece):
+    cdef const uint8_t *at = <const uint8_t *> PyBytes_AS_STRING(piece)
+    cdef const uint8_t *end = at + PyBytes_GET_SIZE(piece)
+    cdef uint8_t name[MAX_NAME_OCTETS]
+    cdef list names = []
+    cdef int size
+    while at < end:
+        size = _plain_name(&at, end, name)
+        if size == 0:
+            return None
+        names.append(PyBytes_FromStringAndSize(<const char *> name, size))
+    return names or None
+
+
+cdef int _plain_name(const uint8_t **at, const uint8_t *end, uint8_t *name) noexcept nogil:
+    """Read a line into `name`, and go on to the next; return its octets, 0 for no plain line."""
+    cdef const uint8_t *line = at[0]
+    cdef int size = 1, label = 0, labels = 0
+    cdef uint8_t octet, first
+    while True:
+        if line == end or line[0] == c"\n" or (
+            line[0] == c"\r" and line + 1 < end and line[1] == c"\n"
+        ):
+            break
+        octet = line[0]
+        line += 1
+        if c"A" <= octet <= c"Z":
+            octet += 32
+        if octet == c".":
+            if not _end_label(name, label, size) or size >= MAX_NAME_OCTETS:
+                return 0
+            labels += 1
+            label = size
+            size += 1
+            continue
+        if not (c"a" <= octet <= c"z" or c"0" <= octet <= c"9" or octet == c"_" or octet == c"-"):
+            return 0
+        if size >= MAX_NAME_OCTETS:
+            return 0
+        name[size] = octet
+        size += 1
+    if not _end_label(name, label, size) or not labels or size >= MAX_NAME_OCTETS:
+        return 0
+    first = name[label + 1]
+    if c"0" <= first <= c"9":
+        return 0
+    name[size] = 0
+    if line < end and line[0] == c"\r":
+        line += 1
+    at[0] = line + 1 if line < end else line
+    return size + 1
+
+
+cdef inline bint _end_label(uint8_t *name, int label, int size) noexcept nogil:
+    """Write the length of the label that begins at `label`; tell whether it may be one."""
+    cdef int octets = size - label - 1
+    if not 0 < octets <= MAX_LABEL_OCTETS:
+        return False
+    if name[label + 1] == c"-" or name[size - 1] == c"-":
+        return False
+    name[label] = octets
+    return True
+
+
+include "native/parts.pxi"

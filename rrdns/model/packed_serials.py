@@ -1,0 +1,27 @@
+"""Serials of packed whole zones, and whether two of them say the same, without reading records."""
+
+from rrdns.model.packed_zones import HEAD, IS_PARTIAL, IS_SERIAL_GIVEN, soa_end
+
+# At the end of a SOA, the serial is the first one of its five numbers.
+_NUMBERS_OCTETS = 20
+
+
+def serial_in(data: bytes) -> int:
+    """Return the serial of a zone."""
+    at = soa_end(data) - _NUMBERS_OCTETS
+    return int.from_bytes(data[at : at + 4], "big")
+
+
+def serial_of(data: bytes) -> tuple[int, bool] | None:
+    """Return the serial of a zone, and whether its owner gave it; None if it is partial."""
+    return None if data[0] & IS_PARTIAL else (serial_in(data), bool(data[0] & IS_SERIAL_GIVEN))
+
+
+def say_the_same(one: bytes, other: bytes) -> bool:
+    """Return whether two packed zones have the same records, whatever their serials are."""
+    at, end = soa_end(one) - _NUMBERS_OCTETS, HEAD.unpack_from(one)[3]
+    return (
+        not (one[0] ^ other[0]) & ~IS_SERIAL_GIVEN
+        and one[1:at] == other[1:at]
+        and one[at + 4 : end] == other[at + 4 : end]
+    )

@@ -1,0 +1,127 @@
+"""All zones of a server: those with hosts as objects, and whole zones as octets.
+
+A `ZoneMap` is read like any mapping of zones. A whole zone is read from its octets whenever it is
+asked for, so it is an equal object then, not the same one. `changed_zones` finds differences by
+identity of the octets, and `own_zones` gives only the zones that are there as objects.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+from itertools import chain
+
+from rrdns.model.names import Name
+from rrdns.model.packed_zones import contents_of, origin_of, pack, whole_of
+from rrdns.model.shards import OrderedShards, Shards, differing, only_in_one
+from rrdns.model.zones import Zone
+
+Packed = Shards[bytes]
+NOTHING_PACKED: Packed = Shards.of({})
+
+
+class ZoneMap(Mapping[Name, Zone]):
+    """Zones by apex; nothing changes a map once it is there.
+
+    `own` has zones as objects, `packed` the octets of the others (see `packedzones`). No apex is in
+    both.
+    """
+
+    __slots__ = ("own", "packed")
+
+    def __init__(self, own: Mapping[Name, Zone], packed: Packed = NOTHING_PACKED) -> None:
+        self.own = own if isinstance(own, OrderedShards) else OrderedShards.of(own)
+        self.packed = packed
+
+    def __len__(self) -> int:
+        return len(self.own) + len(self.packed)
+
+    def __iter__(self) -> Iterator[Name]:
+        return chain(self.own, self.packed)
+
+    def __contains__(self, apex: object) -> bool:
+        return apex in self.own or apex in self.packed
+
+    def __getitem__(self, apex: Name) -> Zone:
+        own = self.own
+        if apex in own.places:
+            return own[apex]
+        data = self.packed[apex]
+        return Zone(apex, contents_of(data), whole_of(data))
+
+    def changed(
+        self,
+        put: Mapping[Name, Zone],
+        drop: Collection[Name] = (),
+        apart: Collection[Name | str] = (),
+    ) -> "ZoneMap":
+        """Return a map with the zones of `put`, and without those of `drop`.
+
+        Whole zones become octets, but not those in `apart`: the signed ones, whose answers are
+        compiled. It costs the zones that change.
+        """
+        packed = {
+            apex: pack(zone.contents, zone.whole)
+            for apex, zone in put.items()
+            if zone.whole is not None and not zone.contents.hosts and apex not in apart
+        }
+        own = {apex: zone for apex, zone in put.items() if apex not in packed}
+        return self.with_packed(packed, drop, own)
+
+    def with_packed(
+        self, packed: Mapping[Name, bytes], drop: Collection[Name], own: Mapping[Name, Zone]
+    ) -> "ZoneMap":
+        """Return a map with these zones, packed ones and others, and without those of `drop`."""
+        gone = [apex for apex in chain(drop, packed) if apex in self.own]
+        gone_octets = [apex for apex in chain(drop, own) if apex in self.packed]
+        return ZoneMap(self.own.changed(own, gone), self.packed.changed(packed, gone_octets))
+
+
+def own_zones(zones: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
+    """Return the zones that a mapping has as objects: all of those that have hosts."""
+    return zones.own if isinstance(zones, ZoneMap) else zones
+
+
+def with_own(zones: Mapping[Name, Zone], found: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
+    """Return a mapping with other versions of some zones that it has as objects."""
+    if not found:
+        return zones
+    if isinstance(zones, ZoneMap):
+        return ZoneMap(zones.own.changed(found), zones.packed)
+    return {**zones, **found}
+
+
+def packed_zones(zones: Mapping[Name, Zone]) -> Packed:
+    """Return the octets of the other zones."""
+    return zones.packed if isinstance(zones, ZoneMap) else NOTHING_PACKED
+
+
+def changed_zones(old: Mapping[Name, Zone], new: Mapping[Name, Zone]) -> list[Name]:
+    """Return the apexes of zones that differ between two mappings, or are in one of them only."""
+    own = differing(own_zones(old), own_zones(new))
+    packed = differing(packed_zones(old), packed_zones(new))
+    return list(dict.fromkeys((*own, *packed))) if own and packed else own or packed
+
+
+def other_names(old: Mapping[Name, Zone], new: Mapping[Name, Zone]) -> list[Name]:
+    """Return the apexes that are in one of two mappings only.
+
+    This takes milliseconds if a hundred thousand zones changed, but kept their names.
+    """
+    found = chain(
+        only_in_one(own_zones(old), own_zones(new)),
+        only_in_one(packed_zones(old), packed_zones(new)),
+    )
+    return [apex for apex in found if (apex in old) != (apex in new)]
+
+
+def origins(zones: Mapping[Name, Zone]) -> Iterator[tuple[Name, tuple[str, str]]]:
+    """Yield each whole zone with its profile's name and its file."""
+    for apex, zone in own_zones(zones).items():
+        if zone.whole is not None:
+            yield apex, (zone.whole.profile, zone.whole.file)
+    for apex, data in packed_zones(zones).items():
+        yield apex, origin_of(data)
+
+
+def count_whole(zones: Mapping[Name, Zone]) -> int:
+    """Return the number of whole zones."""
+    own = sum(zone.whole is not None for zone in own_zones(zones).values())
+    return own + len(packed_zones(zones))

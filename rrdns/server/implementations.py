@@ -1,0 +1,158 @@
+"""The two kinds of answering: with the compiled extension, or in Python alone.
+
+A kind makes what belongs together: the form of a table, the server for TCP, the loops for UDP.
+"""
+
+import importlib
+import logging
+import os
+import socket
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from rrdns.executor.python import PythonExecutor
+from rrdns.model.errors import StartError
+from rrdns.model.settings import Limits
+from rrdns.server.loops import Loop
+from rrdns.server.miss_scheduler import MissDesk
+from rrdns.server.sockets import Bound
+from rrdns.server.tcp import TcpServer
+from rrdns.table.table import Table
+
+_log = logging.getLogger("rrdns.server")
+
+_EXTENSIONS = ("rrdns.executor._native", "rrdns.server._loop", "rrdns.server._tcp")
+
+
+class PythonKind:
+    """Everything in Python: one loop for each endpoint, because one runs at a time."""
+
+    name = "python"
+
+    def workers(self, wanted: int | None) -> int:
+        """Return the number of loops for each endpoint if `wanted` are asked for (None: auto)."""
+        if wanted is not None and wanted > 1:
+            _log.warning(
+                "event=one_udp_worker udp_workers=%d needs the native executor: each endpoint has"
+                " one loop",
+                wanted,
+            )
+        return 1
+
+    def make_ready(self, table: Table) -> None:
+        """Do nothing: a table is ready as it is."""
+
+    def prepare(self, table: Table) -> Table:
+        """Return a table in this kind's form."""
+        return table
+
+    def limits(self, limits: Limits) -> Limits:
+        """Return what all loops are limited by, in this kind's form."""
+        return limits
+
+    def tcp(self, limits: Limits, table: Table, stagger: int, threads: int) -> TcpServer:  # noqa: ARG002
+        """Return a server for TCP that is not started; the event loop serves it all."""
+        return TcpServer(limits, PythonExecutor(table, stagger))
+
+    def loop(
+        self, udp: socket.socket, bound: Bound, table: Table, limits: Limits, stagger: int
+    ) -> Loop:
+        """Return a loop that is not started."""
+        from rrdns.server.udp import UdpLoop
+
+        return UdpLoop(udp, bound, table, limits, stagger)
+
+    def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:  # noqa: ARG002
+        """Do nothing: these loops answer their misses themselves."""
+        return lambda: None
+
+
+class NativeKind:
+    """The compiled extension: loops that run side by side on all cores."""
+
+    name = "native"
+
+    def __init__(self) -> None:
+        self._previous: Any = None
+        self._ready: Any = None
+
+    def workers(self, wanted: int | None) -> int:
+        """Return the number of loops for each endpoint if `wanted` are asked for (None: auto)."""
+        return cores() if wanted is None else wanted
+
+    def make_ready(self, table: Table) -> None:
+        """Prepare what tables like this one share, so that `prepare` is fast; for any thread."""
+        from rrdns.executor._native import NativeTable
+
+        self._ready = NativeTable(table, self._previous)
+
+    def prepare(self, table: Table) -> Any:
+        """Return a table in this kind's form; it shares unchanged parts with the one before."""
+        from rrdns.executor._native import NativeTable
+
+        self._previous = NativeTable(table, self._ready or self._previous)
+        self._ready = None
+        return self._previous
+
+    def limits(self, limits: Limits) -> Any:
+        """Return what all loops are limited by, in this kind's form: they share the accounts."""
+        from rrdns.server.native_udp import native_limits
+
+        return native_limits(limits)
+
+    def tcp(self, limits: Limits, table: Any, stagger: int, threads: int) -> TcpServer:
+        """Return a server for TCP that is not started, with compiled loops in `threads` threads."""
+        from rrdns.server.native_tcp import NativeTcpServer
+
+        return NativeTcpServer(limits, table, stagger, threads)
+
+    def loop(self, udp: socket.socket, bound: Bound, table: Any, limits: Any, stagger: int) -> Loop:
+        """Return a loop that is not started."""
+        from rrdns.server.native_udp import NativeUdpLoop
+
+        return NativeUdpLoop(udp, bound, table, limits, stagger)
+
+    def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:
+        """Answer the loops' misses in this event loop, until the returned function is called."""
+        return MissDesk(loops).close
+
+
+Kind = PythonKind | NativeKind
+
+
+def choose(executor: str) -> Kind:
+    """Return the kind for the setting `server.executor`: auto, native or python.
+
+    Raises StartError where native is wanted and not there.
+    """
+    if executor == "python":
+        return PythonKind()
+    reason = _why_not_native()
+    if reason is None:
+        return NativeKind()
+    if executor == "native":
+        raise StartError(
+            f"server.executor is native, but the compiled extension is not there ({reason}):"
+            " install rrdns where a C compiler and Python's headers are, or set it to auto"
+        )
+    _log.info("event=executor executor=python: the compiled extension is not there (%s)", reason)
+    return PythonKind()
+
+
+def available() -> str:
+    """Return the executor for the setting `auto`: native or python."""
+    return "python" if _why_not_native() else "native"
+
+
+def cores() -> int:
+    """Return the number of cores that this process may use."""
+    return len(os.sched_getaffinity(0))
+
+
+def _why_not_native() -> str | None:
+    try:
+        for name in _EXTENSIONS:
+            importlib.import_module(name)
+    except ImportError as error:
+        return str(error)
+    return None

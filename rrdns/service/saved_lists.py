@@ -1,0 +1,224 @@
+"""The lists of domains on the disk, which a restart begins with."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
+from pathlib import Path
+
+from rrdns.config.files.loader import Loaded
+from rrdns.config.lists.claims import Lists
+from rrdns.config.lists.domains import as_lines
+from rrdns.config.lists.list_log import change_text, digest_of, whole_text
+from rrdns.features.domain_sources.config import API
+from rrdns.model.domain_changes import Changes
+from rrdns.model.domains import DomainMap
+from rrdns.model.settings import Config
+from rrdns.model.sources import Source
+from rrdns.process.threads import in_background
+from rrdns.store.guard import guard
+from rrdns.store.lists import ListFiles
+
+_log = logging.getLogger("rrdns.sources")
+
+
+class KeptLists:
+    """Writes the lists down that a configuration wants to be kept; `files` is None without a disk.
+
+    The list of the API is always kept, because it is nowhere else. What the disk does not take is
+    written again by `keep_again`, and so is a file that was lost. `reread` is called when the API's
+    file was repaired or replaced by another program, or removed while it was unreadable.
+    """
+
+    def __init__(
+        self, files: ListFiles | None, reread: Callable[[], Awaitable[None]] | None = None
+    ) -> None:
+        self._files = files
+        self._reread = reread
+        # The text of the API's list, while it has domains that the configuration leaves out.
+        self._api_text: list[bytes] | None = None
+        self._write_error: str | None = None
+        # Fetched lists that are newer than their files, and domain files that are not kept yet.
+        self._late: set[str] = set()
+        self._late_files: Callable[[], None] | None = None
+        self._keeping_files = asyncio.Lock()
+
+    def _files_for(self, source: str, config: Config) -> ListFiles | None:
+        return self._files if source == API or config.sources.keep else None
+
+    async def digests(self, sources: Sequence[Source]) -> dict[str, str]:
+        """Return the digests of the sources whose lists are kept, by the names of these lists.
+
+        Lists that earlier releases called otherwise get the names of these sources.
+        """
+        files = self._files
+        if files is None:
+            return {}
+
+        def read() -> dict[str, bytes]:
+            for source in sources:
+                for former in source.former_names:
+                    files.rename(former, source.name)
+            # A damaged file may not tell its name, but must be read to be reported.
+            present = {source.name: b"" for source in sources if files.has(source.name)}
+            return present | files.beginnings()
+
+        return {name: digest_of(line) for name, line in (await in_background(read)).items()}
+
+    async def text(self, source: str, config: Config) -> bytes | None:
+        """Return what was written of a list, None if there is nothing.
+
+        Of the API's list it is all that can be read, even if the file is damaged.
+        """
+        files = self._files_for(source, config)
+        if files is None:
+            return None
+        text = await in_background(files.read, source)
+        self._watch(files, source)
+        if source != API:
+            return text
+        if text is None and self._api_text is not None and not self.is_api_unreadable:
+            return b"".join(self._api_text)
+        if self.is_api_unreadable:
+            return await in_background(files.salvage, API)
+        if text is not None and not files.can_append(API):
+            # The file has a torn last line, or is from a release that wrote no checksum.
+            self._late.add(API)
+        return text
+
+    @property
+    def is_api_unreadable(self) -> bool:
+        """Whether the API's file awaits an operator, so that changes are refused."""
+        return self._files is not None and self._files.guard(API).is_blocked
+
+    def retain_api_text(self, text: bytes | None) -> None:
+        """Rewrite the API's file from this text, which has more than the domains in force."""
+        self._api_text = None if text is None else [text[: text.rfind(b"\n") + 1]]
+
+    def _watch(self, files: ListFiles, source: str) -> None:
+        files.guard(source).rewrite = partial(self._late.add, source)
+        files.guard(source).reread = self._reread if source == API else None
+
+    def _whole_text(self, source: str, domains: DomainMap, config: Config) -> Iterable[bytes]:
+        if source == API and self._api_text is not None:
+            return self._api_text
+        return whole_text(domains, _digest(source, config))
+
+    def files(self, config: Config, lists: Collection[str]) -> dict[str, str]:
+        """Return the files of domains whose lists are kept, with the names of these lists."""
+        directory = Path(config.path).parent
+        kept = lists if self._files is not None and config.sources.keep else ()
+        return {str((directory / name).absolute()): name for name in kept}
+
+    async def keep_files(self, loaded: Loaded, lists: Collection[str]) -> None:
+        """Write down the files of domains, and forget all other lists but these."""
+        files = self._files
+        if files is None or not loaded.config.sources.keep:
+            return
+        texts, known = loaded.texts, {*loaded.lists, *lists, API}
+
+        def keep() -> None:
+            for name, text in texts.items():
+                if files.read(name) != text:
+                    files.replace(name, [text])
+            # What the API was told is nowhere else, and may be wanted again.
+            files.forget_others(known)
+
+        for name in texts:
+            files.guard(name).rewrite = partial(self._late.add, name)
+        self._late_files = keep
+        await self._keep_files()
+
+    async def _keep_files(self) -> None:
+        async with self._keeping_files:
+            keep = self._late_files
+            if keep is not None and await self._write(keep) and self._late_files is keep:
+                self._late_files = None
+            self._report()
+
+    def keep_changes(
+        self, source: str, changes: Changes, changed: DomainMap, config: Config
+    ) -> bool:
+        """Write down a change of a list; return whether a restart would find it. Raises OSError."""
+        files = self._files_for(source, config)
+        if files is None:
+            return False
+        self._watch(files, source)
+        change = change_text(*changes)
+        retained = self._api_text if source == API else None
+        if source in self._late or not files.append(source, change):
+            whole = self._whole_text(source, changed, config)
+            files.replace(source, whole if retained is None else [*whole, change])
+        if retained is not None:
+            retained.append(change)
+        return True
+
+    async def keep(
+        self, source: str, domains: DomainMap, config: Config, changes: Changes | None = None
+    ) -> None:
+        """Write down a list, or only its changes; a failure is logged."""
+        files = self._files_for(source, config)
+        if files is None or (source == API and self.is_api_unreadable):
+            return
+        self._watch(files, source)
+        if changes is not None:
+            done = await self._write(lambda: self.keep_changes(source, changes, domains, config))
+        else:
+            text = self._whole_text(source, domains, config)
+            done = await self._write(lambda: files.replace(source, text))
+        (self._late.discard if done else self._late.add)(source)
+        self._report()
+
+    async def keep_again(self, lists: Lists, config: Config) -> None:
+        """Write down what the disk did not take before; no list may change meanwhile."""
+        await self._keep_files()
+        self._late.intersection_update(lists)
+        fetched = {source.name for source in config.sources.others}
+        for source in tuple(self._late):
+            if source in fetched:
+                await self.keep(source, lists[source], config)
+            else:
+                await self._keep_domain_file(source, lists[source])
+        self._report()
+
+    async def _keep_domain_file(self, name: str, domains: DomainMap) -> None:
+        """Replace the lost copy of a domain file by the domains in force."""
+        files = self._files
+        if files is None or await self._write(lambda: files.replace(name, as_lines(domains))):
+            self._late.discard(name)
+
+    def good_at(self, source: str) -> float | None:
+        """Return when a list was known to be right before the start, in unix seconds."""
+        return None if self._files is None else self._files.good_at(source)
+
+    async def note_good(self, times: Mapping[str, float]) -> None:
+        """Write down when lists were last known to be right."""
+        if self._files is not None:
+            await in_background(self._files.note_good, times)
+
+    async def _write(self, work: Callable[[], object]) -> bool:
+        """Return whether the disk took it; the first failure is logged, and the end of all."""
+        try:
+            await in_background(work)
+        except Exception as error:
+            # Also what nobody expects must not end the task that tries it again.
+            if self._write_error is None:
+                _log.error("event=lists_not_kept: a restart finds older ones: %s", error)
+            self._write_error = getattr(error, "strerror", None) or repr(error)
+            return False
+        if self._write_error is not None:
+            _log.info("event=lists_kept_again: the disk takes them again")
+        self._write_error = None
+        return True
+
+    def _report(self) -> None:
+        """Report a failed write until all lists are saved."""
+        if self._files is not None:
+            directory = guard(self._files.directory)
+            is_pending = self._late or self._late_files is not None
+            error = self._write_error or directory.write_error
+            directory.write_error = error if is_pending else None
+
+
+def _digest(name: str, config: Config) -> str:
+    return next((each.digest for each in config.sources.others if each.name == name), "")

@@ -1,0 +1,134 @@
+"""Writes down the serials that are served: after a change, those of the zones that changed."""
+
+from collections.abc import Iterable, Mapping
+from typing import Final, TypeAlias
+
+from rrdns.model import packed_zones as packedzones
+from rrdns.model.domains import DomainMap
+from rrdns.model.names import ROOT, Name, to_text
+from rrdns.model.packed_serials import serial_in
+from rrdns.model.shards import differing
+from rrdns.model.snapshot import Snapshot
+from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
+from rrdns.model.zones import Contents, Zone
+from rrdns.store.serials import SerialFile, Serials
+from rrdns.table.serials import numbering as serials
+from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.profile_members import members_after
+
+NOBODY: Final[Mapping[str, int]] = {}
+
+# A snapshot, the last serials of names that are gone, and whether the server ends with it.
+Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool]
+
+
+class SerialSaves:
+    """Writes to one file; to be used by one thread at a time.
+
+    `known` are the members of profiles from before the start, and `members` those of a map of
+    domains (see `transfer.profilemembers`), once somebody has looked.
+    """
+
+    def __init__(self, file: SerialFile, known: Mapping[str, int] = NOBODY) -> None:
+        self.members: tuple[DomainMap, Mapping[str, int]] | None = None
+        self._known = known
+        self._file = file
+        self._saved: Served | None = None
+        # By zone or profile: its records, and their digest.
+        self._digests: dict[str, tuple[object, str]] = {}
+
+    def save(self, served: Served) -> None:
+        """Write down what is served. Raises OSError."""
+        before, self._saved = self._saved, None
+        if before is None or served[2] or not self._append(before, served):
+            snapshot, gone, is_ending = served
+            self._file.save(self._entries(snapshot, _seen(snapshot), gone, is_complete=is_ending))
+        self._saved = served
+
+    def _append(self, before: Served, served: Served) -> bool:
+        """Write down the changes alone; return whether that is possible."""
+        (old, had, _), (snapshot, gone, _) = before, served
+        if (old.transfers is None) != (snapshot.transfers is None):
+            return False
+        seen = _seen(snapshot)
+        changed = dict.fromkeys(changed_zones(_seen(old), seen))
+        signed: list[Name | str] = differing(old.signed, snapshot.signed)
+        changed.update((holder, None) for holder in signed if isinstance(holder, bytes))
+        # The addresses of hosts change without their zone, if a start finds others.
+        changed.update(
+            (apex, None) for apex, zone in own_zones(seen).items() if zone.contents.hosts
+        )
+        new = () if had is gone else gone.items() - had.items()
+        there = {apex: None for apex in changed if apex in seen}
+        found = self._entries(snapshot, there, dict(new))
+        removed = [to_text(apex) for apex in changed.keys() - there.keys()]
+        return self._file.append(found, removed, () if had is gone else had.keys() - gone.keys())
+
+    def _entries(
+        self,
+        snapshot: Snapshot,
+        apexes: Iterable[Name],
+        gone: Mapping[Name, int],
+        *,
+        is_complete: bool = False,
+    ) -> Serials:
+        listing, signed = snapshot.listing, snapshot.signed
+        answers = {} if snapshot.transfers is None else snapshot.answers
+        zones, packed = {}, packed_zones(snapshot.zones)
+        for apex in apexes:
+            name = to_text(apex)
+            if apex in packed:
+                # There may be a hundred thousand of them.
+                zones[name] = self._packed_entry(name, packed[apex])
+                continue
+            contents = snapshot.zones[apex].contents
+            addresses = serials.addresses(contents, answers)
+            signing = serials.signing(signed.get(apex), apex)
+            zones[name] = self._entry(name, contents, addresses, signing)
+        profiles = {
+            name: self._entry(
+                f"profile:{name}", profile.contents, "", serials.signing(signed.get(name), ROOT)
+            )
+            for name, profile in snapshot.profiles.items()
+        }
+        return Serials(
+            zones,
+            profiles,
+            None if listing is None else (listing.serial, listing.fingerprint),
+            gone,
+            self._members(snapshot),
+            is_followed=snapshot.transfers is not None,
+            is_complete=is_complete,
+        )
+
+    def _members(self, snapshot: Snapshot) -> Mapping[str, int]:
+        if self.members is None:
+            return self._known
+        old, found = self.members
+        new = DomainMap.of(snapshot.domains)
+        if new is not old:
+            found = members_after(found, old, new)
+            self.members = new, found
+        return found
+
+    def _packed_entry(self, name: str, data: bytes) -> Numbered:
+        known, digest = self._digests.get(name, (None, ""))
+        if known is not data:
+            digest = packedzones.digest(data)
+            self._digests[name] = data, digest
+        return Numbered(serial_in(data), digest, signing="")
+
+    def _entry(self, name: str, contents: Contents, addresses: str, signing: str) -> Numbered:
+        records, digest = self._digests.get(name, (None, ""))
+        if records is not contents.rrsets:
+            digest = serials.digest(contents)
+            self._digests[name] = contents.rrsets, digest
+        return Numbered(contents.soa.serial, digest, addresses, contents.soa.floor, signing)
+
+
+def _seen(snapshot: Snapshot) -> Mapping[Name, Zone]:
+    """Return the zones whose serials anybody can compare.
+
+    Without secondaries nobody sees those of packed zones but in single answers.
+    """
+    return own_zones(snapshot.zones) if snapshot.transfers is None else snapshot.zones

@@ -1,0 +1,62 @@
+"""The state directory, opened once for all parts that have files in it."""
+
+import logging
+from collections.abc import Callable
+from contextlib import AsyncExitStack, ExitStack, suppress
+from pathlib import Path
+from typing import TypeVar
+
+from rrdns.model.state_files import StateFileProblem
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.store.guard import problems_in, release
+from rrdns.store.state_directory import held, open_directory
+
+_log = logging.getLogger("rrdns.store")
+
+File = TypeVar("File")
+
+
+class StateDirectory(Part):
+    """Owns the state directory; `directory` is None before the start, and if nothing is kept."""
+
+    def __init__(self, publisher: Publisher) -> None:
+        self.directory: Path | None = None
+        self._publisher = publisher
+        self._lock = ExitStack()
+        self._identity: tuple[int, int] | None = None
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Open the directory."""
+        self.directory = open_directory(self._publisher.config.server.state_directory)
+        if self.directory is not None:
+            stack.callback(release, self.directory)
+            stack.callback(self._lock.close)
+            self._hold(self.directory)
+
+    def inspect(self) -> None:
+        """Lock the directory again if another one has taken its place; blocks."""
+        if self.directory is not None and _identity(self.directory) not in (None, self._identity):
+            _log.warning("event=state_directory_replaced directory=%s", self.directory)
+            self._hold(self.directory)
+
+    def _hold(self, directory: Path) -> None:
+        # The open descriptor also keeps a new directory from getting the same inode number.
+        self._lock.close()
+        self._identity = _identity(directory)
+        self._lock.enter_context(held(directory))
+
+    def problems(self) -> tuple[StateFileProblem, ...]:
+        """Return the problems of all files in the directory; any thread may call this."""
+        return () if self.directory is None else problems_in(self.directory)
+
+    def file(self, kind: Callable[[Path], File]) -> File | None:
+        """Return an object of class `kind` for a file of the directory, None if nothing is kept."""
+        return None if self.directory is None else kind(self.directory)
+
+
+def _identity(directory: Path) -> tuple[int, int] | None:
+    with suppress(OSError):
+        status = directory.stat()
+        return status.st_dev, status.st_ino
+    return None

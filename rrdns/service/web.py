@@ -1,0 +1,232 @@
+"""The pages over HTTP, and the control socket with the verbs that change things.
+
+If one cannot be opened, DNS is served without it, and the error is logged and tried again.
+"""
+
+import asyncio
+import importlib
+import logging
+import socket
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator
+from contextlib import AsyncExitStack
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from rrdns.model.errors import StartError
+from rrdns.model.names import to_text
+from rrdns.model.rrtypes import NS
+from rrdns.model.settings import Config
+from rrdns.model.zone_map import own_zones
+from rrdns.prober.hostname import HostName
+from rrdns.process.descriptors import Reserve
+from rrdns.process.loop_thread import Lane
+from rrdns.process.threads import aside
+from rrdns.service.parts import Part
+from rrdns.service.publisher import Publisher
+from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
+
+if TYPE_CHECKING:
+    from rrdns.web.app import Backend
+    from rrdns.web.connections import Connections
+    from rrdns.web.control_api import Control
+
+_log = logging.getLogger("rrdns")
+T = TypeVar("T")
+
+_RETRY_SECONDS = 5.0
+# The application is loaded by then, or an update of the program could leave parts that do not fit.
+_LOADED_SECONDS = 30.0
+_LOADING_DESCRIPTORS = 3
+
+
+async def _run_here(work: Coroutine[Any, Any, T]) -> T:
+    return await work
+
+
+class Listener:
+    """One listener: its socket is bound as soon as possible, and served once a client comes.
+
+    The application takes a tenth of a start to import, and no answer needs it. `socket` is None
+    while it cannot be bound, such as for a busy port; `bind` is tried again then. `run_there` runs
+    a coroutine on the event loop that serves.
+    """
+
+    def __init__(
+        self,
+        what: str,
+        bind: Callable[[], socket.socket],
+        serve: Callable[[socket.socket], Awaitable["Connections"]],
+        run_there: Callable[[Coroutine[Any, Any, Any]], Awaitable[Any]] = _run_here,
+    ) -> None:
+        self.socket: socket.socket | None = None
+        self._what = what
+        self._bind = bind
+        self._serve = serve
+        self._run_there = run_there
+        self._connections: Connections | None = None
+        # Whoever asks why there is no descriptor left must get an answer.
+        self._for_loading = Reserve(_LOADING_DESCRIPTORS)
+        self._trouble = ""
+
+    def start(self, stack: AsyncExitStack) -> None:
+        """Bind, and serve the first client; `stack` ends both."""
+        stack.push_async_callback(self._close)
+        self._for_loading.hold()
+        self._try()
+        task = asyncio.create_task(self._run(), name=f"listen-{self._what}")
+        stack.push_async_callback(_end, task)
+
+    async def _run(self) -> None:
+        while self.socket is None:
+            await asyncio.sleep(_RETRY_SECONDS)
+            if self._try():
+                _log.info("event=listening what=%s: it is served now", self._what)
+        self._connections = await self._run_there(self._load(self.socket))
+
+    async def _load(self, sock: socket.socket) -> "Connections":
+        await _client(sock)
+        self._for_loading.let_go()
+        while True:
+            try:
+                connections = await self._serve(sock)
+            except Exception:
+                _log.exception("event=not_listening what=%s", self._what)
+                await asyncio.sleep(_RETRY_SECONDS)
+            else:
+                # What was free for us is for nobody else: a shortage has to show.
+                self._for_loading.hold()
+                return connections
+
+    def _try(self) -> bool:
+        try:
+            self.socket = self._bind()
+        except StartError as error:
+            if str(error) != self._trouble:
+                self._trouble = str(error)
+                _log.error("event=not_listening what=%s: %s", self._what, error)
+            return False
+        return True
+
+    async def _close(self) -> None:
+        self._for_loading.let_go()
+        if self._connections is not None:
+            await self._run_there(self._connections.close())
+        elif self.socket is not None:
+            self.socket.close()
+
+
+async def _end(task: "asyncio.Task[None]") -> None:
+    task.cancel()
+    await asyncio.wait({task})
+
+
+async def _client(sock: socket.socket) -> None:
+    """Wait until somebody connects, but not for ever."""
+    loop, came, number = asyncio.get_running_loop(), asyncio.Event(), sock.fileno()
+    loop.add_reader(number, came.set)
+    try:
+        async with asyncio.timeout(_LOADED_SECONDS):
+            await came.wait()
+    except TimeoutError:
+        pass
+    finally:
+        loop.remove_reader(number)
+
+
+def _load() -> None:
+    for module in ("service.web_backend", "web.host_header", "web.connections", "web.control_api"):
+        importlib.import_module(f"rrdns.{module}")
+
+
+class Pages(Part):
+    """Serves the read-only pages on `server.http`."""
+
+    def __init__(self, publisher: Publisher, backend: "Backend") -> None:
+        self._publisher = publisher
+        self._backend = backend
+        # The main event loop may hang, and must not be needed to say so.
+        self._lane = Lane("http", lambda _: None)
+        self._listening = Listener("http", self._bind, self._serve, self._lane.run)
+        self._host_name: HostName | None = None
+        self._named: Config | None = None
+        self._known: frozenset[str] = frozenset()
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Listen, if there is an address."""
+        if self._publisher.config.server.http is not None:
+            self._host_name = HostName()
+            self._main = asyncio.get_running_loop()
+            await self._lane.start()
+            stack.push_async_callback(self._lane.stop)
+            self._listening.start(stack)
+
+    @property
+    def where(self) -> str:
+        """The address that is served, ``off``, or ``unavailable``."""
+        if self._publisher.config.server.http is None:
+            return "off"
+        sock = self._listening.socket
+        return "unavailable" if sock is None else str(tcp_endpoint(sock))
+
+    def _bind(self) -> socket.socket:
+        endpoint = self._publisher.config.server.http
+        assert endpoint is not None  # noqa: S101 - `start` has looked
+        return bind_tcp(endpoint)
+
+    async def _serve(self, sock: socket.socket) -> "Connections":
+        await aside(_load)
+        from rrdns.service.web_backend import PageBackend
+        from rrdns.web.app import make_app
+        from rrdns.web.connections import Bounds, serve
+        from rrdns.web.host_header import known_hosts
+
+        app = make_app(PageBackend(self._backend, self._main))
+        return await serve(sock, known_hosts(self._names, app), Bounds())
+
+    def _names(self) -> Collection[str]:
+        """Return this server's names: the machine's, those of the configuration, of its zones."""
+        config = self._publisher.config
+        if config is not self._named:
+            self._named, self._known = config, frozenset(_names_of(config))
+        full = None if self._host_name is None else self._host_name.text
+        return self._known if full is None else self._known | {full}
+
+
+def _names_of(config: Config) -> Iterator[str]:
+    """Yield the names that a configuration gives its servers.
+
+    Whole zones are their owners': what they write there names nobody here.
+    """
+    yield from config.server.http_hosts
+    found = [zone.contents for zone in own_zones(config.zones).values() if zone.whole is None]
+    found += [profile.contents for profile in config.profiles.values()]
+    for contents in found:
+        apex = contents.rrsets.get(b"", {})
+        if NS in apex:
+            yield from map(to_text, apex[NS].rdatas)
+
+
+class ControlSocket(Part):
+    """Serves all verbs on the Unix socket `server.control`."""
+
+    def __init__(self, publisher: Publisher, backend: "Control") -> None:
+        self._publisher = publisher
+        self._backend = backend
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Listen."""
+        Listener("control", self._bind, self._serve).start(stack)
+
+    def _bind(self) -> socket.socket:
+        server = self._publisher.config.server
+        return bind_unix(Path(server.control), server.control_group)
+
+    async def _serve(self, sock: socket.socket) -> "Connections":
+        await aside(_load)
+        from rrdns.web.app import make_app
+        from rrdns.web.connections import serve
+        from rrdns.web.control_api import add_verbs
+
+        app = make_app(self._backend, control=True)
+        add_verbs(app, self._backend)
+        return await serve(sock, app)

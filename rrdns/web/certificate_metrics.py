@@ -1,0 +1,44 @@
+"""The metrics of the certificates that the nodes show."""
+
+from collections.abc import Iterator
+
+from rrdns.model.targets import TlsSession
+from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
+
+MAX_NAMES = 5
+
+
+def _sessions(scrape: Scrape) -> Iterator[tuple[tuple[str, ...], TlsSession]]:
+    for use in scrape.uses:
+        state = scrape.view.states.get(use.target.key)
+        if state is not None and state.last is not None and state.last.tls is not None:
+            yield use.labels, state.last.tls
+
+
+def _expiries(scrape: Scrape) -> Rows:
+    for labels, session in _sessions(scrape):
+        if session.earliest_expiry is not None:
+            yield labels, session.earliest_expiry
+
+
+def _lifetimes(scrape: Scrape) -> Rows:
+    for labels, session in _sessions(scrape):
+        if session.lifetime_seconds is not None:
+            yield labels, session.lifetime_seconds
+
+
+def _names(scrape: Scrape) -> Rows:
+    for labels, session in _sessions(scrape):
+        yield (*labels, session.version or "", ", ".join(session.names[:MAX_NAMES])), 1
+
+
+CERTIFICATE_FAMILIES = (
+    Family("rrdns_probe_ssl_earliest_cert_expiry", "gauge",
+           "When the first certificate that the last probe depended on expires, in unix seconds.",
+           TARGET, _expiries),
+    Family("rrdns_probe_ssl_cert_lifetime_seconds", "gauge",
+           "For how long that certificate is valid in all.", TARGET, _lifetimes),
+    Family("rrdns_probe_ssl_cert_info", "info",
+           "The TLS version of the last probe, and the first names of the certificate.",
+           (*TARGET, "version", "names"), _names),
+)  # fmt: skip

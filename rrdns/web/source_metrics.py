@@ -1,0 +1,46 @@
+"""The metric families of the lists of domains, by their sources."""
+
+from rrdns.web.metric_family import Family, Rows, Scrape
+
+
+def _source_domains(scrape: Scrape) -> Rows:
+    for source, state in scrape.view.sources.items():
+        yield (source,), state.domains
+
+
+def _source_age(scrape: Scrape) -> Rows:
+    for source, state in scrape.view.sources.items():
+        yield (source,), state.age_seconds(scrape.view.unix_now)
+
+
+def _source_held_back(scrape: Scrape) -> Rows:
+    for source, state in scrape.view.sources.items():
+        yield (source,), state.held_back is not None
+
+
+def _source_failures(scrape: Scrape) -> Rows:
+    for source, state in scrape.view.sources.items():
+        for reason, count in state.failures.items():
+            yield (source, reason), count
+
+
+def _whole_zones(scrape: Scrape) -> Rows:
+    for source, found in scrape.view.sources.items():
+        for state, count in found.zones.items():
+            yield (source, state), count
+
+
+SOURCE_FAMILIES = (
+    Family("rrdns_source_domains", "gauge", "Domains in the list of a source.",
+           ("source",), _source_domains),
+    Family("rrdns_source_age_seconds", "gauge",
+           "Time since the list of a source was last known to be right.",
+           ("source",), _source_age),
+    Family("rrdns_source_held_back", "gauge",
+           "1 while a list that lost many domains waits for an operator.",
+           ("source",), _source_held_back),
+    Family("rrdns_source_failures_total", "counter", "Lists that could not be fetched, by reason.",
+           ("source", "reason"), _source_failures),
+    Family("rrdns_whole_zones", "gauge", "Whole zones of files and primaries, by how they are.",
+           ("source", "state"), _whole_zones),
+)  # fmt: skip

@@ -1,0 +1,284 @@
+"""The status page: the documents of the API as HTML.
+
+The page needs no other request, and reloads itself without JavaScript. Text from outside (a peer's
+reply, an operator's reason) is escaped.
+"""
+
+import base64
+import hashlib
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from html import escape
+from pathlib import Path
+from typing import Any, Final
+
+from rrdns import __version__
+from rrdns.features.dane import web as tlsa
+from rrdns.features.dnssec import web as signedzones
+from rrdns.features.peers import web as others
+from rrdns.features.secondaries.web import table
+from rrdns.health.history import SEGMENTS, History
+from rrdns.model.targets import Health, endpoint_text
+from rrdns.web.concerns import ADVICE, Level
+from rrdns.web.headline import Headline, headline
+from rrdns.web.host_cards import breakable, card
+from rrdns.web.view import View
+from rrdns.web.words import checks_text, hold_text, result_text, votes_text
+
+Document = dict[str, Any]
+
+MAX_ROWS: Final = 500
+# With more addresses, those that are well are folded, and of those in trouble all after so many.
+_FOLDED_NODES: Final = 20
+_RELOAD_SECONDS: Final = 10
+# The colours of the last hour's bars.
+_LEGEND: Final = (
+    '<p class="legend soft">last hour: <i class="up"></i> up <i class="down"></i> down'
+    ' <i class="unknown"></i> not checked <i></i> not known</p>\n'
+)
+
+
+def _resource(name: str) -> str:
+    return Path(__file__).with_name(name).read_text(encoding="utf-8")
+
+
+def digest(text: str) -> str:
+    """Return what a Content-Security-Policy calls a style or script by."""
+    return base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
+
+
+CSS: Final = _resource("page.css")
+_JS: Final = _resource("page.js")
+POLICY: Final = (
+    f"default-src 'none'; style-src 'sha256-{digest(CSS)}'; script-src 'sha256-{digest(_JS)}';"
+    " connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none';"
+    " frame-ancestors 'none'"
+)
+
+
+def render(
+    view: View, summary: Document, nodes: Sequence[Document], hosts: Sequence[Document]
+) -> Iterator[str]:
+    """Yield the page in small pieces; the arguments are the documents of the API."""
+    first = headline({**summary, "nodes": nodes, "hosts": hosts}, view.unix_now)
+    yield from _begin(summary, _facts(view, summary), first)
+    yield from _banners(summary)
+    down = {node["address"] for node in nodes if node["state"] == "down"}
+    yield '<h2>Hosts: who led the answers of the last minutes</h2>\n<div class="hosts">\n'
+    for host in hosts:
+        yield card(host, down)
+    yield "</div>\n"
+    yield from _nodes(nodes, view.history, view.unix_now)
+    yield from table(summary["secondaries"], view.unix_now)
+    yield from others.table(summary["other_servers"])
+    yield from signedzones.table(view)
+    yield from tlsa.table(view)
+    yield _end()
+
+
+def _facts(view: View, summary: Document) -> dict[str, str]:
+    cluster = summary.get("cluster")
+    members = {} if cluster is None else {"cluster": _members(cluster)}
+    return {
+        **members,
+        "filtered domains": f"{summary['domains']:,}",
+        "generation": str(summary["generation"]),
+        "configuration loaded": f"{age(view.unix_now - summary['config']['loaded'])} ago",
+        "running for": age(view.unix_now - view.started_at),
+        "version": f"{__version__}, {view.executor} executor",
+        "as of": time.strftime("%H:%M:%S UTC", time.gmtime(view.unix_now)),
+    }
+
+
+def _members(cluster: Document) -> str:
+    names = ", ".join(member["name"] for member in cluster["members"]) or "nobody"
+    return f"{cluster['name']} among {names}; quorum {cluster['quorum']}"
+
+
+def _begin(summary: Document, facts: dict[str, str], first: Headline) -> Iterator[str]:
+    title = f"{summary['name']} rrdns".strip()
+    if first.level is not Level.OK:
+        title = f"({ADVICE[first.level]}) {title}"
+    # With an empty icon the browser does not request one.
+    yield f"""<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<noscript><meta http-equiv="refresh" content="{_RELOAD_SECONDS}"></noscript>
+<link rel="icon" href="data:,">
+<title>{escape(title)}</title>
+<style>{CSS}</style>
+</head>
+<body>
+<main>
+<header><h1>rrdns</h1><span>{escape(summary["name"])}</span></header>
+<section class="first {first.level.name.lower()}" role="status">
+<p><b>{escape(first.flow)}.</b> <span class="advice">{ADVICE[first.level]}</span></p>
+"""
+    if first.concerns:
+        yield "<ul>"
+        yield from (f"<li>{breakable(each.text)}</li>" for each in first.concerns)
+        yield "</ul>\n"
+    yield '</section>\n<dl class="facts">'
+    for name, value in facts.items():
+        yield f"<div><dt>{escape(name)}</dt><dd>{escape(value)}</dd></div>"
+    yield "</dl>\n"
+
+
+def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterator[str]:
+    troubled = [entry for entry in entries if not _is_well(entry)]
+    well = [entry for entry in entries if _is_well(entry)]
+    yield f"<h2>Nodes</h2>\n{_LEGEND}"
+    if len(entries) <= _FOLDED_NODES:
+        yield from _table(entries, history, now)
+        return
+    if troubled:
+        yield from _table(troubled[:_FOLDED_NODES], history, now)
+    room = MAX_ROWS - min(len(troubled), _FOLDED_NODES)
+    for place, folded, words in (
+        ("troubled", troubled[_FOLDED_NODES:], "more addresses in trouble"),
+        ("well", well, "addresses that are up"),
+    ):
+        if folded:
+            yield f'<details id="{place}"><summary>{len(folded)} {words}</summary>\n'
+            yield from _table(folded[:room], history, now)
+            if (more := len(folded) - room) > 0:
+                yield f'<p class="soft">{more} more: /api/v1/status has all of them.</p>\n'
+            yield "</details>\n"
+            room = max(0, -more)
+
+
+def _is_well(entry: Document) -> bool:
+    return entry["state"] == "up" and entry["in_rotation"] and not entry["override"]
+
+
+def _table(entries: Iterable[Document], history: History, now: float) -> Iterator[str]:
+    yield """<table>
+<thead><tr><th>node</th><th>address</th><th>state</th><th>since</th><th>last hour</th>
+<th>last result</th></tr></thead>
+<tbody>
+"""
+    for entry in entries:
+        yield _node(entry, history, now)
+    yield "</tbody>\n</table>\n"
+
+
+def _end() -> str:
+    return f"""</main>
+<footer><span id="stale"></span> <a href="api/v1/status">JSON</a> · <a href="metrics">metrics</a>
+</footer>
+<script>{_JS}</script>
+</body>
+</html>
+"""
+
+
+# --- parts ------------------------------------------------------------------------------------
+
+
+def _banners(summary: Document) -> Iterator[str]:
+    if summary["config"]["last_error"]:
+        first, _, more = summary["config"]["last_error"].partition("\n")
+        count = f" (and {len(more.splitlines())} more)" if more else ""
+        in_part = summary["config"]["in_part"]
+        title = "Domains are left out" if in_part else "The last reload was refused"
+        if summary["config"]["stale"]:
+            title = "An old configuration serves"
+        yield _banner("", title, f"{first}{count}")
+    for source in summary.get("sources", ()):
+        if why := source["held_back"] or source["trouble"]:
+            text = f"{why}; the last good list stays in force"
+            yield _banner("", f"The domains of {source['source']} are not renewed", text)
+    for trouble in summary.get("cluster", {}).get("troubles", ()):
+        yield _banner("degraded", "Cluster", trouble)
+    for hook in summary.get("alerts", {}).get("hooks", ()):
+        if hook["trouble"]:
+            yield _banner("degraded", f"Notification by {hook['hook']} failed", hook["trouble"])
+    for override in summary["overrides"]:
+        whom = override["node"] + (f"/{override['role']}" if override["role"] else "")
+        words = [override["reason"] or "no reason given"]
+        if override["until"] is not None:
+            words.append(f"until {_clock(override['until'])}")
+        yield _banner("forced", f"{whom} is forced {override['state']}", ", ".join(words))
+
+
+def _banner(kind: str, title: str, text: str) -> str:
+    classes = f"banner {kind}".strip()
+    return f'<p class="{classes}" role="status"><b>{escape(title)}</b>: {escape(text)}</p>\n'
+
+
+def _node(entry: Document, history: History, now: float) -> str:
+    place = (entry["node"], entry["role"], entry["address"], entry["port"])
+    forced = entry["override"] is not None
+    state = entry["state"] + (" (forced)" if forced else "")
+    answered = "answered" if entry["in_rotation"] else "not answered"
+    if entry["held_out"]:
+        answered = f"flapping, {hold_text(entry['held_out'], now)}"
+    elif entry["full"]:
+        answered += ": full, and the other nodes are busy"
+    if "votes" in entry:
+        answered += f"; {votes_text(entry['votes'])}"
+    return (
+        f'<tr><td>{escape(entry["node"])} <span class="soft">{escape(entry["role"])}</span></td>'
+        f'<td class="address">{_endpoint(entry["address"], entry["port"])}</td>'
+        f'<td><span class="state {"forced" if forced else entry["state"]}">{state}</span>'
+        f' <span class="soft">{escape(answered)}</span></td>'
+        f"<td>{age(now - entry['since'])}</td>"
+        f'<td class="wide">{_strip(history.strip(place, now))}</td>'
+        f'<td class="wide">{_last(entry["last"], now)}{_checks(entry)}</td></tr>\n'
+    )
+
+
+def _endpoint(address: str, port: int) -> str:
+    before, _, after = escape(endpoint_text(address, port)).partition(address)
+    return f"{before}{breakable(address)}{after}"
+
+
+def _strip(states: Sequence[Health | None]) -> str:
+    runs: list[tuple[int, int, Health | None]] = []
+    for index, state in enumerate(states):
+        if runs and runs[-1][2] is state:
+            runs[-1] = (runs[-1][0], index + 1, state)
+        else:
+            runs.append((index, index + 1, state))
+    rects = "".join(
+        f'<rect x="{start}" width="{stop - start}" height="8" class="{state or "none"}"/>'
+        for start, stop, state in runs
+    )
+    down = sum(state is Health.DOWN for state in states)
+    label = (
+        f"down in {down} of the last {SEGMENTS} minutes" if down else "never down in the last hour"
+    )
+    return (
+        f'<svg class="strip" viewBox="0 0 {SEGMENTS} 8" preserveAspectRatio="none" role="img"'
+        f' aria-label="{label}"><title>{label}</title>{rects}</svg>'
+    )
+
+
+def _checks(entry: Document) -> str:
+    text = checks_text(entry)
+    return f'<br><span class="phases">{escape(text)}</span>' if text else ""
+
+
+def _last(last: Document | None, now: float) -> str:
+    if last is None:
+        return '<span class="soft">not probed yet</span>'
+    phases = " · ".join(f"{phase} {1000 * took:.0f} ms" for phase, took in last["seconds"].items())
+    return (
+        f'{escape(result_text(last))} <span class="soft">{age(now - last["at"])} ago</span>'
+        f'<br><span class="phases">{escape(phases)}</span>'
+    )
+
+
+def age(seconds: float) -> str:
+    """Return a duration for a person, in its largest unit."""
+    whole = max(0, round(seconds))
+    for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
+        if whole >= size:
+            return f"{whole // size} {unit}"
+    return f"{whole} s"
+
+
+def _clock(at: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(at))

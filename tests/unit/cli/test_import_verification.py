@@ -1,0 +1,56 @@
+"""What an imported configuration answers otherwise than the zones that it was made from."""
+
+import pytest
+from support.worlds.snapshots import contents
+
+from rrdns.cli.import_verification import differences
+from rrdns.config.import_zone import ImportedZone
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import SOA
+from rrdns.model.zones import RRset
+
+APEX = from_text("example.com.")
+TEXT = """\
+zones:
+  example.com:
+    soa: {mname: ns.other.test., rname: hostmaster, serial: 1}
+    nameservers: {ns.other.test.: []}
+    records:
+      www: {type: A, value: 192.0.2.1, ttl: 300}
+"""
+RDATA = from_text("ns.other.test.") + from_text("hostmaster.example.com.")
+
+
+def compare(records: str, text: str = TEXT) -> list[str]:
+    """Return the differences to a zone with these records, without those about SOA and NS."""
+    found = contents(records, "example.com.")
+    rrsets = {owner + APEX: dict(types) for owner, types in found.rrsets.items()}
+    rrsets[APEX][SOA] = RRset(SOA, 3600, (RDATA + bytes(20),))
+    lines = differences(text, [ImportedZone(APEX, rrsets, "zone")])
+    return [line for line in lines if " SOA: " not in line and " NS: " not in line]
+
+
+def test_the_same_records_are_no_difference() -> None:
+    assert compare("www A 192.0.2.1\n") == []
+
+
+@pytest.mark.parametrize(
+    ("records", "expected"),
+    [
+        ("", "www.example.com. A: this configuration has it, the file does not"),
+        (
+            "www A 192.0.2.1\nx A 192.0.2.1\n",
+            "x.example.com. A: the file has it, this configuration does not",
+        ),
+        ("www A 192.0.2.2\n", "www.example.com. A: 192.0.2.2 in the file, 192.0.2.1 here"),
+        ("www 60 A 192.0.2.1\n", "www.example.com. A: the TTL is 60 in the file, 300 here"),
+    ],
+)
+def test_a_difference_is_told(records: str, expected: str) -> None:
+    assert compare(records) == [f"differs: {expected}"]
+
+
+def test_a_configuration_that_does_not_load_has_errors_only() -> None:
+    lines = compare("", "zones:\n  example.com: {hosts: 3}\n")
+    assert lines
+    assert all(line.startswith("error: ") for line in lines)

@@ -1,0 +1,154 @@
+"""Lists of filtered domains: which names are taken, and what is said of the others."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from support.servers.sources import REST
+from support.worlds.reports import make_report, said
+from support.worlds.snapshots import contents
+
+from rrdns.config.files.loader import load
+from rrdns.config.lists.domain_set import CONFIGURATION, NOTHING_READ, DomainSet, ReadDomains
+from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.sources import SourceFile
+from rrdns.config.validation import check
+from rrdns.model.domains import have_same_blocks
+from rrdns.model.errors import ConfigError
+from rrdns.model.names import from_text, to_text
+from rrdns.model.zones import Profile
+
+PROFILES = {name: Profile(name, contents("", "test.")) for name in ("default", "parked")}
+OWN = {from_text("own.test."): "is a zone of its own here"}
+
+
+class _Result:
+    """What came of the items of `domains`, and of their files."""
+
+    def __init__(
+        self, items: str, earlier: ReadDomains = NOTHING_READ, **files: str | None
+    ) -> None:
+        checked = check("rrdns.yaml", f"domains:\n{items}")
+        assert checked.problems == []
+        report = make_report(f"domains:\n{items}")
+        found = DomainSet(report, OWN, earlier=earlier)
+        for index, entry in enumerate(checked.root.domains):
+            file = None
+            if entry.file is not None:
+                text = files[entry.file]
+                file = SourceFile(entry.file, (text or "").encode())
+                if text is None:
+                    file = SourceFile(entry.file, failure="No such file")
+            found.add(index, entry, PROFILES.get(entry.profile), list(PROFILES), file)
+        self.read = found.finish()
+        self.domains = _shown(self.read.domains)
+        self.lists = {name: _shown(each) for name, each in self.read.lists.items()}
+        self.said = said(report)
+        self.bad_lines = [(each.line, each.message) for each in found.bad_lines]
+
+
+def _shown(domains: Any) -> dict[str, str]:
+    return {to_text(name): profile.name for name, profile in domains.items()}
+
+
+def test_domains_of_the_configuration_and_of_a_file() -> None:
+    items = "- {names: [a.test]}\n- {profile: parked, file: list}\n"
+    result = _Result(items, list="b.test\nc.test\n")
+    assert result.domains == {"a.test.": "default", "b.test.": "parked", "c.test.": "parked"}
+    assert result.lists == {
+        CONFIGURATION: {"a.test.": "default"},
+        "list": {"b.test.": "parked", "c.test.": "parked"},
+    }
+    assert (result.said, result.bad_lines) == ([], [])
+
+
+def test_a_single_list_is_the_whole_map() -> None:
+    read = _Result("- {file: list}\n", list="a.test\n").read
+    assert read.lists["list"] is read.domains
+
+
+def test_a_later_reading_shares_the_memory_and_tells_the_same() -> None:
+    items = "- {names: [a.test]}\n- {file: list}\n- {profile: parked, file: more}\n"
+    first = _Result(items, list="b.test\nc.test\n", more="d.test\ne.test\n")
+    again, anew = (
+        _Result(items, earlier, list="c.test\nf.test\na.test\n", more="c.test\nd.test\nodd\n")
+        for earlier in (first.read, NOTHING_READ)
+    )
+    assert (again.domains, again.lists) == (anew.domains, anew.lists)
+    assert (again.said, again.bad_lines) == (anew.said, anew.bad_lines)
+    assert have_same_blocks(again.read.domains, first.read.domains)
+    assert all(
+        have_same_blocks(domains, first.read.lists[source])
+        for source, domains in again.read.lists.items()
+    )
+    # A profile that is gone, or a source that was not there.
+    assert _Result("- {file: list}\n", first.read, list="b.test\n").domains == {
+        "b.test.": "default"
+    }
+    more = _Result(
+        f"{items}- {{file: new}}\n", first.read, list="b.test\n", more="", new="g.test\n"
+    )
+    assert more.lists["new"] == {"g.test.": "default"}
+
+
+def test_an_item_that_gives_no_domain() -> None:
+    assert _Result("- {names: [a.test], profile: other}\n").said == [
+        "error: there is no profile other: the profiles are default, parked"
+    ]
+    (told,) = _Result("- {profile: default}\n").said
+    assert told.startswith("error: this item has no domain: give it names, file, ")
+    assert _Result("- {file: gone}\n", gone=None).said == ["error: cannot read gone: No such file"]
+    (told,) = _Result("- {file: list}\n", list="\n").said
+    assert told.startswith("warning: there is no domain in this file")
+
+
+def test_a_name_that_stands_twice_keeps_its_first_profile() -> None:
+    items = "- {names: [a.test, a.test]}\n- {profile: parked, file: list}\n"
+    result = _Result(items, list="b.test\na.test\nown.test\n")
+    assert result.domains == {"a.test.": "default", "b.test.": "parked"}
+    assert result.said == [
+        "warning: a.test stands already at domains[0].names[0] (line 2): remove one"
+    ]
+    assert result.bad_lines == [
+        (
+            2,
+            "a.test has already the profile default at domains[0].names[0] (line 2):"
+            " keep one of the two",
+        ),
+        (3, "own.test is a zone of its own here: remove it"),
+    ]
+
+
+def test_of_many_bad_lines_the_first_are_told_and_the_number_of_all() -> None:
+    result = _Result("- {file: list}\n", list="own.test\n" * (MAX_TOLD + 1))
+    assert len(result.bad_lines) == MAX_TOLD + 1
+    assert result.bad_lines[-1] == (
+        MAX_TOLD + 1,
+        f"{MAX_TOLD + 1} bad lines in all, of which the first {MAX_TOLD} are told",
+    )
+
+
+def test_a_server_leaves_out_a_name_that_a_zone_has_wherever_it_stands(tmp_path: Path) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(f"{REST}domains:\n  - names: [NS1.example.com, example.com, a.test]\n")
+    loaded = load(path, tolerant=True)
+    assert list(loaded.config.domains) == [from_text("a.test.")]
+    assert "ns1.example.com would hide records" in "\n".join(map(str, loaded.problems))
+    with pytest.raises(ConfigError, match="would hide records"):
+        load(path)
+
+
+def test_websites_without_their_domain_are_told_once() -> None:
+    said = _Result("- {file: list}", list="www.a.test\nb.test\nwww.b.test\nwww.c.test\n").said
+    (told,) = [line for line in said if "is a website" in line]
+    assert "www.a.test is a website, and mail goes to a.test" in told
+    assert "(2 such names in all)" in told
+    assert _Result("- {file: list}", list="b.test\nwww.b.test\n").said == []
+
+
+def test_a_list_of_another_kind_is_told_once() -> None:
+    result = _Result("- {file: list}\n", list='["a.test",\n"b.test"]\n')
+    assert result.domains == {}
+    ((line, message),) = result.bad_lines
+    assert line == 1
+    assert "this is JSON, and a list has a domain a line" in message

@@ -1,0 +1,125 @@
+"""Names of domains from elsewhere: lists that were fetched, and orders."""
+
+import pytest
+from support.worlds.snapshots import contents
+
+from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.name_validation import Odd, note_contested, read_change, read_texts
+from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
+from rrdns.model.names import from_text
+from rrdns.model.zones import Profile
+
+DEFAULT, PARKED = (Profile(name, contents("", "test.")) for name in ("default", "parked"))
+PROFILES = {"default": DEFAULT, "parked": PARKED}
+ONE, TWO, ZONE = (from_text(f"{name}.test.") for name in ("one", "two", "zone"))
+TAKEN = {ZONE: "is a zone of its own here"}
+
+
+def test_good_names_count_and_odd_ones_are_told() -> None:
+    texts = {None: b"one.test\n*.test\nzone.test\n", "parked": b"two.test\none.test\n"}
+    domains, odd = read_texts(texts, PROFILES, "default", TAKEN)
+    assert domains == {ONE: DEFAULT, TWO: PARKED}
+    assert odd.count == 3
+    assert odd.first[0].startswith("line 2: ")
+    assert odd.first[1:] == [
+        "zone.test is a zone of its own here: remove it",
+        "one.test has the profile default, too, which comes first",
+    ]
+
+
+def test_another_sources_domains_with_another_profile_are_told() -> None:
+    lists = {
+        "configuration": DomainMap.of({ONE: DEFAULT, TWO: DEFAULT}),
+        "domains.txt": DomainMap.of({ONE: DEFAULT, TWO: PARKED}),
+        "panel": DomainMap.of({ONE: PARKED}),
+        "api": DomainMap.of({ONE: DEFAULT}),
+    }
+    odd = Odd()
+    note_contested(odd, lists, "panel", DomainMap.of({ONE: PARKED, TWO: DEFAULT, ZONE: PARKED}))
+    assert odd.first == ["one.test has the profile default, by configuration"]
+
+
+def test_a_list_shares_the_memory_of_the_one_before() -> None:
+    known, _ = read_texts({None: b"one.test\ntwo.test\n"}, PROFILES, "default", TAKEN)
+    texts = {None: b"one.test\n*.test\n", "parked": b"two.test\n"}
+    domains, odd = read_texts(texts, PROFILES, "default", TAKEN, known)
+    assert domains == {ONE: DEFAULT, TWO: PARKED}
+    assert have_same_blocks(domains, known)
+    assert odd.count == 1
+
+
+def test_domains_of_a_profile_that_is_not_there() -> None:
+    domains, odd = read_texts({"gone": b"one.test\ntwo.test\n"}, PROFILES, "default", {})
+    assert (len(domains), odd.count) == (0, 2)
+    assert odd.first == ["there is no profile gone: the second column has it for 2 names"]
+    _, odd = read_texts({"one.test": b"1\n"}, PROFILES, "default", {})
+    assert odd.first == ["one.test stands in the second column: have the domains in the first one"]
+
+
+@pytest.mark.parametrize(
+    ("line", "why"),
+    [
+        ("#N/A", "a formula found nothing"),
+        ("#BEZUG! ", "a formula found nothing"),
+        ("NULL", "null instead of a name"),
+        ("\\N", "null instead of a name"),
+        ("Domain name", "the heading of a column"),
+        ("domains", "the heading of a column"),
+        ('"\x1b[31ma.test"', '"?[31ma.test" is in quotes'),
+    ],
+)
+def test_what_exports_have_beside_names_is_told(line, why):
+    _, odd = read_texts({None: f"one.test\n{line}\n".encode()}, PROFILES, "default", {})
+    assert (odd.count, why in odd.first[0]) == (1, True)
+
+
+def test_the_first_odd_names_are_told_and_all_are_counted() -> None:
+    _, odd = read_texts({None: b"odd\n" * (MAX_TOLD + 5)}, PROFILES, "default", {})
+    assert (odd.count, len(odd.first)) == (MAX_TOLD + 5, MAX_TOLD)
+
+
+def test_a_change_adds_what_is_new() -> None:
+    lists = {"api": DomainMap.of({ONE: DEFAULT})}
+    written = ["One.test.", "two.test", "TWO.test", "not a name", "zone.test"]
+    done = read_change(written, DEFAULT, "api", lists, TAKEN, {})
+    assert done.changed == {TWO: DEFAULT}
+    assert done.same == 2
+    assert [name for name, _ in done.refused] == ["not a name", "zone.test"]
+    # Another profile is a change, and so is what an order before this one removed.
+    assert read_change(["one.test"], PARKED, "api", lists, {}, {}).changed == {ONE: PARKED}
+    assert read_change(["one.test"], DEFAULT, "api", lists, {}, {ONE: None}).changed == {
+        ONE: DEFAULT
+    }
+
+
+def test_the_website_of_a_domain_that_is_not_there_is_told() -> None:
+    lists = {"api": DomainMap.of({ONE: DEFAULT})}
+    names = ["www.one.test", "www.two.test", "www.three.test", "three.test"]
+    (said,) = read_change(names, DEFAULT, "api", lists, {}, {}).warnings
+    assert said == "www.two.test is a website, and mail goes to two.test, which is not listed"
+
+
+def test_a_change_removes_what_is_there() -> None:
+    lists = {"api": DomainMap.of({ONE: DEFAULT})}
+    done = read_change(["one.test", "two.test", "zone.test"], None, "api", lists, TAKEN, {})
+    assert (done.changed, done.same, done.refused) == ({ONE: None}, 2, [])
+    assert read_change(["one.test"], None, "api", lists, {}, {ONE: None}).same == 1
+
+
+def test_what_is_removed_here_and_stands_elsewhere_is_told() -> None:
+    lists = {"domains.txt": DomainMap.of({ONE: PARKED}), "api": DomainMap.of({ONE: PARKED})}
+    done = read_change(["one.test"], None, "api", lists, {}, {})
+    assert (done.changed, done.refused) == ({ONE: None}, [])
+    assert done.warnings == ["one.test stays: it comes from domains.txt, too"]
+
+
+def test_what_another_source_says_stands() -> None:
+    lists = {"domains.txt": DomainMap.of({ONE: PARKED}), "api": NO_DOMAINS}
+    (refused,) = read_change(["one.test"], DEFAULT, "api", lists, {}, {}).refused
+    assert refused == (
+        "one.test",
+        "it has the profile parked already, by domains.txt",
+    )
+    (refused,) = read_change(["one.test"], None, "api", lists, {}, {}).refused
+    assert refused == ("one.test", "it comes from domains.txt: remove it there")
+    assert read_change(["one.test"], PARKED, "api", lists, {}, {}).changed == {ONE: PARKED}

@@ -1,0 +1,66 @@
+"""Names that cannot be filtered domains."""
+
+from support.worlds.snapshots import contents, host
+from support.worlds.wholezones import PLAIN, WHOLE
+
+from rrdns.config.lists.reserved_names import (
+    MAX_DOMAIN_OCTETS,
+    hiding_names,
+    refused_names,
+    taken_by,
+    taken_names,
+)
+from rrdns.model.names import ROOT, from_text
+from rrdns.model.zone_map import ZoneMap
+from rrdns.model.zones import Zone
+
+APEX, SHOP = from_text("example.com."), from_text("shop.test.")
+MX = "mx.a.example.com."
+ZONES = {APEX: contents("", "example.com.", {"mx.a": host(MX, "192.0.2.1")})}
+
+
+def test_names_between_a_zone_and_its_hosts_would_hide_the_hosts() -> None:
+    reason = "would hide the host mx.a.example.com. of the zone example.com."
+    hiding = {from_text(MX): reason, from_text("a.example.com."): reason}
+    assert hiding_names(ZONES) == hiding
+    assert taken_names(ZONES) == hiding | {APEX: "is a zone of its own here"}
+
+
+def test_no_domain_takes_a_record_of_our_own_away() -> None:
+    text = """\
+ns1 A 192.0.2.53
+*.w A 192.0.2.80
+_dmarc.shop TXT x
+customer NS ns.other.test.
+moved NS ns.elsewhere.test.
+"""
+    taken = taken_names({APEX: contents(text, "example.com.")})
+    # Where the zone's own name servers are delegated to, a domain is what the delegation is for.
+    assert taken == {APEX: "is a zone of its own here"} | {
+        from_text(f"{name}.example.com."): "would hide records of the zone example.com."
+        for name in ("ns1", "*.w", "w", "_dmarc.shop", "shop", "moved")
+    }
+
+
+def test_zones_in_force_take_their_names_whether_packed_or_not() -> None:
+    zones = ZoneMap({APEX: Zone(APEX, ZONES[APEX])}).changed({SHOP: Zone(SHOP, PLAIN, WHOLE)})
+    assert taken_by(zones) == taken_names(ZONES) | {SHOP: "is a zone of its own here"}
+
+
+def test_a_zone_for_the_root_takes_no_domain() -> None:
+    assert taken_names({ROOT: contents("", ".")}) == {}
+
+
+def test_refused_names_have_a_message() -> None:
+    fits, long = (
+        from_text(".".join(["a" * 60] * 3 + ["a" * last]) + ".")
+        for last in (MAX_DOMAIN_OCTETS - 185, MAX_DOMAIN_OCTETS - 184)
+    )
+    assert len(fits) == MAX_DOMAIN_OCTETS
+    other = from_text("other.test.")
+    assert refused_names([fits, other], {APEX: "is taken"}) == {}
+    assert refused_names([], {}) == {}
+    refused = refused_names([fits, other, long, APEX], {APEX: "is taken"})
+    assert list(refused) == [long, APEX]
+    assert refused[APEX] == "example.com is taken: remove it"
+    assert refused[long].endswith(" is too long for a mail domain: remove it")

@@ -1,0 +1,67 @@
+"""Which names of a zone are hosts of filtering nodes."""
+
+import pytest
+
+from rrdns.config.import_hosts import chosen_hosts, mail_hosts, unchecked_hosts
+from rrdns.config.import_zone import ImportedZone
+from rrdns.model.names import Name, from_text, to_text
+from rrdns.model.rrtypes import A
+from rrdns.model.zones import RRset
+from rrdns.zonefile.records_file import parse_zone_file
+
+APEX = from_text("example.com.")
+
+
+def imported_zone(text: str) -> ImportedZone:
+    zone: dict[Name, dict[int, RRset]] = {}
+    for one in parse_zone_file(text, "zone", APEX, 3600)[0]:
+        zone.setdefault(one.owner, {})[one.rrset.rrtype] = one.rrset
+    return ImportedZone(APEX, zone, "zone")
+
+
+def test_mail_hosts_are_the_exchanges_here_by_preference() -> None:
+    zone = imported_zone(
+        "@ MX 20 b\n@ MX 10 a\nsub MX 5 c\n@ MX 30 out.other.net.\n@ MX 40 alias\n"
+        "a A 192.0.2.1\nb AAAA 2001:db8::1\nc A 192.0.2.3\nd A 192.0.2.4\nalias CNAME a\n"
+    )
+    assert [to_text(name).split(".")[0] for name in mail_hosts([zone])] == ["c", "a", "b"]
+
+
+def test_what_nodes_cannot_have_or_is_delegated_is_no_host() -> None:
+    zone = imported_zone(
+        "@ MX 1 a\n@ MX 2 b\n@ MX 3 mx.sub\n@ MX 4 c\n@ MX 5 mx.sub.other.test.\n"
+        "a A 0.0.0.0\nb AAAA ::ffff:192.0.2.1\nc A 192.0.2.1\nsub NS mx.sub\nmx.sub A 192.0.2.2\n"
+    )
+    assert mail_hosts([zone]) == [from_text("c", APEX)]
+    assert not zone.may_be_host(from_text("other.test."))
+
+
+def _addresses(*names: str) -> str:
+    """Two addresses for each name."""
+    return "".join(f"{name} A 192.0.2.{n}\n{name} A 192.0.3.{n}\n" for n, name in enumerate(names))
+
+
+@pytest.mark.parametrize(
+    ("text", "chosen", "unchecked"),
+    [
+        # A filter's own mail goes to one server, that of its customers to several.
+        (
+            "@ MX 10 mail\nmail A 192.0.2.9\n" + _addresses("mx1", "mx-2", "www"),
+            "mx1 mx-2",
+            "mail www",
+        ),
+        ("@ MX 10 in\n" + _addresses("in", "mx1"), "in", "mx1"),
+        ("@ MX 10 mail\nmail A 192.0.2.9\n" + _addresses("mxtoolbox"), "mail", "mxtoolbox"),
+        (_addresses("mx", "www"), "mx", "www"),
+        ("www A 192.0.2.1\n", "", ""),
+    ],
+)
+def test_hosts_with_several_addresses_are_likely_filters(
+    text: str, chosen: str, unchecked: str
+) -> None:
+    zone = imported_zone(text)
+    found = chosen_hosts([zone])
+    assert [to_text(name).split(".")[0] for name in found] == chosen.split()
+    others = unchecked_hosts([zone], found)
+    assert [to_text(name).split(".")[0] for name in others] == unchecked.split()
+    assert all(A in zone.rrsets[name] for name in (*found, *others))

@@ -1,0 +1,44 @@
+"""Static records in octoDNS's form become RDATA."""
+
+from pathlib import Path
+
+import dns.rdata
+import pytest
+from dns.rdataclass import IN
+from dns.rdatatype import RdataType
+
+from rrdns.config.document import Scalar
+from rrdns.config.files.loader import load
+from rrdns.config.record_values import presentation
+from rrdns.model.names import from_text, prefix_to_text
+from rrdns.model.rrtypes import type_text
+
+GOOD = Path(__file__).parents[2] / "config/good"
+
+
+def test_every_octodns_record_becomes_its_rdata() -> None:
+    config = load(GOOD / "records.yaml").config
+    rrsets = config.zones[from_text("example.com")].contents.rrsets
+    found = [
+        f"{prefix_to_text(owner) or '@'} {rrset.ttl_seconds} {type_text(rrtype)} "
+        + str(dns.rdata.from_wire(IN, RdataType.make(rrtype), rdata, 0, len(rdata)))
+        for owner, types in rrsets.items()
+        for rrtype, rrset in types.items()
+        for rdata in rrset.rdatas
+    ]
+    assert found == (GOOD / "records.expected").read_text().splitlines()
+
+
+@pytest.mark.parametrize(
+    ("written", "read"),
+    [
+        ("v=spf1 ip4:192.0.2.0/24 -all\n", "v=spf1 ip4:192.0.2.0/24 -all"),
+        ("v=spf1\n  mx\n  -all\n", "v=spf1   mx   -all"),
+        ("\ufeffv=spf1\xa0mx \u2013all\u200b", "v=spf1 mx -all"),
+        ("\u201cv=DMARC1; p=none\u201d", "v=DMARC1; p=none"),
+        # Other texts are for people.
+        ("caf\xe9 \u2013 open\n", "caf\\195\\169 \\226\\128\\147 open"),
+    ],
+)
+def test_what_machines_read_is_ascii(written: str, read: str) -> None:
+    assert presentation("TXT", Scalar(written, "str"), None) == f'"{read}"'

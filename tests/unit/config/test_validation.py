@@ -1,0 +1,71 @@
+"""The schema's findings in plain words; a part with an error is left out, and the rest is kept."""
+
+import pytest
+
+from rrdns.config.validation import check
+
+ZONE = "  z: {nameservers: {ns.test.: []}}\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "path", "message"),
+    [
+        ("limts: {}\n", "limts", "unknown key: did you mean limits?"),
+        ("server: {log: {x: 1}}\n", "server.log.x", "unknown key: the keys here are level, format"),
+        (
+            "profiles: {p: {nameservers: [ns.test.]}}\n",
+            "profiles.p",
+            "mx is missing: it is required",
+        ),
+        ("limits:\n", "limits", "must be a mapping of keys and values; it is empty:"),
+        ("limits: 3\n", "limits", "must be a mapping of keys and values, not a single value"),
+        ("limits: [3]\n", "limits", "must be a mapping of keys and values, not a list"),
+        ("domains: {a: b}\n", "domains", "must be a list, not a mapping"),
+        # An address alone stands for a mapping.
+        ("alerts: {url: chat.example}\n", "alerts.url", "must be an address such as"),
+    ],
+)
+def test_a_finding_has_its_place_and_says_what_to_do(text: str, path: str, message: str) -> None:
+    (problem,) = check("rrdns.yaml", text).problems
+    assert problem.path == path
+    assert problem.message.startswith(message)
+
+
+def test_a_setting_in_the_place_of_a_role() -> None:
+    (problem,) = check("rrdns.yaml", "nodes:\n  one: {wieght: 3}\n").problems
+    assert problem.message.endswith("health is a role; did you mean weight?)")
+
+
+def test_parts_without_an_error_are_kept() -> None:
+    text = f"limits: {{slip: x, udp_payload: 1400}}\nzones:\n{ZONE}  bad: {{nameservers: 3}}\n"
+    checked = check("rrdns.yaml", text)
+    assert [problem.path for problem in checked.problems] == [
+        "limits.slip",
+        "zones.bad.nameservers",
+    ]
+    assert (checked.root.limits.slip, checked.root.limits.udp_payload) == (2, 1400)
+    assert "z" in checked.root.zones
+    assert checked.unsure == {"limits", "zones"}
+
+
+def test_keys_beside_a_missing_one_are_checked() -> None:
+    text = "profiles: {p: {nameservers: [ns.test.], ttl: never}}\n"
+    paths = [problem.path for problem in check("rrdns.yaml", text).problems]
+    assert sorted(paths) == ["profiles.p", "profiles.p.ttl"]
+
+
+def test_an_unknown_key_costs_itself_and_an_item_that_is_none_its_list() -> None:
+    checked = check(
+        "rrdns.yaml", "domains:\n  - {names: [a.test]}\n  - {names: [b.test], odd: 1}\n"
+    )
+    (problem,) = checked.problems
+    assert problem.path == "domains[1].odd"
+    assert [len(item.names) for item in checked.root.domains] == [1, 1]
+    checked = check("rrdns.yaml", "domains:\n  - {names: [a.test]}\n  - 3\n")
+    assert [problem.path for problem in checked.problems] == ["domains[1]"]
+    assert checked.root.domains == []
+
+
+def test_an_unknown_section_may_be_any() -> None:
+    checked = check("rrdns.yaml", "nods: {}\n")
+    assert {"nodes", "zones", "domains"} <= checked.unsure

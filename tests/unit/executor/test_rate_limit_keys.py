@@ -1,0 +1,100 @@
+"""What names have in common, by the table that answers them."""
+
+from dataclasses import replace
+
+import pytest
+from support.worlds.tables import snapshot_of
+from support.worlds.wholezones import PLAIN, WHOLE, rrset
+
+from rrdns.executor import rate_limit_keys as kinship
+from rrdns.executor.rate_limit_keys import Kinship
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import NS, A
+from rrdns.model.zone_map import ZoneMap
+from rrdns.model.zones import RRset, Zone
+from rrdns.table.compiler import compile_table
+from rrdns.table.table import Table
+
+APEX = from_text("example.com.")
+
+
+@pytest.fixture(scope="module")
+def table() -> Table:
+    snapshot = snapshot_of()
+    zone = snapshot.zones[APEX]
+    address = {A: RRset(A, 60, (bytes(4),))}
+    cut = {NS: RRset(NS, 60, (from_text("ns.example.net."),))}
+    more = {b"\1*\4many": address, b"\4less\4many": address, b"\3sub\4many": cut}
+    contents = replace(zone.contents, rrsets={**zone.contents.rrsets, **more})
+    zones = {**snapshot.zones, APEX: replace(zone, contents=contents)}
+    return compile_table(replace(snapshot, zones=zones), 1)
+
+
+@pytest.fixture
+def known(table: Table) -> Kinship:
+    return Kinship(table)
+
+
+@pytest.fixture(scope="module")
+def whole() -> Kinship:
+    address = {A: rrset(A, bytes(4))}
+    more = {b"\1*\4many": address, b"\4less\4many": address}
+    contents = replace(PLAIN, rrsets={**PLAIN.rrsets, **more})
+    snapshot, apex = snapshot_of(), from_text("whole.test.")
+    zones = ZoneMap(snapshot.zones).changed({apex: Zone(apex, contents, WHOLE)})
+    return Kinship(compile_table(replace(snapshot, zones=zones), 1))
+
+
+@pytest.mark.parametrize(
+    ("name", "wildcard"),
+    [
+        ("one.many.example.com.", "*.many.example.com."),
+        ("a.b.many.example.com.", "*.many.example.com."),
+        ("*.many.example.com.", None),
+        ("less.many.example.com.", None),
+        ("below.less.many.example.com.", None),
+        ("below.sub.many.example.com.", None),
+        ("mx1.example.com.", None),
+        ("elsewhere.example.com.", None),
+        ("customer.test.", None),
+        ("below.customer.test.", None),
+        ("www.customer.test.", None),
+        ("elsewhere.test.", None),
+    ],
+)
+def test_finds_the_wildcard_that_answers(known: Kinship, name: str, wildcard: str | None) -> None:
+    wanted = None if wildcard is None else from_text(wildcard)
+    assert known.wildcard_of(from_text(name)) == wanted
+    assert known.wildcard_of(from_text(name)) == wanted
+
+
+@pytest.mark.parametrize(
+    ("name", "wildcard"),
+    [
+        ("one.many.whole.test.", "*.many.whole.test."),
+        ("a.b.many.whole.test.", "*.many.whole.test."),
+        ("less.many.whole.test.", None),
+        ("elsewhere.whole.test.", None),
+        ("whole.test.", None),
+    ],
+)
+def test_finds_the_wildcard_of_a_whole_zone(
+    whole: Kinship, name: str, wildcard: str | None
+) -> None:
+    assert whole.wildcard_of(from_text(name)) == (wildcard and from_text(wildcard))
+
+
+def test_a_name_that_ends_within_a_label_has_none(known: Kinship) -> None:
+    assert known.wildcard_of(b"\5ab\0") is None
+
+
+def test_remembers_a_bounded_number(known: Kinship, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(kinship, "_MAX_KNOWN", 3)
+    for number in range(10):
+        known.wildcard_of(from_text(f"n{number}.many.example.com."))
+        assert len(known._known) <= 3
+
+
+def test_domains_of_a_profile_are_one_zone(known: Kinship) -> None:
+    assert known.zone_of(from_text("customer.test.")) == "default"
+    assert known.zone_of(APEX) == APEX

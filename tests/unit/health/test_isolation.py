@@ -1,0 +1,79 @@
+"""What a server sees alone: a cut network takes the nodes one by one, and gives them back so."""
+
+from dataclasses import replace
+
+from rrdns.health.isolation import Blindness, Light, Sight, blindness, is_nothing_up, look
+from rrdns.health.state import TargetState, unprobed_state
+from rrdns.model.targets import ProbeResult, Reason, Verdict
+
+OK = ProbeResult(Reason.OK)
+LATE = ProbeResult(Reason.TIMEOUT, "connect", seconds={"connect": 2.0})
+ALONE = Sight(Light.DARK, 100.0)
+
+
+def up(at: float) -> TargetState:
+    return TargetState(Verdict.UP, 0.0, last=OK, last_at=at)
+
+
+def down(at: float) -> TargetState:
+    return TargetState(Verdict.DOWN, 0.0, last=LATE, last_at=at)
+
+
+def test_nothing_is_seen_until_a_check_passes() -> None:
+    # Another one still waits for its banner.
+    assert look(ALONE, [down(103.0), up(99.0)]) == ALONE
+
+
+def test_a_dead_node_is_believed_once_it_fails_beside_one_that_answers() -> None:
+    dawn = look(ALONE, [down(102.0), up(101.0)])
+    assert dawn == Sight(Light.DAWN, 101.0)
+    # This check may have lost packets before the other node answered.
+    assert look(dawn, [down(106.0), up(107.0)]) == dawn
+    assert look(dawn, [down(106.1), up(107.0)]) == Sight(Light.DAY, 101.0)
+
+
+def test_a_node_that_fails_for_the_first_time_is_looked_at_again() -> None:
+    dawn = Sight(Light.DAWN, 101.0)
+    doubted = TargetState(Verdict.UP, 0.0, failures=1, last=LATE, last_at=107.0)
+    assert look(dawn, [up(107.0), doubted]) == dawn
+    assert look(dawn, [up(107.0), up(99.0)]) == dawn
+    assert look(dawn, [up(107.0), up(105.0)]).light is Light.DAY
+
+
+def test_by_day_each_node_counts_for_itself() -> None:
+    day = Sight(Light.DAY, 101.0)
+    assert look(day, [down(104.0), up(101.0)]) == day
+
+
+def test_after_a_night_all_nodes_are_looked_at_first() -> None:
+    night = look(Sight(Light.DAY, 101.0), [down(104.0), down(105.0)])
+    assert night == Sight(Light.DARK, 105.0)
+    returning = replace(down(107.0), last=OK, successes=1)
+    assert look(night, [up(106.0), returning]) == Sight(Light.DAWN, 106.0)
+    assert look(Sight(Light.DAWN, 106.0), [up(110.0), up(109.5)]).light is Light.DAY
+
+
+def test_targets_without_checks_say_nothing() -> None:
+    assert is_nothing_up([down(1.0), unprobed_state(0.0)])
+    assert not is_nothing_up([down(1.0), up(1.0)])
+    assert look(ALONE, [unprobed_state(0.0)]) == Sight(Light.DARK, 0.0)
+    # What is down since before a restart, and was not checked since, hides nothing.
+    restored = TargetState(Verdict.DOWN, 0.0)
+    assert look(Sight(Light.DAWN, 100.5), [up(104.0), restored]).light is Light.DAY
+
+
+def local(at: float, text: str | None = "no route") -> TargetState:
+    return TargetState(Verdict.UP, 0.0, last=ProbeResult(Reason.LOCAL, text=text), last_at=at)
+
+
+def test_a_server_is_blind_while_no_check_leaves_it() -> None:
+    assert blindness(None, []) is None
+    assert blindness(None, [unprobed_state(1.0)]) is None
+    assert blindness(None, [up(1.0), local(2.0)]) is None
+    assert blindness(None, [down(1.0), local(2.0)]) is None
+    blind = Blindness(2.0, "no route")
+    assert blindness(None, [local(3.0), local(2.0), local(4.0, None)]) == blind
+    # A silence proves nothing, an answer does.
+    assert blindness(blind, [local(9.0), down(8.0)]) == blind
+    assert blindness(blind, [down(9.0), down(8.0)]) is None
+    assert blindness(blind, [local(9.0), up(8.0)]) is None

@@ -1,0 +1,64 @@
+"""What two maps of domains have not in common, whether they share blocks or not."""
+
+from collections.abc import Iterator
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from support.stages.domain_loops import KINDS, use_loops
+from support.worlds.snapshots import contents
+
+from rrdns.model.domain_changes import Changes, differences
+from rrdns.model.domains import DomainMap, have_same_blocks
+from rrdns.model.names import Name
+from rrdns.model.zones import Profile
+
+PROFILES = tuple(Profile(name, contents("", "test.")) for name in ("default", "parked", "third"))
+_names = st.lists(st.sampled_from((b"\1a", b"\2aa", b"\1b")), max_size=3).map(
+    lambda labels: b"".join(labels) + b"\0"
+)
+_domains = st.dictionaries(_names, st.sampled_from(PROFILES))
+
+
+@pytest.fixture(params=KINDS, autouse=True, scope="module")
+def loops(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Every test is for the loops in Python and for the compiled ones."""
+    with pytest.MonkeyPatch.context() as patch:
+        use_loops(request.param, patch)
+        yield
+
+
+@settings(max_examples=20)
+@given(
+    _domains,
+    _domains,
+)
+def test_the_differences_between_two_maps(
+    first: dict[Name, Profile], second: dict[Name, Profile]
+) -> None:
+    # After a reload all profiles are new objects.
+    again = {profile.name: Profile(profile.name, profile.contents) for profile in PROFILES}
+    second = {name: again[profile.name] for name, profile in second.items()}
+    old, new = DomainMap.of(first), DomainMap.of(second)
+    assert list(differences(old, new)) == [
+        *((name, first.get(name), profile)
+          for name, profile in second.items() if first.get(name) != profile),
+        *((name, profile, None) for name, profile in first.items() if name not in second),
+    ]  # fmt: skip
+    assert list(differences(new, new)) == []
+
+
+@settings(max_examples=15)
+@given(_domains, _domains, _domains, st.lists(_names))
+def test_the_differences_between_maps_that_share_blocks(
+    first: dict[Name, Profile], one: dict[Name, Profile], two: dict[Name, Profile], drop: list[Name]
+) -> None:
+    blocks = DomainMap.of(first)
+    old, new = blocks.changed(one), blocks.changed(two, drop)
+    assert have_same_blocks(old, new)
+    found = list(differences(old, new))
+    apart = differences(old, new.settled())
+    assert sorted(found, key=repr) == sorted(apart, key=repr)
+    assert old.changed(*Changes.between(old, new)) == new
+    gone = [now is None for _, _, now in found]
+    assert gone == sorted(gone)

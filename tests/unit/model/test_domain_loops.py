@@ -1,0 +1,86 @@
+"""The loops over domains in Python do the same as the compiled ones."""
+
+from array import array
+from types import ModuleType
+
+import pytest
+from support.machines.programs import missing
+from support.stages.domain_loops import KINDS
+
+from rrdns.model import domain_loops as domainloops
+from rrdns.model.names import Name, from_text
+
+ONE, TWO, THREE = (from_text(f"{name}.test.") for name in ("one", "two", "three"))
+SLOTS = 8
+
+
+@pytest.fixture(params=KINDS)
+def loops(request: pytest.FixtureRequest) -> ModuleType:
+    """The Python loops, or the compiled ones."""
+    if request.param == "python":
+        return domainloops
+    try:
+        from rrdns.model import _domain_loops as _domainloops
+    except ImportError:
+        missing("rrdns.model._domain_loops is not built: RRDNS_NATIVE=require pip install -e .")
+    return _domainloops
+
+
+def records(*names: Name, profile: int = 0) -> bytearray:
+    """Return the records of names with the number of their profile."""
+    return bytearray(b"".join(profile.to_bytes(2, "big") + name for name in names))
+
+
+def test_names_that_are_there_already_are_cut_out(loops: ModuleType) -> None:
+    slots = array("Q", bytes(8 * SLOTS))
+    blob = records(ONE, TWO)
+    assert loops.insert(blob, slots, 0, [ONE, TWO]) == []
+    end = len(blob)
+    blob += records(TWO, THREE, ONE)
+    assert loops.insert(blob, slots, end, [TWO, THREE, ONE]) == [0, 2]
+    assert blob == records(ONE, TWO, THREE)
+    assert [domainloops.find(blob, slots, name) for name in (ONE, TWO, THREE)] == [
+        0, len(records(ONE)), len(records(ONE, TWO))
+    ]  # fmt: skip
+    assert domainloops.find(blob, slots, from_text("four.test.")) == -1
+    assert list(domainloops.names_before(blob, end)) == [ONE, TWO]
+
+
+def test_names_above_are_counted(loops: ModuleType) -> None:
+    blob = records(ONE, TWO, from_text("a.one.test."))
+    found, end = loops.parents(blob, 0)
+    assert (dict(found), end) == ({from_text("test."): 2, ONE: 1}, len(blob))
+
+
+def test_names_that_another_map_lacks_or_has_with_another_profile(loops: ModuleType) -> None:
+    slots = array("Q", bytes(8 * SLOTS))
+    other = records(ONE) + records(TWO, profile=1)
+    assert domainloops.insert(other, slots, 0, [ONE, TWO]) == []
+    blob = records(ONE, TWO, THREE)
+    assert loops.strangers(blob, other, slots, [0], 0) == ([TWO, THREE], len(blob))
+    assert loops.strangers(blob, other, slots, [-1], 0) == ([ONE, TWO, THREE], len(blob))
+
+
+def test_records_are_ticked_once(loops: ModuleType) -> None:
+    slots = array("Q", bytes(8 * SLOTS))
+    blob = records(ONE, TWO) + records(THREE, profile=1)
+    assert domainloops.insert(blob, slots, 0, [ONE, TWO, THREE]) == []
+    ticks = bytearray((len(blob) >> 4) + 1)
+    other = from_text("four.test.")
+    assert loops.tick(blob, slots, ticks, [THREE, ONE, other, ONE], 0) == ([0, 2], [3])
+    assert loops.unticked(blob, ticks, 0) == ([TWO], len(blob))
+    assert loops.tick(blob, slots, ticks, [ONE, TWO, THREE], 1) == ([1], [0, 2])
+    assert loops.unticked(blob, ticks, 0) == ([], len(blob))
+
+
+def test_parts_are_compared_by_the_places_of_their_objects(loops):
+    names = [b"%d" % number for number in range(300)]
+    old = {name: [] for name in names}
+    new = {**old, names[7]: []}
+    copied = {bytes(bytearray(name)): value for name, value in old.items()}
+    assert loops.have_same_keys(old, new)
+    assert loops.other_values(old, new) == [names[7]]
+    assert not loops.have_same_keys(old, copied)
+    assert not loops.have_same_keys(old, dict(reversed(old.items())))
+    assert not loops.have_same_keys(old, {})
+    assert loops.other_places(({}, old, new), ({}, old, dict(new))) == [0, 2]

@@ -1,0 +1,21 @@
+"""Packed zones that differ in their serials alone say the same."""
+
+from dataclasses import replace
+
+from support.worlds.wholezones import PLAIN, WHOLE
+
+from rrdns.model.packed_serials import say_the_same, serial_of
+from rrdns.model.packed_zones import pack
+
+
+def test_only_the_serial_does_not_count() -> None:
+    def packed(serial: int = 5, minimum: int = 60, **more: object) -> bytes:
+        soa = replace(PLAIN.soa, serial=serial, minimum_seconds=minimum, is_serial_given=False)
+        return pack(replace(PLAIN, soa=soa, **more), WHOLE)  # type: ignore[arg-type]
+
+    given = pack(replace(PLAIN, soa=replace(PLAIN.soa, serial=7)), WHOLE)
+    assert (serial_of(packed()), serial_of(given)) == ((5, False), (7, True))
+    assert serial_of(packed(is_partial=True)) is None
+    assert say_the_same(packed(), packed(9))
+    for other in (packed(minimum=61), packed(is_partial=True), packed(rrsets={})):
+        assert not say_the_same(packed(), other)

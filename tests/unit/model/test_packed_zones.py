@@ -1,0 +1,79 @@
+"""Whole zones as octets: what is read from them is what was packed."""
+
+from dataclasses import replace
+
+import pytest
+from support.worlds.wholezones import NAMES, ODD, PLAIN, SOA, WHOLE
+
+from rrdns.model import packed_zones as packedzones
+from rrdns.model.names import Prefix
+from rrdns.model.packed_zones import contents_of, find, origin_of, pack, whole_of
+from rrdns.model.rrtypes import A
+from rrdns.model.zones import Contents, RRset
+
+WEB = RRset(A, 60, (b"\xc0\0\2\7",))
+
+
+@pytest.mark.parametrize("contents", [PLAIN, ODD], ids=["plain", "odd"])
+def test_contents_are_read_as_they_were_packed(contents: Contents) -> None:
+    data = pack(contents, WHOLE)
+    found = contents_of(data)
+    assert found == contents
+    assert contents == found
+    assert dict(found.rrsets) == contents.rrsets
+    assert dict(found.rrsets.items()) == contents.rrsets
+    assert replace(found, rrsets=contents.rrsets).prefixes == contents.prefixes
+    assert set(found.prefixes) == contents.prefixes
+    assert len(found.prefixes) == len(contents.prefixes)
+    assert len(found.rrsets) == len(contents.rrsets)
+    assert found.cuts == contents.cuts
+    assert found.redirections == contents.redirections
+    assert found.has_wildcards == contents.has_wildcards
+    assert whole_of(data) == WHOLE
+    assert origin_of(data) == (WHOLE.profile, WHOLE.file)
+
+
+def test_a_set_may_have_more_records_than_any_answer() -> None:
+    many = RRset(A, 60, tuple(number.to_bytes(4, "big") for number in range(70_000)))
+    contents = replace(PLAIN, rrsets={**PLAIN.rrsets, b"\4many": {A: many}})
+    assert contents_of(pack(contents, WHOLE)) == contents
+
+
+def test_different_contents_are_not_equal() -> None:
+    found = contents_of(pack(PLAIN, WHOLE))
+    assert found != contents_of(pack(ODD, WHOLE))
+    assert found != replace(PLAIN, rrsets={b"": {2: NAMES}})
+
+
+@pytest.mark.parametrize(("owner", "exists"), [(b"\1b", True), (b"\1a", False), (b"\4zzzz", False)])
+def test_a_name_without_records_may_exist(owner: Prefix, exists: bool) -> None:
+    found = contents_of(pack(PLAIN, WHOLE))
+    assert (owner in found.prefixes) is exists
+    assert owner not in found.rrsets
+    assert (find(pack(PLAIN, WHOLE), owner) is not None) is exists
+
+
+def test_a_serial_is_changed_in_place() -> None:
+    data = pack(PLAIN, WHOLE)
+    found = packedzones.with_serial(data, 2**32 - 1)
+    assert contents_of(found) == replace(PLAIN, soa=replace(SOA, serial=2**32 - 1))
+    assert whole_of(found) == WHOLE
+    assert packedzones.digest(found) == packedzones.digest(data)
+    assert packedzones.digest(pack(ODD, WHOLE)) != packedzones.digest(data)
+
+
+def test_only_names_that_differ_are_compared() -> None:
+    rrsets = {owner: sets for owner, sets in PLAIN.rrsets.items() if owner != b"\3www"}
+    old, new = (
+        pack(PLAIN, WHOLE),
+        pack(replace(PLAIN, rrsets={**rrsets, b"\3new": {A: WEB}}), WHOLE),
+    )
+    www = PLAIN.rrsets[b"\3www"]
+    assert packedzones.differing_sets(old, new) == (
+        {(b"\3www", rrtype): rrset for rrtype, rrset in www.items()},
+        {(b"\3new", A): WEB},
+    )
+    # The apex differs in the SOA.
+    other = pack(replace(PLAIN, soa=replace(SOA, serial=8)), WHOLE)
+    apex = {(b"", rrtype): rrset for rrtype, rrset in PLAIN.rrsets[b""].items()}
+    assert packedzones.differing_sets(old, other) == (apex, apex)

@@ -1,0 +1,68 @@
+"""Zones as objects and as octets in one mapping."""
+
+import pytest
+from support.worlds.wholezones import ODD, PLAIN, WHOLE
+
+from rrdns.model.names import from_text
+from rrdns.model.zone_map import (
+    ZoneMap,
+    changed_zones,
+    count_whole,
+    origins,
+    own_zones,
+    packed_zones,
+    with_own,
+)
+from rrdns.model.zones import Zone
+
+OWN, SHOP, SIGNED = (from_text(f"{name}.test.") for name in ("own", "shop", "signed"))
+ZONES = {
+    OWN: Zone(OWN, PLAIN),
+    SHOP: Zone(SHOP, PLAIN, WHOLE),
+    SIGNED: Zone(SIGNED, ODD, WHOLE),
+}
+MAP = ZoneMap({}).changed(ZONES, apart={SIGNED})
+
+
+def test_only_unsigned_whole_zones_become_octets() -> None:
+    assert MAP.own.keys() == {OWN, SIGNED}
+    assert packed_zones(MAP).keys() == {SHOP}
+    assert own_zones(ZONES) is ZONES
+    assert not packed_zones(ZONES)
+
+
+def test_a_map_reads_like_the_zones_it_was_made_of() -> None:
+    assert ZONES == MAP
+    assert len(MAP) == 3
+    assert SHOP in MAP
+    assert b"\0" not in MAP
+    assert MAP.get(b"\0") is None
+    with pytest.raises(KeyError):
+        MAP[b"\0"]
+    assert count_whole(MAP) == count_whole(ZONES) == 2
+    assert dict(origins(MAP)) == dict.fromkeys((SIGNED, SHOP), ("default", WHOLE.file))
+
+
+def test_a_change_shares_what_it_leaves() -> None:
+    assert MAP.changed({}).own is MAP.own
+    other = MAP.changed({SHOP: Zone(SHOP, ODD, WHOLE)})
+    assert other.own is MAP.own
+    assert changed_zones(MAP, other) == [SHOP]
+    assert changed_zones(MAP, MAP) == []
+    assert other[SHOP].contents == ODD
+
+
+def test_a_zone_stands_in_one_place_only() -> None:
+    moved = MAP.changed(ZONES, apart={SHOP})
+    assert moved.own.keys() == {OWN, SHOP}
+    assert packed_zones(moved).keys() == {SIGNED}
+    assert set(changed_zones(MAP, moved)) == {SHOP, SIGNED}
+    gone = moved.changed({}, [SHOP, SIGNED, b"\0"])
+    assert gone == {OWN: ZONES[OWN]}
+
+
+def test_other_versions_of_objects() -> None:
+    own = {OWN: Zone(OWN, ODD)}
+    assert with_own(MAP, {}) is MAP
+    assert with_own(MAP, own) == {**ZONES, **own}
+    assert with_own(ZONES, own) == {**ZONES, **own}

@@ -1,0 +1,124 @@
+"""Checks that compare certificates with TLSA records, against peers with real TLS."""
+
+import asyncio
+import ssl
+from dataclasses import replace
+
+import pytest
+import trustme
+from support.smtp.peers import PATIENT, Handler, outcome, peer, script
+from support.smtp.tls import INSIDE, NAME, context, issued, secured, until_go
+
+from rrdns.model.targets import Check, Dane, ProbeResult, Reason, Target, TlsaRecords
+from rrdns.prober.host_names import probe_hosts
+from rrdns.prober.probe import TranscriptLine
+from rrdns.smtp.certificates import key_digest
+
+OTHER = "mx2.example.com"
+STRANGE = b"\3\1\1" + b"x" * 32
+STARTTLS = replace(PATIENT, check=Check.STARTTLS, interval_seconds=30)
+
+
+def record(certificate: trustme.LeafCert) -> bytes:
+    return b"\3\1\1" + key_digest(certificate.cert_chain_pems[0].bytes())
+
+
+def by_name(asked: list[str | None]) -> Handler:
+    """Show a certificate of its own for each of the two names."""
+
+    def choose(connection: ssl.SSLObject, name: str | None, _: ssl.SSLContext) -> None:
+        asked.append(name)
+        if name == OTHER:
+            connection.context = context(issued(OTHER))
+
+    def make() -> ssl.SSLContext:
+        made = context()
+        made.sni_callback = choose
+        return made
+
+    return secured(make)
+
+
+async def ask(
+    handler: Handler,
+    *tlsa: TlsaRecords,
+    dane: Dane = Dane.REQUIRE,
+    transcript: list[TranscriptLine] | None = None,
+    interval_seconds: float = 30,
+) -> ProbeResult:
+    """Probe a peer; the one verdict is the result."""
+    told: list[ProbeResult] = []
+    async with peer(handler) as port:
+        settings = replace(STARTTLS, port=port, dane=dane, interval_seconds=interval_seconds)
+        target = Target("127.0.0.1", settings, NAME, tlsa=tlsa)
+        result = await probe_hosts(
+            target, helo="probe.test", on_verdict=told.append, transcript=transcript
+        )
+    assert [(outcome(each), each.tlsa) for each in told] == [(outcome(result), result.tlsa)]
+    return result
+
+
+async def test_each_name_is_compared_with_its_own_records() -> None:
+    asked: list[str | None] = []
+    mine, other = record(issued(NAME)), record(issued(OTHER))
+    transcript: list[TranscriptLine] = []
+    result = await ask(
+        by_name(asked),
+        TlsaRecords(NAME, (STRANGE, mine)),
+        TlsaRecords(OTHER, (other, mine)),
+        transcript=transcript,
+    )
+    assert result.ok
+    assert result.tlsa == ((NAME, (mine,)), (OTHER, (other,)))
+    assert asked == [NAME, OTHER]
+    assert [line.text for line in transcript[-2:]] == [
+        f"the certificate fits the TLSA records of {name}" for name in (NAME, OTHER)
+    ]
+
+
+@pytest.mark.parametrize("dane", [Dane.WARN, Dane.REQUIRE])
+async def test_a_mismatch_of_one_name_is_a_failure_where_a_match_is_required(dane: Dane) -> None:
+    mine = record(issued(NAME))
+    hosts = TlsaRecords(NAME, (mine,)), TlsaRecords(OTHER, (mine,))
+    result = await ask(by_name([]), *hosts, dane=dane)
+    assert result.tlsa == ((NAME, (mine,)), (OTHER, ()))
+    assert result.tls is not None
+    if dane is Dane.WARN:
+        assert outcome(result) == (Reason.OK, None, 250, "inside")
+    else:
+        told = f"the certificate fits no TLSA record of {OTHER}"
+        assert outcome(result) == (Reason.TLS, "tls", None, told)
+
+
+async def test_without_records_there_is_one_connection() -> None:
+    asked: list[str | None] = []
+    result = await ask(by_name(asked))
+    assert (result.ok, result.tlsa, asked) == (True, (), [NAME])
+
+
+async def test_another_failure_is_told_as_it_is() -> None:
+    result = await ask(script(b"554 go away\r\n"), TlsaRecords(NAME, (STRANGE,)))
+    assert (result.reason, result.tlsa) == (Reason.REJECTED, ())
+
+
+async def test_a_name_without_an_answer_takes_nothing_out() -> None:
+    connections = 0
+
+    async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        nonlocal connections
+        connections += 1
+        if connections > 1:
+            await reader.read()
+            return
+        await until_go(reader, writer)
+        await writer.start_tls(context())
+        for turn in INSIDE:
+            await reader.readuntil(b"\r\n")
+            writer.write(turn)
+        await reader.read()
+
+    mine = record(issued(NAME))
+    hosts = TlsaRecords(NAME, (mine,)), TlsaRecords(OTHER, (STRANGE,))
+    result = await ask(handler, *hosts, interval_seconds=0.1)
+    assert (result.ok, result.tlsa) == (True, ((NAME, (mine,)),))
+    assert connections == 2

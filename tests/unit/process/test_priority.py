@@ -1,0 +1,33 @@
+"""Time slices of threads; `bench` shows what they are good for."""
+
+import os
+import struct
+import threading
+from types import SimpleNamespace
+
+import pytest
+
+from rrdns.process.priority import be_patient, be_prompt
+
+
+def test_a_thread_gets_other_slices_and_keeps_its_priority() -> None:
+    found: list[object] = []
+
+    def run() -> None:
+        # The lowest priority: an ordinary user cannot raise it if the tests run under nice.
+        os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), 19)
+        found.append(be_prompt() and be_patient())
+        found.append(os.getpriority(os.PRIO_PROCESS, threading.get_native_id()))
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    thread.join()
+    assert found == [os.uname().machine in ("x86_64", "aarch64"), 19]
+
+
+def test_elsewhere_nothing_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os, "uname", lambda: SimpleNamespace(machine="vax"))
+    assert not be_prompt()
+    monkeypatch.undo()
+    monkeypatch.setattr(struct, "calcsize", lambda _: 4)
+    assert not be_prompt()

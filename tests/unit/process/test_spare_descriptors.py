@@ -1,0 +1,77 @@
+"""A shortage of open files, with asyncio's report of it made up; the live one is in e2e."""
+
+import asyncio
+import errno
+import logging
+from contextlib import ExitStack
+
+import pytest
+from support.waiting import until
+
+from rrdns.process import spare_descriptors as module
+from rrdns.process.descriptors import Reserve
+from rrdns.process.spare_descriptors import Spare
+
+NONE_LEFT = {"message": "accept", "exception": OSError(errno.EMFILE, "Too many open files")}
+
+
+def _ignore(_: object) -> None:
+    pass
+
+
+async def test_it_begins_sheds_and_ends(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level(logging.ERROR, "rrdns")
+    monkeypatch.setattr(module, "_LOOK_SECONDS", 0.01)
+    shed: list[int] = []
+    held: list[bool] = []
+    are_left = False
+    hold = Reserve.hold
+
+    loop = asyncio.get_running_loop()
+    loop.set_exception_handler(None)  # asyncio's own, as in a server
+    with ExitStack() as stack:
+        spare = Spare(shed.append)
+        spare.start()
+        stack.callback(spare.stop)
+
+        def hold_if_left(reserve: Reserve) -> bool:
+            if are_left and hold(reserve):
+                held.append(True)
+                return True
+            return False
+
+        monkeypatch.setattr(Reserve, "hold", hold_if_left)
+        loop.call_exception_handler(NONE_LEFT)
+        assert shed == []
+        # asyncio reports again and again in one turn, and in a later one.
+        for _ in range(3):
+            loop.call_exception_handler(NONE_LEFT)
+        assert len(shed) == 1
+        await asyncio.sleep(0.05)
+        loop.call_exception_handler(NONE_LEFT)
+        assert len(shed) == 2
+        are_left = True
+        await until(lambda: held, "the end of the shortage")
+        # The next one is not told: it is the same trouble.
+        loop.call_exception_handler(NONE_LEFT)
+        assert len(shed) == 2
+    loop.call_exception_handler(NONE_LEFT)
+    assert len(shed) == 2
+    told = [record.message for record in caplog.records if record.name == "rrdns"]
+    assert told == ['event=shortage error="Too many open files"']
+
+
+async def test_other_errors_are_told_as_ever(caplog: pytest.LogCaptureFixture) -> None:
+
+    loop = asyncio.get_running_loop()
+    loop.set_exception_handler(None)  # asyncio's own, as in a server
+    with ExitStack() as stack:
+        spare = Spare(_ignore)
+        spare.start()
+        stack.callback(spare.stop)
+        loop.call_exception_handler({"message": "some bug", "exception": ValueError("odd")})
+        loop.call_exception_handler({"message": "other", "exception": OSError(errno.EIO, "x")})
+    assert "some bug" in caplog.text
+    assert "other" in caplog.text

@@ -1,0 +1,56 @@
+"""Work that hangs is left behind, and what comes after it is done all the same."""
+
+import asyncio
+import os
+import threading
+
+import pytest
+from support.waiting import wait_until
+
+from rrdns.process.threads import Patience, aside, in_background
+
+
+async def test_the_result_or_the_error_comes_back() -> None:
+    assert await aside(divmod, 7, 3) == (2, 1)
+    with pytest.raises(ZeroDivisionError):
+        await aside(divmod, 7, 0)
+
+
+async def test_long_work_gives_way_to_others() -> None:
+    def priority() -> int:
+        return os.getpriority(os.PRIO_PROCESS, threading.get_native_id())
+
+    before = priority()
+    assert await in_background(priority) == max(before, 10)
+    assert priority() == before
+
+
+async def test_who_waits_can_be_cancelled() -> None:
+    forever = threading.Event()
+    waiting = asyncio.create_task(aside(forever.wait))
+    await asyncio.sleep(0)
+    waiting.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await waiting
+    forever.set()
+
+
+def test_quick_pieces_share_a_thread_and_a_hanging_one_loses_its_own() -> None:
+    patience, forever = Patience(), threading.Event()
+    first = patience.run(30, threading.get_ident)
+    assert patience.run(30, threading.get_ident) == first
+    with pytest.raises(TimeoutError):
+        patience.run(0.01, forever.wait)
+    assert patience.hangs
+    assert patience.run(30, threading.get_ident) != first
+    # An error of the work's own is no reason for another thread.
+    with pytest.raises(TimeoutError, match="its own"):
+        patience.run(30, _time_out)
+    patience.close()
+    patience.close()
+    forever.set()
+    wait_until(lambda: not patience.hangs, 30, "the end of the piece that was left behind")
+
+
+def _time_out() -> None:
+    raise TimeoutError("its own")

@@ -1,0 +1,57 @@
+"""Long work runs in a process of its own, and its end is an error and no harm."""
+
+import os
+import signal
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from rrdns.process.worker_process import Apart
+
+
+@pytest.fixture
+def apart() -> Iterator[Apart]:
+    found = Apart()
+    yield found
+    found.close()
+
+
+def test_work_is_done_elsewhere_and_its_time_is_known(apart: Apart) -> None:
+    pid = apart.call(os.getpid)
+    assert pid not in {os.getpid(), os.getppid()}
+    assert apart.call(pow, 2, 10, mod=1000) == 24
+    assert apart.call(os.getpid) == pid
+    apart.call(sum, range(1_000_000))
+    assert apart.used_seconds > 0
+
+
+def test_it_gives_way_to_all_others(apart: Apart) -> None:
+    assert apart.call(os.sched_getscheduler, 0) == os.SCHED_IDLE
+
+
+def test_a_process_that_dies_is_an_error_and_replaced(apart: Apart) -> None:
+    pid = apart.call(os.getpid)
+    os.kill(pid, signal.SIGKILL)
+    with pytest.raises(ChildProcessError):
+        apart.call(len, b"x" * 1_000_000)
+    assert apart.call(os.getpid) != pid
+
+
+def test_work_that_fails_is_an_error(apart: Apart, capfd: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(ChildProcessError):
+        apart.call(int, "x")
+    assert "ValueError" in capfd.readouterr().err
+
+
+def test_to_close_it_ends_the_work(apart: Apart, tmp_path: Path) -> None:
+    pipe = tmp_path / "pipe"
+    os.mkfifo(pipe)
+    with ThreadPoolExecutor(1) as threads:
+        work = threads.submit(apart.call, Path.read_bytes, pipe)
+        # This waits until the work reads.
+        with pipe.open("wb"):
+            apart.close()
+            with pytest.raises(ChildProcessError):
+                work.result()

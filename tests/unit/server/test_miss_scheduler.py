@@ -1,0 +1,224 @@
+"""The event loop's time for misses: its amount, and its division among the loops."""
+
+import asyncio
+import os
+from collections.abc import AsyncIterator, Callable
+
+import pytest
+from support.waiting import until
+
+from rrdns.server import miss_scheduler as desk_module
+from rrdns.server.miss_scheduler import Allowance, MissDesk
+
+SLICE_SECONDS = 0.0005
+
+
+# --- the allowance ----------------------------------------------------------------------------
+
+
+def spent_in(seconds: float, waited: Callable[[float, float], float]) -> float:
+    """Spend what is allowed as soon as it is; return the sum.
+
+    `waited` is how long the loop has waited for a core, by the time and what was spent.
+    """
+    allowance = Allowance(0.0, [0.0])
+    now = total = 0.0
+    while now < seconds:
+        until_now: list[float | None] = [waited(now, total)]
+        allowed = min(allowance.credit(now, until_now.copy), SLICE_SECONDS)
+        if allowed > 0:
+            allowance.spend(allowed)
+            total += allowed
+            now += allowed
+        now += max(allowance.wait(), 1e-6)
+    return total
+
+
+def test_loops_that_wait_for_nothing_leave_half_of_a_core() -> None:
+    assert spent_in(20.0, lambda now, spent: 0.0) == pytest.approx(10.0, rel=0.05)
+
+
+def test_a_loop_that_waits_for_us_alone_waits_for_a_twentieth_of_the_time() -> None:
+    # It always has work and shares our core.
+    assert 0.03 < spent_in(20.0, lambda now, spent: spent) / 20.0 < 0.06
+
+
+def test_loops_that_wait_for_others_leave_the_least() -> None:
+    assert spent_in(20.0, lambda now, spent: 0.5 * now) == pytest.approx(0.4, rel=0.1)
+
+
+def test_the_share_follows_the_loops() -> None:
+    # They wait for nothing for ten seconds, and for everything in the other ten.
+    spent = spent_in(20.0, lambda now, spent: max(0.0, now - 10.0))
+    assert spent == pytest.approx(5.0 + 0.2, rel=0.1)
+
+
+def test_the_loop_that_waits_most_counts() -> None:
+    allowance = Allowance(0.0, [0.0] * 3)
+    before = allowance.share
+    allowance.credit(1.0, lambda: [0.0, 0.5, 0.0])
+    assert allowance.share == before / 2
+    allowance.credit(2.0, lambda: [0.04, 0.54, 0.04])
+    assert before / 2 < allowance.share < before
+
+
+def test_where_nothing_can_be_told_the_share_is_small() -> None:
+    allowance = Allowance(0.0, [None])
+    for second in range(1, 20):
+        allowance.credit(float(second), lambda: [None])
+    assert allowance.share == 0.02
+
+
+def test_a_miss_now_and_then_waits_for_nothing() -> None:
+    allowance = Allowance(0.0, [0.0])
+    for second in range(1, 100):
+        assert allowance.credit(float(second), lambda: [0.0]) >= SLICE_SECONDS
+        allowance.spend(0.0001)
+        assert allowance.wait() == 0
+
+
+def test_what_was_overspent_is_waited_for() -> None:
+    allowance = Allowance(0.0, [0.0])
+    allowance.credit(0.0, lambda: [0.0])
+    allowance.spend(0.102)
+    assert allowance.credit(0.0, lambda: [0.0]) == pytest.approx(-0.1)
+    assert allowance.wait() == pytest.approx(0.1002 / allowance.share)
+
+
+# --- the desk ---------------------------------------------------------------------------------
+
+
+class _Loop:
+    """A loop with a number of misses; records how they are handled."""
+
+    def __init__(self, name: str, log: list[str]) -> None:
+        self.wake = os.eventfd(0, os.EFD_NONBLOCK)
+        self.waited_seconds = 0.0
+        self.is_owed = False
+        self.misses = 0
+        self.come_late = 0
+        self._name = name
+        self._log = log
+
+    def miss(self, count: int) -> None:
+        self.misses += count
+        os.eventfd_write(self.wake, 1)
+
+    def awake(self) -> None:
+        os.eventfd_read(self.wake)
+
+    def answer_miss(self) -> bool:
+        if not self.misses:
+            return False
+        self.misses -= 1
+        self._log.append(self._name)
+        return True
+
+    def sleep(self) -> bool:
+        if self.come_late:
+            self.misses, self.come_late = self.come_late, 0
+            return False
+        return True
+
+
+class _Stage:
+    """Loops a and b, a desk for both, and the order in which their misses were answered."""
+
+    def __init__(self) -> None:
+        self.log: list[str] = []
+        self.loops = {name: _Loop(name, self.log) for name in "ab"}
+        self.desk: MissDesk
+
+    async def answered(self, count: int) -> None:
+        await until(lambda: len(self.log) >= count, f"{count} answers")
+
+
+@pytest.fixture
+async def stage() -> AsyncIterator[_Stage]:
+    made = _Stage()
+    made.desk = MissDesk(list(made.loops.values()))
+    yield made
+    made.desk.close()
+    for loop in made.loops.values():
+        os.close(loop.wake)
+
+
+async def test_misses_of_two_loops_take_turns(stage: _Stage) -> None:
+    stage.loops["a"].miss(3)
+    stage.loops["b"].miss(3)
+    await stage.answered(6)
+    assert sorted(stage.log) == list("aaabbb")
+    stage.loops["a"].miss(1)
+    await stage.answered(7)
+
+
+async def test_loops_that_wait_together_take_turns(
+    stage: _Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Allow nothing before both loops wait.
+    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", -1.0)
+    stage.loops["a"].miss(3)
+    stage.loops["b"].miss(3)
+    await asyncio.sleep(0.01)
+    assert stage.log == []
+    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", SLICE_SECONDS)
+    await stage.answered(6)
+    assert stage.log in (list("ababab"), list("bababa"))
+
+
+async def test_a_loop_that_wakes_the_desk_again_has_no_more_turns_than_others(
+    stage: _Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", -1.0)
+    stage.loops["a"].miss(10)
+    await asyncio.sleep(0.01)
+    # As TCP does when it has no descriptor left.
+    stage.loops["a"].miss(10)
+    stage.loops["b"].miss(10)
+    await asyncio.sleep(0.01)
+    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", SLICE_SECONDS)
+    await stage.answered(30)
+    assert stage.log[:20].count("b") == 10
+
+
+async def test_a_miss_that_comes_while_a_loop_is_put_to_sleep_is_answered(stage: _Stage) -> None:
+    stage.loops["a"].come_late = 2
+    stage.loops["a"].miss(1)
+    await stage.answered(3)
+
+
+async def test_a_flood_of_misses_leaves_turns_to_others(stage: _Stage) -> None:
+    loop = stage.loops["a"]
+    loop.miss(1_000_000_000)
+    turns = 0
+    while len(stage.log) < 1000:
+        await asyncio.sleep(0)
+        turns += 1
+    assert turns > 1
+    loop.misses = 0
+
+
+async def test_secondaries_take_nothing_from_the_time_for_others(
+    stage: _Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    spent: list[float] = []
+    monkeypatch.setattr(stage.desk._allowance, "spend", spent.append)
+    loop = stage.loops["a"]
+    loop.is_owed = True
+    loop.miss(5)
+    await stage.answered(5)
+    assert not any(spent)
+    loop.is_owed = False
+    loop.miss(5)
+    await stage.answered(10)
+    assert any(spent)
+
+
+async def test_a_closed_desk_answers_no_more(stage: _Stage) -> None:
+    stage.loops["a"].miss(1_000_000_000)
+    await stage.answered(1)
+    stage.desk.close()
+    answered = len(stage.log)
+    stage.loops["b"].miss(1)
+    await asyncio.sleep(0.05)
+    assert len(stage.log) == answered

@@ -1,0 +1,45 @@
+"""The copies of accepted zone files stand in for broken ones."""
+
+from pathlib import Path
+
+from support.stages.service import Stage
+from support.waiting import until
+
+from rrdns.model.names import from_text
+from rrdns.model.zone_map import packed_zones
+from rrdns.service.cold_start import load_or_recall
+
+
+async def test_the_zone_of_a_broken_file_stays_as_it_was(stage: Stage) -> None:
+    directory = stage.path.parent
+    state = directory / "state"
+    state.mkdir()
+    soa = "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n"
+    shop, other = directory / "shop.test.zone", directory / "other.test.zone"
+    shop.write_text(f"{soa}www 60 A 192.0.2.1\n")
+    other.write_text(soa)
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().replace("state_directory: null", f"state_directory: {state}")
+    text = text.partition("\ndomains:")[0] + '\ndomains:\n  - {zone_files: "*.zone"}\n'
+    stage.path.write_text(text)
+    archive = state / "accepted.zip"
+    async with stage.running(state_directory=str(state)) as service:
+        await until(archive.exists, "the configuration to be kept")
+        before = archive.stat().st_mtime_ns
+        shop.write_text(f"{soa}www 60 A 192.0.2.256\n")
+        other.write_text(f"{soa}www 60 A 192.0.2.2\n")
+        assert (await service.reload()).errors
+        await until(lambda: archive.stat().st_mtime_ns != before, "the new one to be kept")
+        # Its mail goes where that of all others goes.
+        stage.path.write_text(text.replace("10 mx1", "30 mx1"))
+        assert (await service.reload()).errors
+        assert b"\xc0\0\2\1" in await stage.ask("www.shop.test.", "A")
+        assert b"\0\x1e\3mx1" in await stage.ask("shop.test.", "MX")
+    # Somebody edits it once more, and the machine starts anew.
+    shop.write_text(f"{soa}www 60 A 192.0.2.257\n")
+    loaded = load_or_recall(str(stage.path))
+    zones = packed_zones(loaded.config.zones)
+    assert b"\xc0\0\2\1" in zones[from_text("shop.test.")]
+    assert b"\xc0\0\2\2" in zones[from_text("other.test.")]
+    assert loaded.stale is None
+    assert [Path(file).name for file in loaded.broken_zones] == ["shop.test.zone"]

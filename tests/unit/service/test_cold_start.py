@@ -1,0 +1,196 @@
+"""A start that finds a broken configuration takes the last accepted one."""
+
+import os
+import pwd
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from support.stages.service import Stage
+from support.waiting import until
+
+from rrdns.config.files.loader import Loaded, load
+from rrdns.model.errors import ConfigError, UnreadableError
+from rrdns.model.names import from_text, to_text
+from rrdns.model.zone_map import packed_zones
+from rrdns.service.cold_start import _state_directories, load_or_recall
+from rrdns.store.accepted import AcceptedFile
+
+DOMAINS = "\ndomains:\n  - {file: domains.txt}\n"
+
+
+def _write(stage: Stage, state: Path | str) -> None:
+    stage.write("127.0.4.1", check="none")
+    text = stage.path.read_text().partition("\ndomains:")[0] + DOMAINS
+    stage.path.write_text(text.replace("state_directory: null", f"state_directory: {state}"))
+
+
+def _domains(loaded: Loaded) -> list[str]:
+    return [to_text(name) for name in loaded.config.domains]
+
+
+async def test_what_was_accepted_serves_after_a_start_with_a_broken_file(stage: Stage) -> None:
+    directory = stage.path.parent
+    state = directory / "state"
+    state.mkdir()
+    (directory / "domains.txt").write_text("one.test\n")
+    _write(stage, state)
+    archive = state / "accepted.zip"
+    async with stage.running(state_directory=str(state)) as service:
+        await until(archive.exists, "the configuration to be kept")
+        before = archive.stat().st_mtime_ns
+        (directory / "domains.txt").write_text("one.test\ntwo.test\n")
+        assert not (await service.reload()).errors
+        await until(lambda: archive.stat().st_mtime_ns != before, "the new one to be kept")
+    good = stage.path.read_text()
+    for broken in (good + "colour: red\n", good.replace("nodes:", "nodes: [")):
+        stage.path.write_text(broken)
+        (directory / "domains.txt").write_text("")
+        loaded = load_or_recall(str(stage.path))
+        assert loaded.stale is not None
+        assert str(stage.path) in loaded.stale
+        assert _domains(loaded) == ["one.test.", "two.test."]
+
+
+async def test_a_start_takes_no_configuration_that_lost_its_customers(stage: Stage) -> None:
+    state = stage.path.parent / "state"
+    state.mkdir()
+    names = [f"customer{number}.test" for number in range(30)]
+    _write(stage, state)
+    rest = stage.path.read_text().removesuffix(DOMAINS)
+
+    def write(count: int) -> None:
+        stage.path.write_text(f"{rest}\ndomains:\n  - names: [{', '.join(names[:count])}]\n")
+
+    write(30)
+    async with stage.running(state_directory=str(state)):
+        await until((state / "accepted.json").exists, "the configuration to be kept")
+    # A person may have removed a few.
+    write(10)
+    assert load_or_recall(str(stage.path)).stale is None
+    write(9)
+    loaded = load_or_recall(str(stage.path))
+    assert len(loaded.config.domains) == 30
+    assert loaded.stale is not None
+    assert "domains: 21 of 30 domains are gone; if that is meant" in loaded.stale
+    stage.path.write_text(stage.path.read_text() + "sources: {keep: false}\n")
+    assert load_or_recall(str(stage.path)).stale is None
+
+
+async def test_a_copy_of_a_user_without_a_name_is_not_run_as_root(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    directory = stage.path.parent
+    state = directory / "state"
+    state.mkdir()
+    (directory / "domains.txt").write_text("one.test\n")
+    _write(stage, state)
+    async with stage.running(state_directory=str(state)):
+        await until((state / "accepted.zip").exists, "the configuration to be kept")
+    stage.path.write_text("state_directory: state\ncolour: red\n")
+
+    def nobody(_: int) -> None:
+        raise KeyError
+
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    monkeypatch.setattr(pwd, "getpwuid", nobody)
+    found = AcceptedFile(state).load(str(stage.path))
+    assert found is not None
+    monkeypatch.setattr(AcceptedFile, "load", lambda *_: replace(found, owner=64321))
+    with pytest.raises(ConfigError, match="unknown key"):
+        load_or_recall(str(stage.path))
+    assert "user 64321 wrote it" in caplog.text
+
+
+async def test_a_stale_start_is_told_until_a_reload_succeeds(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (stage.path.parent / "domains.txt").write_text("one.test\n")
+    _write(stage, "null")
+    good = stage.loaded
+    monkeypatch.setattr(
+        stage, "loaded", lambda **server: Loaded(good(**server).config, (), {}, stale="broken")
+    )
+    async with stage.running() as service:
+        reload = service.view().reload
+        assert (reload.stale, reload.last_successful, reload.last_error) == (True, False, "broken")
+        assert not (await service.reload()).errors
+        assert not service.view().reload.stale
+
+
+def test_without_a_copy_the_start_fails_as_ever(
+    stage_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("STATE_DIRECTORY", f"{stage_path.parent}/a:{stage_path.parent}/b")
+    stage_path.write_text("colour: red\n")
+    with pytest.raises(ConfigError, match="unknown key"):
+        load_or_recall(str(stage_path))
+    stage_path.unlink()
+    with pytest.raises(UnreadableError, match="cannot read the configuration"):
+        load_or_recall(str(stage_path))
+
+
+@pytest.fixture
+def stage_path(tmp_path: Path) -> Path:
+    """Where a configuration would stand."""
+    return tmp_path / "rrdns.yaml"
+
+
+async def test_whole_zones_are_kept_too(stage: Stage) -> None:
+    directory = stage.path.parent
+    state = directory / "state"
+    state.mkdir()
+    (directory / "shop.test.zone").write_text(
+        "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n$INCLUDE more\n"
+    )
+    (directory / "more").write_text("@ 60 NS ns.panel.test.\n")
+    _write(stage, state)
+    stage.path.write_text(
+        stage.path.read_text().replace("file: domains.txt", 'zone_files: "*.zone"')
+    )
+    async with stage.running(state_directory=str(state)):
+        await until((state / "accepted.zip").exists, "the configuration to be kept")
+    stage.path.write_text(stage.path.read_text() + "nonsense: 1\n")
+    (directory / "shop.test.zone").unlink()
+    config = load_or_recall(str(stage.path)).config
+    assert [to_text(apex) for apex, _ in config.whole_zones()] == ["shop.test."]
+
+
+async def test_the_copies_are_not_taken_for_the_files_of_today(stage: Stage) -> None:
+    directory = stage.path.parent
+    state = directory / "state"
+    state.mkdir()
+    soa = "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n"
+    zone = directory / "shop.test.zone"
+    zone.write_text(f"{soa}www 60 A 192.0.2.1\n")
+    _write(stage, state)
+    good = stage.path.read_text().replace("file: domains.txt", 'zone_files: "*.zone"')
+    stage.path.write_text(good)
+    async with stage.running(state_directory=str(state)):
+        await until((state / "accepted.zip").exists, "the configuration to be kept")
+    stage.path.write_text(good + "nonsense: 1\n")
+    zone.write_text(f"{soa}www 60 A 192.0.2.2\n")
+    stale = load_or_recall(str(stage.path))
+    assert b"\xc0\0\2\1" in packed_zones(stale.config.zones)[from_text("shop.test.")]
+    stage.path.write_text(good)
+    # This is how a reload goes on from there.
+    earlier = replace(stale.known.earlier, zones=stale.config.zones)
+    now = load(stage.path, known=replace(stale.known, earlier=earlier))
+    assert b"\xc0\0\2\2" in packed_zones(now.config.zones)[from_text("shop.test.")]
+
+
+@pytest.mark.parametrize(
+    "written",
+    [
+        "server: {{http: null, state_directory: {}, watch: true}}",
+        "server:\n  state_directory: '{}'   # here",
+        'server:\n  "state_directory" : "{}"',
+        '{{"server": {{"state_directory":"{}"}}}}',
+        "server:\n  # state_directory: /elsewhere\n  state_directory: >-\n    {}\n",
+        "server:\n  state_directory: !!str {}",
+    ],
+)
+def test_the_state_directory_of_a_broken_file(tmp_path: Path, written: str) -> None:
+    path = tmp_path / "rrdns.yaml"
+    path.write_text(written.format("/var/lib/mail wall#1") + "\nnodes: [")
+    assert list(_state_directories(path)) == [Path("/var/lib/mail wall#1")]

@@ -1,0 +1,89 @@
+"""Lists of domains that are written down, or are not to be."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from support.stages.service import Stage
+
+from rrdns.model.domain_changes import Changes
+from rrdns.model.domains import NO_DOMAINS, DomainMap
+from rrdns.model.names import from_text
+from rrdns.model.sources import Source
+from rrdns.service.saved_lists import KeptLists
+from rrdns.store.lists import ListFiles
+
+PANEL = Source("panel", "default", None, ("pa:nel",))
+
+
+async def test_only_what_the_configuration_wants_is_written(stage: Stage, tmp_path: Path) -> None:
+    stage.write("127.0.4.1", check="none")
+    config = stage.loaded().config
+    without = replace(config, sources=replace(config.sources, keep=False))
+    kept = KeptLists(ListFiles(tmp_path))
+    await kept.keep("panel", DomainMap.of(config.domains), without)
+    assert await kept.text("panel", config) is None
+    assert kept.good_at("panel") is None
+    assert kept.files(without, ["panel"]) == {}
+    await kept.keep("panel", DomainMap.of(config.domains), config)
+    assert b"customer.test" in (await kept.text("panel", config) or b"")
+    assert await kept.text("panel", without) is None
+    assert kept.files(config, ["panel"]) == {str(tmp_path / "panel"): "panel"}
+    await kept.note_good({"panel": 7.0})
+    assert kept.good_at("panel") == 7.0
+    # What the API was told is nowhere else.
+    assert kept.keep_changes("api", Changes({}, ()), NO_DOMAINS, without)
+
+
+async def test_without_a_disk_nothing_is_kept(stage: Stage) -> None:
+    stage.write("127.0.4.1", check="none")
+    config = stage.loaded().config
+    kept = KeptLists(None)
+    await kept.keep("panel", DomainMap.of(config.domains), config)
+    await kept.note_good({"panel": 7.0})
+    assert await kept.text("panel", config) is None
+    assert kept.good_at("panel") is None
+    assert not kept.keep_changes("api", Changes({}, ()), NO_DOMAINS, config)
+
+
+async def test_a_list_of_an_earlier_release_is_found(stage: Stage, tmp_path: Path) -> None:
+    stage.write("127.0.4.1", check="none")
+    files = ListFiles(tmp_path)
+    files.replace("pa:nel", [b"+default\none.test\n*\n"])
+    kept = KeptLists(files)
+    assert await kept.digests([PANEL]) == {"panel": ""}
+    assert await kept.text("panel", stage.loaded().config) == b"+default\none.test\n*\n"
+
+
+async def test_what_a_full_disk_did_not_take_is_written_later(
+    stage: Stage,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    caplog.set_level("INFO")
+    stage.write("127.0.4.1", check="none")
+    (tmp_path / "domains.txt").write_text("two.test\n")
+    stage.path.write_text(f"{stage.path.read_text()}  - {{file: domains.txt}}\n")
+    loaded = stage.loaded()
+    config, domains = loaded.config, DomainMap.of(loaded.config.domains)
+    files = ListFiles(tmp_path)
+    kept = KeptLists(files)
+    files.replace("panel", [b"+default\nold.test\n*\n"])
+
+    def full(*_: object) -> None:
+        raise OSError(28, "No space left on device")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(ListFiles, "replace", full)
+        patch.setattr(ListFiles, "append", full)
+        await kept.keep("panel", domains, config, Changes({}, [from_text("old.test.")]))
+        await kept.keep_files(loaded, {"panel": domains})
+        await kept.keep_again({"panel": domains}, config)
+    # The next change is not written behind a list that lacks the one before.
+    assert kept.keep_changes("panel", Changes({}, ()), domains, config)
+    assert b"old.test" not in (files.read("panel") or b"")
+    await kept.keep_again({"panel": domains}, config)
+    assert files.read("domains.txt") == b"two.test\n"
+    assert caplog.text.count("event=lists_not_kept") == 1
+    assert caplog.text.count("event=lists_kept_again") == 1

@@ -1,0 +1,46 @@
+"""Pages in another thread get what they ask for from the main event loop."""
+
+import asyncio
+import threading
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from rrdns.service import web_backend as pagebackend
+from rrdns.service.web_backend import PageBackend
+
+
+class _Backend(SimpleNamespace):
+    """Answers with the thread that it was asked in."""
+
+    ready = True
+
+    def view(self) -> int:
+        return threading.get_ident()
+
+    def troubles(self) -> tuple[str, ...]:
+        raise ValueError("a fault")
+
+
+async def test_the_main_event_loop_answers() -> None:
+    backend: Any = _Backend(domains="domains", signed_zones="zones")
+    pages: Any = PageBackend(backend, asyncio.get_running_loop())
+    here = threading.get_ident()
+    assert await asyncio.to_thread(pages.view) == here
+    with pytest.raises(ValueError, match="a fault"):
+        await asyncio.to_thread(pages.troubles)
+    assert (pages.ready, pages.domains, pages.signed_zones) == (True, "domains", "zones")
+
+
+async def test_a_page_does_not_wait_for_a_loop_that_is_stuck(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(pagebackend, "_SECONDS", 0.01)
+    monkeypatch.setattr(pagebackend, "_HEALTH_SECONDS", 0.01)
+    backend: Any = _Backend()
+    pages = PageBackend(backend, asyncio.get_running_loop())
+    # This loop is stuck, as it waits for the thread here.
+    with pytest.raises(TimeoutError):
+        pages.view()
+    assert pages.troubles() == ("the main event loop hangs",)

@@ -1,0 +1,25 @@
+"""A filter is all its addresses together."""
+
+from typing import Any
+
+import pytest
+
+from rrdns.web.node_concerns import filters
+
+UP: dict[str, Any] = {"state": "up", "in_rotation": True, "last": None}
+DOWN = {**UP, "state": "down", "in_rotation": False}
+# Up, and in no answer for its certificate.
+UNFIT = {**UP, "in_rotation": False, "last": {"result": "tls"}}
+
+
+@pytest.mark.parametrize(
+    ("entries", "is_down"),
+    [([UP], False), ([DOWN], True), ([UP, DOWN], False), ([DOWN, UNFIT], True)],
+)
+def test_it_is_down_if_none_of_its_addresses_takes_mail(
+    entries: list[dict[str, Any]], is_down: bool
+) -> None:
+    nodes = [{"node": "filter1", **each} for each in entries]
+    first, second = filters([*nodes, {"node": "filter2", **UP}])
+    assert (first.name, len(first.entries), first.is_down) == ("filter1", len(entries), is_down)
+    assert (second.name, second.is_down) == ("filter2", False)
