@@ -48,12 +48,12 @@ def serve(path: str, strict: bool) -> None:
         from rrdns.service.service import serve as run_server
 
         # Keep no reference to the configuration here, so that a reload can free it.
-        asyncio.run(run_server(_load(path, strict=strict), hire=lambda: checker))
+        asyncio.run(run_server(_load(path, strict=strict), spawn=lambda: checker))
     finally:
         # If the start failed, the checker must not outlive the server and write to its terminal.
         # After a change to `server.user` the signal may be refused; the closed channel ends it.
         with suppress(PermissionError):
-            checker.dismiss()
+            checker.kill()
 
 
 def _load(path: str, *, strict: bool) -> "Loaded":

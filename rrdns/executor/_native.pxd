@@ -41,7 +41,7 @@ cdef struct move_t:
     uint32_t at
     uint32_t distance
 
-include "native/seals.pxi"
+include "native/presignatures.pxi"
 
 cdef struct entry_t:
     # One remembered answer, as `table.Entry`.
@@ -56,7 +56,7 @@ cdef struct entry_t:
     const body_t *bodies
     const move_t *own        # pointers to names in the body
     const move_t *apex       # pointers into the QNAME, so far before the apex
-    const sealed_t *sealed   # NULL: the body has all octets
+    const presigned_t *presigned   # NULL: the body has all octets
 
 cdef struct branch_t
 
@@ -126,7 +126,7 @@ cdef struct table_t:
     names_t names
     wholes_t wholes
     domains_t domains
-    seals_t seals
+    presignatures_t presignatures
     const entry_t *refused
     uint16_t udp_payload
     uint8_t is_signed        # some zone is: what that adds is the responder's business
@@ -267,7 +267,7 @@ cdef class NativeTable:
     cdef object names            # what owns the memory that `raw` refers to
     cdef object wholes
     cdef object domains
-    cdef object seals
+    cdef object presignatures
     cdef dict profiles
     cdef object refused
     cdef list _options           # NSID and keepalive

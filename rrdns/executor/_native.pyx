@@ -24,7 +24,7 @@ from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, Node, tally
 include "native/octets.pxi"
 include "native/query.pxi"
 include "native/lookup.pxi"
-include "native/sealed.pxi"
+include "native/presigned.pxi"
 include "native/whole.pxi"
 include "native/records.pxi"
 include "native/cookie.pxi"
@@ -50,7 +50,7 @@ NUMBERS = {
     "MAX_LABEL": MAX_LABEL,
     "HEADER": HEADER,
     "META": (FIRST_META, LAST_META),
-    "STEPS": (STEP_APEX, STEP_SEAL, STEP_LENGTH, STEP_LABELS, STEP_OWN, STEP_QNAME),
+    "STEPS": (STEP_APEX, STEP_PRESIGNATURE, STEP_LENGTH, STEP_LABELS, STEP_OWN, STEP_QNAME),
     "LAYOUT": LAYOUT,
     "PLACES": PLACES,
     "WINDOW_SECONDS": WINDOW_SECONDS,

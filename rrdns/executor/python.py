@@ -67,7 +67,7 @@ class PythonExecutor:
         self._names = table.names.parts
         self._names_mask = table.names.mask
         self._domains = table.snapshot.domains
-        self._seals = table.snapshot.seals
+        self._presignatures = table.snapshot.presignatures
         # Whole zones: the responder reads them in place.
         self._packed = packed_zones(table.snapshot.zones)
         self._is_signed = bool(table.snapshot.signed)
@@ -247,9 +247,13 @@ class PythonExecutor:
         """Return the body of an answer that many names share; None for a domain without a seal."""
         if entry.template is not None:
             return self._moved_body(entry.template, len(name), apex_octets)
-        apex, sealed = name[len(name) - apex_octets :], entry.sealed
-        seal = self._seals.get(apex)
-        return None if seal is None or sealed is None else sealed.at(len(name), apex, seal)
+        apex, presigned = name[len(name) - apex_octets :], entry.presigned
+        presignature = self._presignatures.get(apex)
+        return (
+            None
+            if presignature is None or presigned is None
+            else presigned.at(len(name), apex, presignature)
+        )
 
     def _moved_body(self, template: Template, name_octets: int, apex_octets: int) -> bytes:
         # A template lives as long as its table, and the cache no longer: its id is unique.

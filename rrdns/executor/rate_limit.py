@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 
 from rrdns.dns.message import truncate
 from rrdns.dns.query import HEADER_OCTETS, Query, question_end, scan
-from rrdns.executor.rate_limit_keys import Kinship
+from rrdns.executor.rate_limit_keys import RateLimitKeys
 from rrdns.features.secondaries.model import Network
 from rrdns.model.rrtypes import NOERROR, NXDOMAIN
 from rrdns.table.table import Table
@@ -76,7 +76,7 @@ class RateLimiter:
         counts: Counter[str],
         all_per_second: int = 0,
     ) -> None:
-        self._kinship = Kinship(table)
+        self._rate_limit_keys = RateLimitKeys(table)
         self._counts = counts
         self._slip = slip
         self._exempt = tuple(exempt)
@@ -89,7 +89,7 @@ class RateLimiter:
 
     def adopt(self, table: Table) -> None:
         """Count by what the replies of this table have in common from now on."""
-        self._kinship = Kinship(table)
+        self._rate_limit_keys = RateLimitKeys(table)
 
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
         """Return what to send in place of `reply`: itself, itself truncated, or nothing.
@@ -103,7 +103,7 @@ class RateLimiter:
             prefix = self._new_client(client)
             if prefix is None:
                 return reply
-        tag = hash((prefix, account(reply, self._kinship)))
+        tag = hash((prefix, account(reply, self._rate_limit_keys)))
         passes = self._kinds.debit(tag, now)
         if self._totals is not None:
             total = hash(prefix)
@@ -135,7 +135,7 @@ class RateLimiter:
         return truncate(query, reply) if reply[3] & 15 in (NOERROR, NXDOMAIN) else reply
 
 
-def account(reply: bytes, kinship: Kinship) -> bytes | str | int:
+def account(reply: bytes, rate_limit_keys: RateLimitKeys) -> bytes | str | int:
     """Return the key for counting replies together: QNAME and QTYPE, a zone's name, or an RCODE.
 
     Positive answers (and truncated ones) go by their question, with the wildcard's name if one
@@ -148,7 +148,7 @@ def account(reply: bytes, kinship: Kinship) -> bytes | str | int:
         return rcode
     if reply[6:8] == b"\0\0" and reply[8:10] != b"\0\0" and reply[end] >= 0xC0:
         start = int.from_bytes(reply[end : end + 2], "big") & 0x3FFF
-        return kinship.zone_of(reply[start : end - 4].lower())
+        return rate_limit_keys.zone_of(reply[start : end - 4].lower())
     question = reply[HEADER_OCTETS:end].lower()
-    wildcard = kinship.wildcard_of(question[:-4])
+    wildcard = rate_limit_keys.wildcard_of(question[:-4])
     return question if wildcard is None else wildcard + question[-4:]

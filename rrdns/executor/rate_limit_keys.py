@@ -12,7 +12,7 @@ from rrdns.table.table import NO_DOMAIN, Branch, Node, Table
 _MAX_KNOWN = 8192
 
 
-class Kinship:
+class RateLimitKeys:
     """Tells what the names of one table have in common; all names are lowercase."""
 
     def __init__(self, table: Table) -> None:

@@ -60,8 +60,8 @@ class Agenda(Generic[Key]):
             if not self._load[slot]:
                 del self._load[slot]
 
-    def place(self, earliest: float, latest: float, toss: float) -> float:
-        """Return a time within these limits; `toss` is 0 to 1, at random.
+    def place(self, earliest: float, latest: float, random_sample: float) -> float:
+        """Return a time within these limits; `random_sample` is 0 to 1, at random.
 
         Some targets start at the same moment, because probes that wake the process one by one take
         twice the CPU time. Where that many are planned at all moments, starts are spread.
@@ -73,10 +73,10 @@ class Agenda(Generic[Key]):
             between = (math.ceil(earliest * _SLOTS_PER_SECOND - 0.5) + 0.5) / _SLOTS_PER_SECOND
             if between <= latest and self._load[_slot(between)] < _TOGETHER:
                 return between
-            return earliest + (latest - earliest) * toss
+            return earliest + (latest - earliest) * random_sample
         first = math.ceil(earliest * _SLOTS_PER_SECOND)
         slots = range(first, max(first + 1, _slot(latest)))
-        place = toss * len(slots)
+        place = random_sample * len(slots)
         turn = int(place)
         loads = {slot: self._load.get(slot, 0) for slot in (*slots[turn:], *slots[:turn])}
         together = {slot: load for slot, load in loads.items() if load < _TOGETHER}

@@ -75,5 +75,5 @@ class Revision:
         return known.changed(put, drop)
 
     def _look(self, differing: int) -> None:
-        if not self._known or not self._known.has_room(differing):
+        if not self._known or not self._known.has_space(differing):
             raise FarError

@@ -147,7 +147,7 @@ class DomainMap(Mapping[Name, Profile]):
 
     # --- other maps ---------------------------------------------------------------------------
 
-    def has_room(self, more: int) -> bool:
+    def has_space(self, more: int) -> bool:
         """Return whether a changed map can have this many further domains beside the blocks."""
         return len(newer_domains(self)) + more <= _FEW_NEWER + self._count // 32
 
@@ -174,7 +174,7 @@ class DomainMap(Mapping[Name, Profile]):
             del changes[name]
         newer = newer_domains(self).changed(changes, gone)
         made = DomainMap(self.blob, self.slots, self.profiles, count, newer)
-        return made if made.has_room(0) else made.settled()
+        return made if made.has_space(0) else made.settled()
 
     def with_profiles(self, profiles: Mapping[str, Profile]) -> "DomainMap":
         """Return a map of the same domains with other profiles of the same names."""

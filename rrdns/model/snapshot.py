@@ -5,7 +5,7 @@ from dataclasses import field
 from types import MappingProxyType
 
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.presignatures import NO_SEALS, Seals
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.secondaries.model import Journal, Listing, Transfers
 from rrdns.model.conditions import Conditions
@@ -61,7 +61,7 @@ class Snapshot:
     `withheld` has the zones (apexes) and profiles (names) that are signed, but whose key is
     missing: the answer is SERVFAIL, because an unsigned one would be bogus.
 
-    `seals` has the signatures that were made ahead for domains of signed profiles. A domain without
+    `presignatures` has the signatures that were made ahead for domains of signed profiles. A domain without
     any is signed when it is asked for.
 
     `transfers` and `listing` are for secondaries, None without any. `journals` has the last changes
@@ -81,7 +81,7 @@ class Snapshot:
     apex_ancestors: frozenset[Name] = frozenset()
     signed: Mapping[Name | str, Signed] = field(default_factory=lambda: _NOTHING_SIGNED)
     withheld: frozenset[Name | str] = frozenset()
-    seals: Seals = NO_SEALS
+    presignatures: Presignatures = NO_PRESIGNATURES
     transfers: Transfers | None = None
     listing: Listing | None = None
     journals: Mapping[Name, Journal] = field(default_factory=dict)

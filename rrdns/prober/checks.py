@@ -23,9 +23,9 @@ from rrdns.model.snapshot import Unfit
 from rrdns.model.targets import Health, Reason, Target, TargetKey, Verdict
 from rrdns.prober.messages import Hurry, Line, Report, Watch
 from rrdns.prober.reports import Reports
-from rrdns.prober.spawn import Hired, hire_checker
+from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.process.tasks import Tasks
-from rrdns.process.threads import aside
+from rrdns.process.threads import run_in_thread
 
 _log = logging.getLogger("rrdns.health")
 
@@ -43,7 +43,7 @@ Observer = Callable[[Mapping[TargetKey, TargetState], Iterable[tuple[TargetKey, 
 class Checks:
     """Has targets checked by another process, and keeps their states.
 
-    `hire` returns that process; it is called at the start. `on_change` is called when an effective
+    `spawn` returns that process; it is called at the start. `on_change` is called when an effective
     state changed, `on_states` before it with all states that are new. `failures` and `voided` are
     counts since the start. `blind` is set while this machine lets out no check. To be used from one
     event loop.
@@ -51,7 +51,7 @@ class Checks:
     `on_late` is called in a thread when a state changed and that event loop hangs.
     """
 
-    def __init__(self, hire: Callable[[], Hired], on_change: Callable[[], None]) -> None:
+    def __init__(self, spawn: Callable[[], CheckerProcess], on_change: Callable[[], None]) -> None:
         self.states: dict[TargetKey, TargetState] = {}
         self.failures: dict[tuple[TargetKey, Reason], int] = {}
         self.voided = 0
@@ -59,8 +59,8 @@ class Checks:
         self.on_states: Callable[[Mapping[TargetKey, TargetState]], None] = lambda _: None
         self.observe: Observer = lambda _states, _failures: False
         self.on_late: Callable[[], None] = lambda: None
-        self._hire = hire
-        self._hired: Hired
+        self._spawn = spawn
+        self._process: CheckerProcess
         self._on_change = on_change
         self._healths: dict[TargetKey, Health] = {}
         self._unfit: Unfit = {}
@@ -162,7 +162,7 @@ class Checks:
 
     async def start(self) -> None:
         """Start the checker, and replace it if it fails."""
-        self._hired = self._hire()
+        self._process = self._spawn()
         self._reports.start()
         await self._connect()
         self._look_later()
@@ -174,16 +174,16 @@ class Checks:
             self._timer.cancel()
         self._reports.close()
         self._tasks.cancel()
-        await aside(self._hired.dismiss)
+        await run_in_thread(self._process.kill)
 
     async def _connect(self) -> None:
-        await self._reports.connect(self._hired.channel)
+        await self._reports.connect(self._process.channel)
         self._silent_looks = 0
         self._reports.send(replace(self._watch, states=self.states))
 
     def _lost(self) -> None:
         if not self._closing:
-            _log.error("event=checker_lost pid=%d: it is started again", self._hired.pid)
+            _log.error("event=checker_lost pid=%d: it is started again", self._process.pid)
             # A checker that never reported may die again at once, so wait before the next one.
             pause = 0.0 if self._reported else _AGAIN_SECONDS
             self._reported = False
@@ -191,11 +191,11 @@ class Checks:
             self._tasks.start(self._replace(pause), "replace-checker")
 
     async def _replace(self, pause: float) -> None:
-        await aside(self._hired.dismiss)
+        await run_in_thread(self._process.kill)
         await asyncio.sleep(pause)
         while True:
             try:
-                self._hired = hire_checker()
+                self._process = spawn_checker()
                 break
             except OSError as error:
                 _log.error("event=checker_missing: %s", error.strerror)
@@ -217,7 +217,7 @@ class Checks:
         self._silent_looks = 0
         if not self._reported:
             self._reported = True
-            _log.info("event=checker pid=%d", self._hired.pid)
+            _log.info("event=checker pid=%d", self._process.pid)
         self._troubles = report.troubles
         self.voided += report.voided
         for place, count in report.failures.items():
@@ -267,7 +267,7 @@ class Checks:
             return
         patience = _SILENT_LOOKS if self._reported else _STARTING_LOOKS
         if self._silent_looks == patience and self._reports.is_connected:
-            _log.error("event=checker_silent pid=%d", self._hired.pid)
+            _log.error("event=checker_silent pid=%d", self._process.pid)
             self._reports.cut()
         self._enter(dict(self._lapsed(time.monotonic())))
 

@@ -20,14 +20,14 @@ _OPENSSL = Path(__file__).with_name("openssl.cnf")
 
 
 @dataclass(slots=True, eq=False)
-class Hired:
+class CheckerProcess:
     """A checker's process, and the server's end of the channel to it."""
 
     pid: int
     channel: socket.socket
     is_gone: bool = False
 
-    def dismiss(self) -> None:
+    def kill(self) -> None:
         """Kill the process and wait for its end; to be called in a thread."""
         # After the wait, another process may have its number.
         if not self.is_gone:
@@ -41,7 +41,7 @@ def prepare_handshakes(environment: MutableMapping[str, str]) -> None:
     environment.setdefault(_SETTINGS, str(_OPENSSL))
 
 
-def fork_checker() -> Hired:
+def fork_checker() -> CheckerProcess:
     """Start the first checker as a fork, which shares the modules that both processes need.
 
     To be called while this process has one thread. Raises OSError.
@@ -54,13 +54,13 @@ def fork_checker() -> Hired:
         read_settings = ctypes.CDLL(_ssl.__file__).CONF_modules_load_file
     except AttributeError:
         # This Python has OpenSSL inside: only a new process reads other settings.
-        return hire_checker()
+        return spawn_checker()
     gc.freeze()
     ours, theirs = socket.socketpair()
     with blocking_signals():
         if pid := os.fork():
             theirs.close()
-            return Hired(pid, ours)
+            return CheckerProcess(pid, ours)
         try:
             ours.close()
             channel = theirs.detach()
@@ -79,7 +79,7 @@ def fork_checker() -> Hired:
             os._exit(0)
 
 
-def hire_checker() -> Hired:
+def spawn_checker() -> CheckerProcess:
     """Start a checker; it loads while the caller continues. Raises OSError."""
     environment = dict(os.environ)
     prepare_handshakes(environment)
@@ -93,4 +93,4 @@ def hire_checker() -> Hired:
             # Until the checker ignores them: Ctrl-C would interrupt its imports.
             setsigmask=SERVER_SIGNALS,
         )
-    return Hired(pid, ours)
+    return CheckerProcess(pid, ours)

@@ -16,7 +16,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class Lane:
+class EventLoopThread:
     """An event loop that runs from `start` to `stop`; all methods are for the main one.
 
     `shed` is called on the lane when it has no descriptor left; see `Spare`.

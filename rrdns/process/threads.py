@@ -22,7 +22,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-def start_aside(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+def start_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
     """Start `work` in a thread of its own."""
     future: Future[T] = Future()
 
@@ -33,16 +33,16 @@ def start_aside(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Futu
             except BaseException as error:
                 future.set_exception(error)
 
-    threading.Thread(target=run, name="aside", daemon=True).start()
+    threading.Thread(target=run, name="worker", daemon=True).start()
     return future
 
 
-async def aside(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+async def run_in_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     """Run `work` in a thread and return its result; a cancelled call abandons the thread."""
     # Commands read files with `Patience`, and have no event loop.
     import asyncio
 
-    return await asyncio.wrap_future(start_aside(work, *args, **kwargs))
+    return await asyncio.wrap_future(start_thread(work, *args, **kwargs))
 
 
 async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
@@ -60,7 +60,7 @@ async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
         be_patient()
         return work(*args, **kwargs)
 
-    return await aside(run)
+    return await run_in_thread(run)
 
 
 class Patience:
@@ -91,7 +91,7 @@ class Patience:
 
         if self._pieces is None:
             self._pieces = queue.SimpleQueue()
-            start_aside(_work_off, self._pieces)
+            start_thread(_work_off, self._pieces)
         self._pieces.put(piece)
         try:
             return future.result(seconds)

@@ -22,7 +22,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class Apart:
+class WorkerProcess:
     """A process that does one piece of work after the other, from the first `call` until `close`.
 
     `used_seconds` is the time on a core that all work took.

@@ -56,7 +56,7 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Done:
+class OverrideResult:
     """The result of a request.
 
     `not_kept` is the reason if the overrides are not on disk and a restart would lose them.

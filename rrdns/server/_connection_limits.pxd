@@ -27,7 +27,7 @@ cdef enum:
     CLIENTS = 4096          # a power of two
     IPV6_CLIENT = 7         # a /56
 
-cdef struct door_t:
+cdef struct limiter_t:
     pthread_mutex_t lock
     connection_t ends       # before the oldest and behind the newest
     connection_t *clients[CLIENTS]
@@ -42,19 +42,19 @@ cdef struct door_t:
     uint64_t over_client_limit
 
 
-cdef inline void open_door(door_t *door) noexcept nogil:
-    memset(door, 0, sizeof(door_t))
-    pthread_mutex_init(&door.lock, NULL)
-    door.ends.newer = door.ends.older = &door.ends
+cdef inline void open_limiter(limiter_t *limiter) noexcept nogil:
+    memset(limiter, 0, sizeof(limiter_t))
+    pthread_mutex_init(&limiter.lock, NULL)
+    limiter.ends.newer = limiter.ends.older = &limiter.ends
 
 
-cdef inline bint admit(door_t *door, connection_t *connection, int64_t now) noexcept nogil:
+cdef inline bint admit(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
     """List a new connection, or return False: its client has as many as it may."""
     cdef uint32_t octets = 4 if connection.client_octets == 4 else IPV6_CLIENT, found = 0
-    cdef connection_t **bucket = &door.clients[hash_of(connection.client, octets) & (CLIENTS - 1)]
+    cdef connection_t **bucket = &limiter.clients[hash_of(connection.client, octets) & (CLIENTS - 1)]
     cdef connection_t *other
-    pthread_mutex_lock(&door.lock)
-    if not has_client(door.exempt, connection.client, connection.client_octets):
+    pthread_mutex_lock(&limiter.lock)
+    if not has_client(limiter.exempt, connection.client, connection.client_octets):
         other = bucket[0]
         while other != NULL:
             found += (
@@ -62,48 +62,48 @@ cdef inline bint admit(door_t *door, connection_t *connection, int64_t now) noex
                 and memcmp(other.client, connection.client, octets) == 0
             )
             other = other.next
-        if found >= door.most_of_client:
-            count(&door.over_client_limit, 1)
-            pthread_mutex_unlock(&door.lock)
+        if found >= limiter.most_of_client:
+            count(&limiter.over_client_limit, 1)
+            pthread_mutex_unlock(&limiter.lock)
             return False
-    while door.listed and door.listed >= door.most:
-        cut(door, door.ends.newer)
-        count(&door.over_limit, 1)
+    while limiter.listed and limiter.listed >= limiter.most:
+        cut(limiter, limiter.ends.newer)
+        count(&limiter.over_limit, 1)
     connection.next = bucket[0]
     connection.place = bucket
     if connection.next != NULL:
         connection.next.place = &connection.next
     bucket[0] = connection
-    door.listed += 1
-    make_newest(door, connection, now)
-    pthread_mutex_unlock(&door.lock)
+    limiter.listed += 1
+    make_newest(limiter, connection, now)
+    pthread_mutex_unlock(&limiter.lock)
     return True
 
 
-cdef inline void make_newest(door_t *door, connection_t *connection, int64_t now) noexcept nogil:
+cdef inline void make_newest(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
     connection.active_at = now
-    connection.newer = &door.ends
-    connection.older = door.ends.older
+    connection.newer = &limiter.ends
+    connection.older = limiter.ends.older
     connection.older.newer = connection
-    door.ends.older = connection
+    limiter.ends.older = connection
 
 
-cdef inline void note_activity(door_t *door, connection_t *connection, int64_t now) noexcept nogil:
+cdef inline void note_activity(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
     """Record that a client got an answer, or took a part of one."""
-    pthread_mutex_lock(&door.lock)
-    renew(door, connection, now)
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_lock(&limiter.lock)
+    renew(limiter, connection, now)
+    pthread_mutex_unlock(&limiter.lock)
 
 
-cdef inline void renew(door_t *door, connection_t *connection, int64_t now) noexcept nogil:
+cdef inline void renew(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
     """Make a connection the newest, where it is still listed; with the lock."""
     if connection.newer != NULL:
         connection.newer.older = connection.older
         connection.older.newer = connection.newer
-        make_newest(door, connection, now)
+        make_newest(limiter, connection, now)
 
 
-cdef inline void unlist(door_t *door, connection_t *connection) noexcept nogil:
+cdef inline void unlist(limiter_t *limiter, connection_t *connection) noexcept nogil:
     """Take a connection off the list, where it is still there; with the lock."""
     if connection.newer == NULL:
         return
@@ -113,109 +113,109 @@ cdef inline void unlist(door_t *door, connection_t *connection) noexcept nogil:
     connection.place[0] = connection.next
     if connection.next != NULL:
         connection.next.place = connection.place
-    door.listed -= 1
+    limiter.listed -= 1
 
 
-cdef inline void cut(door_t *door, connection_t *connection) noexcept nogil:
+cdef inline void cut(limiter_t *limiter, connection_t *connection) noexcept nogil:
     """Have a listed connection closed by its owner; with the lock."""
-    unlist(door, connection)
+    unlist(limiter, connection)
     shutdown(connection.descriptor, SHUT_RDWR)
 
 
-cdef inline uint32_t cut_oldest(door_t *door, uint32_t most, int64_t until) noexcept nogil:
+cdef inline uint32_t cut_oldest(limiter_t *limiter, uint32_t most, int64_t until) noexcept nogil:
     """Cut at most `most` that have been idle since `until` (milliseconds); return the number."""
     cdef uint32_t done = 0
-    pthread_mutex_lock(&door.lock)
-    while done < most and door.listed and door.ends.newer.active_at <= until:
-        cut(door, door.ends.newer)
+    pthread_mutex_lock(&limiter.lock)
+    while done < most and limiter.listed and limiter.ends.newer.active_at <= until:
+        cut(limiter, limiter.ends.newer)
         done += 1
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_unlock(&limiter.lock)
     return done
 
 
-cdef inline uint32_t listed(door_t *door) noexcept nogil:
+cdef inline uint32_t listed(limiter_t *limiter) noexcept nogil:
     """Return the number of open connections."""
     cdef uint32_t found
-    pthread_mutex_lock(&door.lock)
-    found = door.listed
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_lock(&limiter.lock)
+    found = limiter.listed
+    pthread_mutex_unlock(&limiter.lock)
     return found
 
 
-cdef inline bint is_listed(door_t *door, const connection_t *connection) noexcept nogil:
+cdef inline bint is_listed(limiter_t *limiter, const connection_t *connection) noexcept nogil:
     """Tell whether a connection is open, and was not cut."""
     cdef bint found
-    pthread_mutex_lock(&door.lock)
+    pthread_mutex_lock(&limiter.lock)
     found = connection.newer != NULL
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_unlock(&limiter.lock)
     return found
 
 
-cdef inline void end_reading(door_t *door) noexcept nogil:
+cdef inline void end_reading(limiter_t *limiter) noexcept nogil:
     """Let each connection end once everything that has arrived is answered."""
     cdef connection_t *connection
-    pthread_mutex_lock(&door.lock)
-    connection = door.ends.newer
-    while connection != &door.ends:
+    pthread_mutex_lock(&limiter.lock)
+    connection = limiter.ends.newer
+    while connection != &limiter.ends:
         shutdown(connection.descriptor, SHUT_RD)
         connection = connection.newer
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_unlock(&limiter.lock)
 
 
 # --- the line of misses -----------------------------------------------------------------------
 
-cdef inline bint put_miss(door_t *door, connection_t *connection) noexcept nogil:
+cdef inline bint put_miss(limiter_t *limiter, connection_t *connection) noexcept nogil:
     """Hand a connection to the control side; return whether that has to be woken."""
     cdef bint is_asleep
     connection.later = NULL
-    pthread_mutex_lock(&door.lock)
-    if door.first_miss == NULL:
-        door.first_miss = connection
+    pthread_mutex_lock(&limiter.lock)
+    if limiter.first_miss == NULL:
+        limiter.first_miss = connection
     else:
-        door.last_miss.later = connection
-    door.last_miss = connection
-    is_asleep = not door.is_awake
-    door.is_awake = True
-    pthread_mutex_unlock(&door.lock)
+        limiter.last_miss.later = connection
+    limiter.last_miss = connection
+    is_asleep = not limiter.is_awake
+    limiter.is_awake = True
+    pthread_mutex_unlock(&limiter.lock)
     return is_asleep
 
 
-cdef inline void renew_waiting(door_t *door, int64_t now) noexcept nogil:
+cdef inline void renew_waiting(limiter_t *limiter, int64_t now) noexcept nogil:
     """Count those as active that wait for the control side: they are owed an answer."""
     cdef connection_t *connection
-    pthread_mutex_lock(&door.lock)
-    connection = door.first_miss
+    pthread_mutex_lock(&limiter.lock)
+    connection = limiter.first_miss
     while connection != NULL:
-        renew(door, connection, now)
+        renew(limiter, connection, now)
         connection = connection.later
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_unlock(&limiter.lock)
 
 
-cdef inline connection_t *first_miss(door_t *door) noexcept nogil:
+cdef inline connection_t *first_miss(limiter_t *limiter) noexcept nogil:
     """Return the connection that has waited longest; NULL: there is none."""
     cdef connection_t *connection
-    pthread_mutex_lock(&door.lock)
-    connection = door.first_miss
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_lock(&limiter.lock)
+    connection = limiter.first_miss
+    pthread_mutex_unlock(&limiter.lock)
     return connection
 
 
-cdef inline connection_t *take_miss(door_t *door) noexcept nogil:
+cdef inline connection_t *take_miss(limiter_t *limiter) noexcept nogil:
     """Take the first connection out of the line of misses; NULL: there is none."""
     cdef connection_t *connection
-    pthread_mutex_lock(&door.lock)
-    connection = door.first_miss
+    pthread_mutex_lock(&limiter.lock)
+    connection = limiter.first_miss
     if connection != NULL:
-        door.first_miss = connection.later
-    pthread_mutex_unlock(&door.lock)
+        limiter.first_miss = connection.later
+    pthread_mutex_unlock(&limiter.lock)
     return connection
 
 
-cdef inline bint may_sleep(door_t *door) noexcept nogil:
+cdef inline bint may_sleep(limiter_t *limiter) noexcept nogil:
     """Have the next miss wake the control side; False: one waits already."""
     cdef bint is_empty
-    pthread_mutex_lock(&door.lock)
-    is_empty = door.first_miss == NULL
-    door.is_awake = not is_empty
-    pthread_mutex_unlock(&door.lock)
+    pthread_mutex_lock(&limiter.lock)
+    is_empty = limiter.first_miss == NULL
+    limiter.is_awake = not is_empty
+    pthread_mutex_unlock(&limiter.lock)
     return is_empty

@@ -20,8 +20,8 @@ from rrdns.executor._native cimport (
 from rrdns.model._shared cimport __ATOMIC_SEQ_CST, __atomic_load_n, __atomic_store_n, count, counted
 from rrdns.server._batch cimport MSG_DONTWAIT, MSG_TRUNC
 from rrdns.server._connection_limits cimport (
-    admit, cut_oldest, door_t, end_reading, first_miss, is_listed, listed, may_sleep,
-    note_activity, open_door, put_miss, renew_waiting, take_miss, unlist,
+    admit, cut_oldest, limiter_t, end_reading, first_miss, is_listed, listed, may_sleep,
+    note_activity, open_limiter, put_miss, renew_waiting, take_miss, unlist,
 )
 from rrdns.server._stream cimport (
     EFD_CLOEXEC, EFD_NONBLOCK, EPOLLIN, EPOLLONESHOT, EPOLLOUT, EPOLL_CLOEXEC, EPOLL_CTL_ADD,
@@ -68,27 +68,27 @@ cdef class TcpCore(TcpLoops):
         return shortage
 
     def limit_connections(self, uint32_t most, uint32_t most_of_client, NativeNetworks exempt):
-        pthread_mutex_lock(&self._door.lock)
-        self._door.most = most
-        self._door.most_of_client = most_of_client
-        self._door.exempt = &exempt.raw
-        pthread_mutex_unlock(&self._door.lock)
+        pthread_mutex_lock(&self._limiter.lock)
+        self._limiter.most = most
+        self._limiter.most_of_client = most_of_client
+        self._limiter.exempt = &exempt.raw
+        pthread_mutex_unlock(&self._limiter.lock)
         self._exempt = exempt
 
     def cut(self, uint32_t count):
-        return cut_oldest(&self._door, count, milliseconds_of(CLOCK_MONOTONIC_COARSE))
+        return cut_oldest(&self._limiter, count, milliseconds_of(CLOCK_MONOTONIC_COARSE))
 
     def cut_idle(self, double seconds):
         cdef int64_t now = milliseconds_of(CLOCK_MONOTONIC_COARSE)
-        renew_waiting(&self._door, now)
-        return cut_oldest(&self._door, listed(&self._door), now - <int64_t> (seconds * 1000))
+        renew_waiting(&self._limiter, now)
+        return cut_oldest(&self._limiter, listed(&self._limiter), now - <int64_t> (seconds * 1000))
 
     def end_reading(self):
         cdef connection_t *listener = self._listeners
         while listener != NULL:
             epoll_ctl(self._epoll, EPOLL_CTL_DEL, listener.descriptor, NULL)
             listener = listener.later
-        end_reading(&self._door)
+        end_reading(&self._limiter)
 
     def stop(self):
         __atomic_store_n(&self._stopping, 1, __ATOMIC_SEQ_CST)
@@ -97,11 +97,11 @@ cdef class TcpCore(TcpLoops):
     # --- misses -------------------------------------------------------------------------------
 
     def miss(self):
-        cdef connection_t *connection = first_miss(&self._door)
-        while connection != NULL and not is_listed(&self._door, connection):
+        cdef connection_t *connection = first_miss(&self._limiter)
+        while connection != NULL and not is_listed(&self._limiter, connection):
             # It was cut: nobody waits for its answer, and others need its descriptor.
             self._close(self._take_miss())
-            connection = first_miss(&self._door)
+            connection = first_miss(&self._limiter)
         if connection == NULL:
             return None
         return (
@@ -149,13 +149,13 @@ cdef class TcpCore(TcpLoops):
         return found
 
     cdef connection_t *_take_miss(self) except NULL:
-        cdef connection_t *connection = take_miss(&self._door)
+        cdef connection_t *connection = take_miss(&self._limiter)
         if connection == NULL:
             raise LookupError("no miss waits")
         return connection
 
     def sleep(self):
-        return bool(may_sleep(&self._door))
+        return bool(may_sleep(&self._limiter))
 
     # --- the executor, which the loops share with the control side ----------------------------
 
@@ -188,7 +188,7 @@ cdef class TcpCore(TcpLoops):
 
     @property
     def connections(self):
-        return listed(&self._door)
+        return listed(&self._limiter)
 
     @property
     def progress(self):
@@ -199,8 +199,8 @@ cdef class TcpCore(TcpLoops):
         return {
             reason: times
             for reason, times in (
-                ("tcp_limit", counted(&self._door.over_limit)),
-                ("tcp_client_limit", counted(&self._door.over_client_limit)),
+                ("tcp_limit", counted(&self._limiter.over_limit)),
+                ("tcp_client_limit", counted(&self._limiter.over_client_limit)),
                 ("short", counted(&self._short_packets)),
                 ("response", counted(&self._responses)),
             )

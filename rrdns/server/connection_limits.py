@@ -13,7 +13,7 @@ from rrdns.model.settings import Limits
 _IPV6_CLIENT_BITS = 56
 
 
-class Visitor(Protocol):
+class LimitedConnection(Protocol):
     """An open connection."""
 
     def is_busy(self) -> bool:
@@ -26,19 +26,19 @@ class Visitor(Protocol):
         """Close the connection at once, which calls `Door.left`."""
 
 
-class Door:
+class ConnectionLimiter:
     """Limits the connections in all and of each client; `cuts` counts by reason those it cut."""
 
     def __init__(self, limits: Limits) -> None:
         self.limits = limits
         self.cuts: Counter[str] = Counter()
         # In the order of their last activity: the first one is idle for the longest time.
-        self.open: OrderedDict[Visitor, float] = OrderedDict()
+        self.open: OrderedDict[LimitedConnection, float] = OrderedDict()
         self._clients: Counter[str] = Counter()
         self._all_left = asyncio.Event()
         self._all_left.set()
 
-    def admit(self, visitor: Visitor, address: str) -> bool:
+    def admit(self, connection: LimitedConnection, address: str) -> bool:
         """Admit a connection, or return that it must be closed."""
         client = client_of(address)
         limits = self.limits
@@ -51,17 +51,17 @@ class Door:
             self.shed(1)
         self._clients[client] += 1
         self._all_left.clear()
-        self.active(visitor)
+        self.active(connection)
         return True
 
-    def active(self, visitor: Visitor) -> None:
+    def active(self, connection: LimitedConnection) -> None:
         """Record that a connection finished a query."""
-        self.open[visitor] = asyncio.get_running_loop().time()
-        self.open.move_to_end(visitor)
+        self.open[connection] = asyncio.get_running_loop().time()
+        self.open.move_to_end(connection)
 
-    def left(self, visitor: Visitor, address: str) -> None:
+    def left(self, connection: LimitedConnection, address: str) -> None:
         """Remove a connection, if it was admitted."""
-        if self.open.pop(visitor, None) is None:
+        if self.open.pop(connection, None) is None:
             return
         if not self.open:
             self._all_left.set()
@@ -72,32 +72,32 @@ class Door:
 
     def shed(self, count: int) -> None:
         """Close `count` connections, the longest idle ones first."""
-        for visitor in list(self.open)[:count]:
+        for connection in list(self.open)[:count]:
             self.cuts["tcp_limit"] += 1
-            visitor.abort()
+            connection.abort()
 
     def cut_idle(self) -> None:
         """Close the connections that have been idle for too long."""
         oldest = asyncio.get_running_loop().time() - self.limits.tcp_idle_timeout_seconds
-        for visitor, active_at in list(self.open.items()):
+        for connection, active_at in list(self.open.items()):
             if active_at > oldest:
                 break
-            if visitor.is_busy():
-                self.active(visitor)
+            if connection.is_busy():
+                self.active(connection)
                 continue
             self.cuts["tcp_idle"] += 1
-            visitor.abort()
+            connection.abort()
 
     async def close(self, seconds: float) -> None:
         """Close all when their answers are written; after `seconds`, those that are left."""
-        for visitor in list(self.open):
-            visitor.close()
+        for connection in list(self.open):
+            connection.close()
         try:
             async with asyncio.timeout(seconds):
                 await self._all_left.wait()
         except TimeoutError:
-            for visitor in list(self.open):
-                visitor.abort()
+            for connection in list(self.open):
+                connection.abort()
 
     def _is_exempt(self, address: str) -> bool:
         parsed = ipaddress.ip_address(address)

@@ -14,7 +14,7 @@ from rrdns.executor.python import PythonExecutor
 from rrdns.model.errors import StartError
 from rrdns.model.settings import Limits
 from rrdns.server.loops import Loop
-from rrdns.server.miss_scheduler import MissDesk
+from rrdns.server.miss_scheduler import MissScheduler
 from rrdns.server.sockets import Bound
 from rrdns.server.tcp import TcpServer
 from rrdns.table.table import Table
@@ -114,7 +114,7 @@ class NativeKind:
 
     def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:
         """Answer the loops' misses in this event loop, until the returned function is called."""
-        return MissDesk(loops).close
+        return MissScheduler(loops).close
 
 
 Kind = PythonKind | NativeKind

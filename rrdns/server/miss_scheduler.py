@@ -94,7 +94,7 @@ class Loop(Protocol):
         """Ask for `wake` at the next miss; return False if one has already arrived."""
 
 
-class MissDesk:
+class MissScheduler:
     """Answers the misses of some loops in this thread's event loop, until it is closed."""
 
     def __init__(self, loops: Sequence[Loop]) -> None:

@@ -13,7 +13,7 @@ from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import HEADER_OCTETS, Query, scan
 from rrdns.dns.responder import failure, respond_to
 from rrdns.features.acme.updates import Update
-from rrdns.features.dnssec.on_demand_signing import Unsealed
+from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
 from rrdns.features.secondaries.requests import Answer, Report, answer, concerns, updated
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
@@ -53,7 +53,7 @@ class Misses:
         self._later: Later | None = None
         self.is_busy: Callable[[bytes], bool] = lambda _client: False
         self.is_signed = self.is_owed = False
-        self._unsealed: Unsealed | None = None
+        self._on_demand: OnDemandSigner | None = None
         self._rest: Iterator[bytes] | None = None
         self._refusals = Refusals()
         self._rotation = rotation
@@ -62,7 +62,7 @@ class Misses:
     def adopt(self, table: Table) -> None:
         """Answer from this table's snapshot from now on."""
         self.snapshot = table.snapshot
-        self._unsealed = Unsealed(table) if table.snapshot.signed else None
+        self._on_demand = OnDemandSigner(table) if table.snapshot.signed else None
 
     def answer(
         self, packet: bytes, slot: int, client: bytes = bytes(4), cookie_time: int = 0
@@ -87,7 +87,7 @@ class Misses:
                 if reply is None:
                     return None
             else:
-                reply = self._answer_unsealed(packet, query, slot, asker) or respond_to(
+                reply = self._answer_on_demand(packet, query, slot, asker) or respond_to(
                     query, self.snapshot, asker, rotation=self._rotation
                 )
         except Exception:
@@ -97,14 +97,14 @@ class Misses:
         self.answered[label, _rcode(query, reply), slot] += 1
         return reply
 
-    def _answer_unsealed(
+    def _answer_on_demand(
         self, packet: bytes, query: Query, slot: int, asker: Asker
     ) -> bytes | None:
-        if self._unsealed is None:
+        if self._on_demand is None:
             return None
-        made = self._unsealed.made
-        reply = self._unsealed.answer(packet, query, slot, asker.client, asker.unix_now)
-        self.is_owed = self._unsealed.made > made
+        made = self._on_demand.made
+        reply = self._on_demand.answer(packet, query, slot, asker.client, asker.unix_now)
+        self.is_owed = self._on_demand.made > made
         return reply
 
     def take_rest(self) -> Iterator[bytes] | None:

@@ -93,15 +93,17 @@ class NativeTcpServer(TcpServer):
     def shed(self, count: int) -> None:
         """Close `count` connections to free descriptors, the longest idle ones first."""
         cut = self._core.cut(count)
-        self.door.cuts["tcp_limit"] += cut
+        self.limiter.cuts["tcp_limit"] += cut
         super().shed(count - cut)
 
     def cut_idle(self) -> None:
         """Close the connections that have been idle for too long."""
         super().cut_idle()
-        self.door.cuts["tcp_idle"] += self._core.cut_idle(self.door.limits.tcp_idle_timeout_seconds)
+        self.limiter.cuts["tcp_idle"] += self._core.cut_idle(
+            self.limiter.limits.tcp_idle_timeout_seconds
+        )
 
-    # --- misses, as `MissDesk` asks for them --------------------------------------------------
+    # --- misses, as `MissScheduler` asks for them --------------------------------------------------
 
     @property
     def waited_seconds(self) -> float:

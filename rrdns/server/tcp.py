@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from rrdns.features.secondaries.tcp_transfers import Transfers
 from rrdns.model.settings import Limits
-from rrdns.server.connection_limits import Door
+from rrdns.server.connection_limits import ConnectionLimiter
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Later, Misses
 from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
@@ -63,7 +63,7 @@ class TcpServer:
         self.misses.adopt(executor.table)
         self.transfers = Transfers()
         self.misses.is_busy = self.transfers.is_busy
-        self.door = Door(limits)
+        self.limiter = ConnectionLimiter(limits)
         self.buffer = memoryview(bytearray(_RECEIVE_OCTETS))
         self._servers: list[asyncio.Server] = []
         self.turns = Turns(lambda: self.executor.allow_plans(_PLANS_A_TURN))
@@ -75,12 +75,12 @@ class TcpServer:
     @property
     def connections(self) -> int:
         """The number of open connections."""
-        return len(self.door.open)
+        return len(self.limiter.open)
 
     @property
     def dropped(self) -> Counter[str]:
         """The number of connections that were cut, and of packets without a reply, by reason."""
-        return self.door.cuts
+        return self.limiter.cuts
 
     @property
     def progress(self) -> int | None:
@@ -89,7 +89,7 @@ class TcpServer:
 
     def set_limits(self, limits: Limits) -> None:
         """Take new limits; connections over them are cut when the next ones come."""
-        self.door.limits = limits
+        self.limiter.limits = limits
 
     async def start(self, listeners: Sequence[tuple[socket.socket, int]]) -> None:
         """Begin to accept on bound, listening sockets, each with the slot of its family."""
@@ -118,7 +118,7 @@ class TcpServer:
         self.buffer = memoryview(bytearray(_LAST_OCTETS))
         await asyncio.sleep(0)
         await asyncio.sleep(0)
-        await self.door.close(CLOSE_SECONDS)
+        await self.limiter.close(CLOSE_SECONDS)
         await asyncio.sleep(0)
 
     def publish(self, table: Any) -> None:
@@ -137,11 +137,11 @@ class TcpServer:
 
     def shed(self, count: int) -> None:
         """Close `count` connections to free descriptors, the longest idle ones first."""
-        self.door.shed(count)
+        self.limiter.shed(count)
 
     def note_fault(self, packet: bytes) -> None:
         """Report the current exception, which cost this packet its answer."""
-        self.door.cuts["error"] += 1
+        self.limiter.cuts["error"] += 1
         self.misses.complain(packet)
 
     async def _sweep(self) -> None:
@@ -152,7 +152,7 @@ class TcpServer:
 
     def cut_idle(self) -> None:
         """Close the connections that have been idle for too long."""
-        self.door.cut_idle()
+        self.limiter.cut_idle()
 
 
 class _Connection(asyncio.BufferedProtocol):
@@ -176,7 +176,7 @@ class _Connection(asyncio.BufferedProtocol):
         self._address = peer[0].partition("%")[0] if peer else "0.0.0.0"  # noqa: S104
         self._client = ipaddress.ip_address(self._address).packed
         transport.set_write_buffer_limits(high=_WRITE_HIGH_OCTETS)
-        if not self._server.door.admit(self, self._address):
+        if not self._server.limiter.admit(self, self._address):
             transport.abort()
         elif self._begun is not None:
             self._pending = self._begun.unread
@@ -282,7 +282,7 @@ class _Connection(asyncio.BufferedProtocol):
     def _write(self, replies: list[bytes]) -> None:
         # Only a finished query counts as activity: a peer that sends an octet now and then is as
         # idle as one that sends none.
-        self._server.door.active(self)
+        self._server.limiter.active(self)
         self._transport.write(b"".join(replies))
 
     def pause_writing(self) -> None:
@@ -293,7 +293,7 @@ class _Connection(asyncio.BufferedProtocol):
         self._waits_for_client = False
         if self._transport.is_closing():
             return
-        self._server.door.active(self)
+        self._server.limiter.active(self)
         self._server.transfers.go_on(self._transport)
         self._go_on()
 
@@ -308,7 +308,7 @@ class _Connection(asyncio.BufferedProtocol):
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         self._server.transfers.end(self._transport)
-        self._server.door.left(self, self._address)
+        self._server.limiter.left(self, self._address)
 
     def close(self) -> None:
         """Close when all answers are written."""
@@ -316,5 +316,5 @@ class _Connection(asyncio.BufferedProtocol):
 
     def abort(self) -> None:
         """Close the connection at once."""
-        self._server.door.left(self, self._address)
+        self._server.limiter.left(self, self._address)
         self._transport.abort()

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from rrdns.config.files.reading import Stamp, stamp
 from rrdns.model.settings import Config
-from rrdns.process.threads import start_aside
+from rrdns.process.threads import start_thread
 from rrdns.service.lists import DomainLists
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.state_directory import StateDirectory
@@ -25,7 +25,7 @@ _OCTETS_PER_SECOND = 5_000_000
 _VERIFY_SECONDS = 0.5
 
 
-class AcceptedConfiguration(Part):
+class AcceptedConfiguration(Component):
     """Keeps the files of each configuration that is accepted, in the background."""
 
     def __init__(
@@ -45,7 +45,7 @@ class AcceptedConfiguration(Part):
     async def start(self, stack: AsyncExitStack) -> None:
         """Keep the configuration in force, and each one after it."""
         if (file := self._state_directory.file(AcceptedFile)) is not None:
-            verified = asyncio.wrap_future(start_aside(file.verify))
+            verified = asyncio.wrap_future(start_thread(file.verify))
             await asyncio.wait([verified], timeout=_VERIFY_SECONDS)
             # A reload says which files it read once its configuration is in force.
             take = partial(self._take, file)

@@ -11,11 +11,11 @@ from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import Name
 from rrdns.model.settings import Config, Limits
 from rrdns.model.traffic import TrafficCounts
-from rrdns.process.loop_thread import Lane
+from rrdns.process.loop_thread import EventLoopThread
 from rrdns.server.implementations import choose
 from rrdns.server.loops import Loop
 from rrdns.server.traffic import traffic
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.sockets import Sockets
 from rrdns.table.table import SLOTS, Table
@@ -25,7 +25,7 @@ _log = logging.getLogger("rrdns")
 _CHECK_SECONDS = 2.0  # twice what an idle UDP loop waits
 
 
-class Answers(Part):
+class Answers(Component):
     """The loops and connections that serve the bound sockets, from the tables that are published.
 
     `executor` is native or python. `healthy` is false after two looks in a row at which a loop had
@@ -51,17 +51,17 @@ class Answers(Part):
         self._tcp_connections = config.limits.tcp_connections
         self._allowed: Limits | None = None
         self._loops: list[Loop] = []
-        self._close_desk: Callable[[], None] = lambda: None
+        self._close_miss_scheduler: Callable[[], None] = lambda: None
         self._on_notify: Callable[[Name, bytes, str | None], None] = lambda *_: None
         self._on_update: Callable[[Update, Callable[[int], None]], None] | None = None
         # TCP and misses run here, because clients can keep an event loop busy with them.
-        self._lane = Lane("dns", self._tcp.shed)
+        self._loop_thread = EventLoopThread("dns", self._tcp.shed)
         self._limit_tcp()
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Publish the first table, and start to serve."""
-        await self._lane.start()
-        stack.push_async_callback(self._lane.stop)
+        await self._loop_thread.start()
+        stack.push_async_callback(self._loop_thread.stop)
         self._publisher.begin(self)
         for pair in self.binding.bound:
             for udp in pair.udp:
@@ -72,11 +72,11 @@ class Answers(Part):
                 self._loops.append(loop)
                 loop.start()
         stack.push_async_callback(self._stop)
-        self._close_desk = await self._lane.run(self._serve_on_lane())
+        self._close_miss_scheduler = await self._loop_thread.run(self._serve_on_loop_thread())
         check = asyncio.create_task(self._check_loops(), name="check-loops")
         stack.callback(check.cancel)
 
-    async def _serve_on_lane(self) -> Callable[[], None]:
+    async def _serve_on_loop_thread(self) -> Callable[[], None]:
         bound = self.binding.bound
         await self._tcp.start(
             [(pair.tcp, SLOTS.index(("tcp", str(pair.family)))) for pair in bound]
@@ -84,11 +84,11 @@ class Answers(Part):
         return self._kind.serve_misses([*self._loops, self._tcp])
 
     async def _stop(self) -> None:
-        self._lane.call(self._close_desk)
+        self._loop_thread.call(self._close_miss_scheduler)
         # All at once: each takes up to a second under a flood.
         for loop in self._loops:
             loop.ask_to_stop()
-        await self._lane.run(self._tcp.close())
+        await self._loop_thread.run(self._tcp.close())
         for loop in self._loops:
             loop.stop()
 
@@ -120,7 +120,7 @@ class Answers(Part):
         )
         if allowed != self._allowed:
             self._allowed = allowed
-            self._lane.call(self._tcp.set_limits, allowed)
+            self._loop_thread.call(self._tcp.set_limits, allowed)
 
     def make_ready(self, table: Table) -> None:
         """Do most of the work for publishing a similar table; for any thread."""
@@ -132,7 +132,7 @@ class Answers(Part):
         for loop in self._loops:
             loop.publish(self._table)
         # Last, because this thread may have to wait for the one that it wakes.
-        self._lane.call(self._tcp.publish, self._table)
+        self._loop_thread.call(self._tcp.publish, self._table)
 
     def tell_transfers(self, listener: Callable[[Report, bytes], None]) -> None:
         """Have `listener` called with how each transfer ended, and the client's packed address."""
@@ -155,7 +155,7 @@ class Answers(Part):
 
     def shed(self, count: int) -> None:
         """Close this many connections over TCP, the longest idle ones first."""
-        self._lane.call(self._tcp.shed, count)
+        self._loop_thread.call(self._tcp.shed, count)
 
     def troubles(self) -> Iterable[str]:
         """Describe what keeps the loops from making progress."""

@@ -9,8 +9,8 @@ from rrdns.health.state import TargetState
 from rrdns.model.settings import Config
 from rrdns.model.targets import TargetKey
 from rrdns.prober.checks import Checks
-from rrdns.prober.spawn import Hired
-from rrdns.service.parts import Part
+from rrdns.prober.spawn import CheckerProcess
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.store.verdicts import VerdictFile
@@ -21,11 +21,11 @@ _FIRST_ROUND_SECONDS = 5.0
 _SAVE_SECONDS = 15.0
 
 
-class NodeChecks(Part):
+class NodeChecks(Component):
     """Checks the targets of the configuration in force, and publishes changed verdicts.
 
     `open_file` returns the file to keep verdicts in, None to keep none. The first round ends early
-    when `stopping` is set. `concurrency` bounds the checks under way at once. `hire` returns the
+    when `stopping` is set. `concurrency` bounds the checks under way at once. `spawn` returns the
     process that checks.
     """
 
@@ -34,9 +34,9 @@ class NodeChecks(Part):
         publisher: Publisher,
         open_file: Callable[[], VerdictFile | None],
         stopping: asyncio.Event,
-        hire: Callable[[], Hired],
+        spawn: Callable[[], CheckerProcess],
     ) -> None:
-        self.checks = Checks(hire, on_change=self._on_verdict)
+        self.checks = Checks(spawn, on_change=self._on_verdict)
         self.concurrency = publisher.config.probe_concurrency
         self.checks.on_late = publisher.stand_in
         self._publisher = publisher

@@ -11,14 +11,14 @@ from rrdns.model.conditions import Conditions
 from rrdns.model.settings import Config
 from rrdns.model.targets import ProbeSettings, Reason, Target, TargetKey
 from rrdns.selection.overrides import override_of
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns.health")
 
 
-class TargetConditions(Part):
+class TargetConditions(Component):
     """Keeps the conditions of all targets by this server's own checks, and has them published.
 
     `on_change` is called before changed conditions are published.

@@ -7,7 +7,7 @@ from rrdns.model.settings import Config
 from rrdns.process.descriptors import Capacity, share
 from rrdns.process.spare_descriptors import Spare
 from rrdns.server.implementations import cores
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 
 
@@ -18,7 +18,7 @@ def capacity_for(config: Config) -> Capacity:
     return share(config.limits.tcp_connections, config.probe_concurrency, loops)
 
 
-class Descriptors(Part):
+class Descriptors(Component):
     """Tells `on_capacity` what each configuration may use, and looks after the main event loop.
 
     `shed` closes a number of idle connections where the loop has no descriptor left for operators.

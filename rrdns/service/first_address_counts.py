@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 
 from rrdns.model.traffic import TrafficCounts
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 
 _SECONDS = 60.0
 _SAMPLES = 5
@@ -14,7 +14,7 @@ _SAMPLES = 5
 Leads = Mapping[tuple[str, str], int]
 
 
-class RecentLeads(Part):
+class RecentLeads(Component):
     """Keeps the counts of leads of the last five minutes, one a minute."""
 
     def __init__(self, traffic: Callable[[], TrafficCounts]) -> None:

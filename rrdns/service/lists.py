@@ -30,7 +30,7 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source, SourceState
 from rrdns.process.threads import in_background
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.saved_lists import KeptLists
 from rrdns.store.lists import ListFiles
@@ -58,7 +58,7 @@ class _Fitted(NamedTuple):
     text: bytes | None = None
 
 
-class DomainLists(Part):
+class DomainLists(Component):
     """Owns the lists of all sources; `lists` has them by name, in the order in which they count.
 
     `held_files` are the files whose last good list stays in force, each with the reason. `complete`

@@ -37,7 +37,7 @@ def view_of(service: "Service") -> View:
             **service.reloads.zone_files,
             **service.primaries.states(),
         },
-        signed=service.signed_zones.view()._replace(pending=service.domain_seals.pending),
+        signed=service.signed_zones.view()._replace(pending=service.presigning.pending),
         secondaries=service.secondaries.states(),
         monotonic_now=time.monotonic(),
         unix_now=time.time(),

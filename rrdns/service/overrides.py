@@ -17,11 +17,11 @@ from pathlib import Path
 from rrdns.model.settings import Config
 from rrdns.model.targets import Override
 from rrdns.process.tasks import Tasks
-from rrdns.process.threads import aside
+from rrdns.process.threads import run_in_thread
 from rrdns.selection.overrides import (
     Change,
-    Done,
     OverrideRequest,
+    OverrideResult,
     Place,
     carried_out,
     changes,
@@ -34,7 +34,7 @@ from rrdns.selection.overrides import (
     unexpired,
 )
 from rrdns.selection.select import Overrides
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.guard import guard
 from rrdns.store.overrides import OverrideFile
@@ -51,7 +51,7 @@ Share = Callable[[Sequence[Change]], Coroutine[None, None, str | None]]
 NOT_KEPT = "server.state_directory is not in use"
 
 
-class OperatorOverrides(Part):
+class OperatorOverrides(Component):
     """Owns all overrides of the server.
 
     `current` are those in force, a mapping that nobody changes in place. `open_file` returns the
@@ -107,7 +107,7 @@ class OperatorOverrides(Part):
 
     async def _reread(self, file: OverrideFile, saver: Saver[Overrides]) -> None:
         """Add the overrides of a repaired file to those in force, and save all."""
-        in_file = unexpired(await aside(file.load), time.time())
+        in_file = unexpired(await run_in_thread(file.load), time.time())
         restored = {
             place: override
             for place, override in in_file.items()
@@ -137,7 +137,7 @@ class OperatorOverrides(Part):
 
     # --- changing -----------------------------------------------------------------------------
 
-    async def override(self, request: OverrideRequest) -> Done:
+    async def override(self, request: OverrideRequest) -> OverrideResult:
         """Carry out an operator's request; once this returns, answers follow it.
 
         If they do not within some seconds, a warning says so. Raises NoSuchNodeError.
@@ -155,7 +155,7 @@ class OperatorOverrides(Part):
             late = ("the answers do not follow it yet: rrdns status has the reason",)
         nodes = {change.place[0] for change in changes}
         warnings = (*held, *late, *troubles(before, publisher.table.snapshot, nodes))
-        return Done(changes, not_kept, warnings, not_shared)
+        return OverrideResult(changes, not_kept, warnings, not_shared)
 
     def follow(self, place: Place, override: Override | None, member: str) -> None:
         """Put an override in force that was set at another server."""

@@ -7,7 +7,7 @@ from typing import Protocol
 from rrdns.model.settings import Config
 
 
-class Part(Protocol):
+class Component(Protocol):
     """One part of a running server, which alone changes its state.
 
     A subclass defines only the methods that it needs. All of them are

@@ -4,12 +4,12 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 from rrdns.process.privileges import become
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 
 
-class Privileges(Part):
+class Privileges(Component):
     """Changes to the user in `server.user`, permanently."""
 
     def __init__(self, publisher: Publisher, reloads: Reloads) -> None:

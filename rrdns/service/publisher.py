@@ -235,7 +235,10 @@ class Publisher:
             "the signatures",
             lambda: self._inputs.signed(snapshot),
             lambda: replace(
-                snapshot, signed=known.signed, withheld=known.withheld, seals=known.seals
+                snapshot,
+                signed=known.signed,
+                withheld=known.withheld,
+                presignatures=known.presignatures,
             ),
         )
 

@@ -23,11 +23,11 @@ from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.process.tasks import Tasks
-from rrdns.process.threads import aside, in_background
+from rrdns.process.threads import in_background, run_in_thread
 from rrdns.selection.overrides import released
 from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.lists import DomainLists
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.web.view import Reloaded, ReloadState
 
@@ -49,7 +49,7 @@ class _Everything:
 EVERYTHING = _Everything()
 
 
-class Reloads(Part):
+class Reloads(Component):
     """Loads the configuration anew; `state` is how the last load ended.
 
     `files` has the stamps of the files that the configuration in force was read from, `counts` what
@@ -155,7 +155,9 @@ class Reloads(Part):
         """Answer with other records of profiles before a hundred thousand files are looked at."""
         before, known = self._publisher.config, self._known_with_zones()
         path = before.path
-        if len(known.files) < MANY_FILES or self.files.get(path) == await aside(stamp, path):
+        if len(known.files) < MANY_FILES or self.files.get(path) == await run_in_thread(
+            stamp, path
+        ):
             return
         with suppress(RrdnsError):
             # Whatever is wrong, the whole reload tells it.

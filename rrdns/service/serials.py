@@ -23,7 +23,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import own_zones
 from rrdns.process.threads import in_background
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.serial_saver import SerialSaves, Served
 from rrdns.store.saver import Saver
@@ -53,7 +53,7 @@ def resumed(config: Config) -> tuple[Config, Serials]:
     return config, replace(known, gone=change.gone)
 
 
-class ZoneSerials(Part):
+class ZoneSerials(Component):
     """Owns the serials, and the file in which a restart finds them.
 
     The publisher asks it for each new configuration (`settled`, in a thread), and on the event loop

@@ -22,7 +22,7 @@ from rrdns.features.audit.store import AuditFile
 from rrdns.features.cluster.service import ClusterMember
 from rrdns.features.cluster.store import SharedOverridesFile
 from rrdns.features.dane.service import TlsaAges
-from rrdns.features.dnssec.presigning_service import DomainSeals
+from rrdns.features.dnssec.presigning_service import PresigningService
 from rrdns.features.dnssec.rollover_service import Rollovers
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.peers.model import OtherServer
@@ -34,13 +34,13 @@ from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.service import ZoneCache
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
-from rrdns.prober.spawn import Hired, hire_checker
+from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.process.descriptors import Capacity
 from rrdns.process.memory import give_back_large_blocks
 from rrdns.process.shutdown import ending_in_time
 from rrdns.process.signals import acting_on_signals
 from rrdns.process.systemd import SystemdNotifier
-from rrdns.selection.overrides import Done, OverrideRequest
+from rrdns.selection.overrides import OverrideRequest, OverrideResult
 from rrdns.service import serials
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.answers import Answers
@@ -53,7 +53,7 @@ from rrdns.service.first_address_counts import RecentLeads
 from rrdns.service.lists import DomainLists
 from rrdns.service.moment import view_of
 from rrdns.service.overrides import OperatorOverrides
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.privileges import Privileges
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
@@ -77,13 +77,13 @@ _STOP_SECONDS = 3.5
 async def serve(
     loaded: Loaded,
     *,
-    hire: Callable[[], Hired] = hire_checker,
+    spawn: Callable[[], CheckerProcess] = spawn_checker,
     notify: bool = True,
     announce: Callable[[str], None] | None = None,
 ) -> None:
     """Run the server until SIGTERM or SIGINT; SIGHUP reloads.
 
-    `announce` is called with the line that tells the addresses once answers are served. `hire`
+    `announce` is called with the line that tells the addresses once answers are served. `spawn`
     returns the process that checks the nodes. Raises StartError where the server cannot start.
     """
     sys.setswitchinterval(_SWITCH_SECONDS)
@@ -91,7 +91,7 @@ async def serve(
     with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPoolExecutor() as threads:
         # Threads that hang on a disk or a resolver would be waited for after this function.
         asyncio.get_running_loop().set_default_executor(threads)
-        service = Service(loaded, SystemdNotifier() if notify else None, hire, end_soon)
+        service = Service(loaded, SystemdNotifier() if notify else None, spawn, end_soon)
         # Keep no reference here, so that a reload can free the old configuration.
         del loaded
         async with contextlib.AsyncExitStack() as stack:
@@ -113,7 +113,7 @@ class Service:
         self,
         loaded: Loaded,
         notifier: SystemdNotifier | None,
-        hire: Callable[[], Hired] = hire_checker,
+        spawn: Callable[[], CheckerProcess] = spawn_checker,
         on_stop: Callable[[], None] = lambda: None,
     ) -> None:
         self._on_stop = on_stop
@@ -151,7 +151,7 @@ class Service:
             publisher, lambda: state_directory.file(OverrideFile)
         )
         self.checking = NodeChecks(
-            publisher, lambda: state_directory.file(VerdictFile), self.stopping, hire
+            publisher, lambda: state_directory.file(VerdictFile), self.stopping, spawn
         )
         self.conditions = TargetConditions(publisher)
         self.checking.checks.observe = self.conditions.observe
@@ -162,9 +162,9 @@ class Service:
         self.answers.tell_updates(self.acme_texts.take)
         self.answers.tell_notifies(self.primaries.notice)
         self.signing = Signing(
-            publisher, state_directory, lambda signed: self.domain_seals.usable(signed)
+            publisher, state_directory, lambda signed: self.presigning.usable(signed)
         )
-        self.domain_seals = DomainSeals(publisher, self.signing, state_directory)
+        self.presigning = PresigningService(publisher, self.signing, state_directory)
         self.signed_zones = Rollovers(publisher, self.signing)
         self.tlsa_ages = TlsaAges(publisher, state_directory)
         self.pages = Pages(publisher, self)
@@ -188,7 +188,7 @@ class Service:
             self.cluster_member.tell,
         )
         # They start in this order, adopt a configuration in this order, and end in the reverse one.
-        self._parts: tuple[Part, ...] = (
+        self._parts: tuple[Component, ...] = (
             Descriptors(publisher, self._share, self.answers.shed),
             self.answers.binding,
             self.pages,
@@ -199,7 +199,7 @@ class Service:
             zone_serials,
             self.operator_overrides,
             self.signing,
-            self.domain_seals,
+            self.presigning,
             self.signed_zones,
             self.tlsa_ages,
             ControlSocket(publisher, self),
@@ -282,7 +282,7 @@ class Service:
             await self.domain_lists.accept_all()
         return done
 
-    async def override(self, request: OverrideRequest) -> Done:
+    async def override(self, request: OverrideRequest) -> OverrideResult:
         """Carry out an operator's request; once this returns, answers follow it.
 
         Raises NoSuchNodeError.

@@ -4,11 +4,11 @@ from contextlib import AsyncExitStack
 
 from rrdns.server.activation import open_sockets
 from rrdns.server.sockets import Bound
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 
 
-class Sockets(Part):
+class Sockets(Component):
     """Holds the sockets of every endpoint in `bound`, with `udp_sockets` for UDP on each."""
 
     def __init__(self, publisher: Publisher, udp_sockets: int) -> None:

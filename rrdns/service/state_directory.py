@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from rrdns.model.state_files import StateFileProblem
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.guard import problems_in, release
 from rrdns.store.state_directory import held, open_directory
@@ -17,7 +17,7 @@ _log = logging.getLogger("rrdns.store")
 File = TypeVar("File")
 
 
-class StateDirectory(Part):
+class StateDirectory(Component):
     """Owns the state directory; `directory` is None before the start, and if nothing is kept."""
 
     def __init__(self, publisher: Publisher) -> None:

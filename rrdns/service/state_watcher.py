@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
-from rrdns.process.threads import aside
-from rrdns.service.parts import Part
+from rrdns.process.threads import run_in_thread
+from rrdns.service.parts import Component
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import Guard, guards_in
 
@@ -18,7 +18,7 @@ _INTERVAL_SECONDS = 2.0
 _PATIENCE_SECONDS = 1.0
 
 
-class StateWatcher(Part):
+class StateWatcher(Component):
     """Starts after all parts that own state files, so it ends before their last writes."""
 
     def __init__(self, state_directory: StateDirectory) -> None:
@@ -45,7 +45,7 @@ class StateWatcher(Part):
 
     async def _inspect(self, directory: Path) -> None:
         guards = guards_in(directory)
-        await aside(self._inspect_files, guards)
+        await run_in_thread(self._inspect_files, guards)
         for each in guards:
             try:
                 await each.follow_up()

@@ -19,9 +19,9 @@ from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 from rrdns.prober.hostname import HostName
 from rrdns.process.descriptors import Reserve
-from rrdns.process.loop_thread import Lane
-from rrdns.process.threads import aside
-from rrdns.service.parts import Part
+from rrdns.process.loop_thread import EventLoopThread
+from rrdns.process.threads import run_in_thread
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
@@ -138,15 +138,15 @@ def _load() -> None:
         importlib.import_module(f"rrdns.{module}")
 
 
-class Pages(Part):
+class Pages(Component):
     """Serves the read-only pages on `server.http`."""
 
     def __init__(self, publisher: Publisher, backend: "Backend") -> None:
         self._publisher = publisher
         self._backend = backend
         # The main event loop may hang, and must not be needed to say so.
-        self._lane = Lane("http", lambda _: None)
-        self._listening = Listener("http", self._bind, self._serve, self._lane.run)
+        self._loop_thread = EventLoopThread("http", lambda _: None)
+        self._listening = Listener("http", self._bind, self._serve, self._loop_thread.run)
         self._host_name: HostName | None = None
         self._named: Config | None = None
         self._known: frozenset[str] = frozenset()
@@ -156,8 +156,8 @@ class Pages(Part):
         if self._publisher.config.server.http is not None:
             self._host_name = HostName()
             self._main = asyncio.get_running_loop()
-            await self._lane.start()
-            stack.push_async_callback(self._lane.stop)
+            await self._loop_thread.start()
+            stack.push_async_callback(self._loop_thread.stop)
             self._listening.start(stack)
 
     @property
@@ -174,7 +174,7 @@ class Pages(Part):
         return bind_tcp(endpoint)
 
     async def _serve(self, sock: socket.socket) -> "Connections":
-        await aside(_load)
+        await run_in_thread(_load)
         from rrdns.service.web_backend import PageBackend
         from rrdns.web.app import make_app
         from rrdns.web.connections import Bounds, serve
@@ -206,7 +206,7 @@ def _names_of(config: Config) -> Iterator[str]:
             yield from map(to_text, apex[NS].rdatas)
 
 
-class ControlSocket(Part):
+class ControlSocket(Component):
     """Serves all verbs on the Unix socket `server.control`."""
 
     def __init__(self, publisher: Publisher, backend: "Control") -> None:
@@ -222,7 +222,7 @@ class ControlSocket(Part):
         return bind_unix(Path(server.control), server.control_group)
 
     async def _serve(self, sock: socket.socket) -> "Connections":
-        await aside(_load)
+        await run_in_thread(_load)
         from rrdns.web.app import make_app
         from rrdns.web.connections import serve
         from rrdns.web.control_api import add_verbs

@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from rrdns.process.threads import aside, in_background
+from rrdns.process.threads import in_background, run_in_thread
 from rrdns.store.guard import guard
 
 _log = logging.getLogger("rrdns.store")
@@ -55,7 +55,7 @@ class Saver(Generic[T]):
         self._regular_seconds = regular_seconds
         self._log = log
         self._retry_seconds = _RETRY_SECONDS
-        self._in_thread = aside
+        self._in_thread = run_in_thread
         self._changed = asyncio.Event()
         self._is_open = False
         self._waiting: list[asyncio.Future[str | None]] = []

@@ -11,7 +11,7 @@ from operator import attrgetter, is_
 
 from rrdns.dns.places import find_place
 from rrdns.dns.query import HEADER_OCTETS
-from rrdns.features.dnssec.table_domains import sealed_node
+from rrdns.features.dnssec.table_domains import presigned_node
 from rrdns.features.dnssec.table_proofs import alone_signed, signed_entry, signed_node
 from rrdns.model.domains import have_same_blocks, newer_domains
 from rrdns.model.names import Name, suffix_offsets
@@ -92,7 +92,7 @@ def _profile(snapshot: Snapshot, profile: Profile) -> Node:
     if profile.name in snapshot.withheld:
         return UNKNOWN
     node, signed = profile_node(profile), snapshot.signed.get(profile.name)
-    return node if signed is None else replace(node, signed=sealed_node(profile, signed, node))
+    return node if signed is None else replace(node, signed=presigned_node(profile, signed, node))
 
 
 # --- hosts ------------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ from bisect import bisect_right
 from collections.abc import Mapping, Set
 from dataclasses import field
 
-from rrdns.features.dnssec.presigned_answers import Sealed
+from rrdns.features.dnssec.presigned_answers import PresignedAnswer
 from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, sort_key
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, TYPE_MNEMONICS, type_label
@@ -71,7 +71,7 @@ class Entry:
     `tally` is where the counters of its own QTYPE begin; see `tally_of` for answers to several.
     `heads` are the reply's octets 2 to 11, `bodies` the octets after the question, a variant
     each. `rotor` numbers the counter that steps through them, -1 where nothing rotates. With a
-    `template` or with `sealed`, that has the octets, and `bodies` is empty. `answer_counts` has the
+    `template` or with `presigned`, that has the octets, and `bodies` is empty. `answer_counts` has the
     ANCOUNT of each body if they differ in it; it replaces the one in `heads`.
     """
 
@@ -80,7 +80,7 @@ class Entry:
     bodies: tuple[bytes, ...] = ()
     rotor: int = -1
     template: Template | None = None
-    sealed: Sealed | None = None
+    presigned: PresignedAnswer | None = None
     answer_counts: tuple[int, ...] = ()
 
     def head_of(self, head: int, variant: int) -> bytes:

@@ -10,7 +10,7 @@ from rrdns.features.peers import web as others
 from rrdns.features.peers.model import OtherServer
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Endpoint
-from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
+from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web import targets
 from rrdns.web.app import Backend
 from rrdns.web.domains import read_object
@@ -40,7 +40,7 @@ class Control(Backend, Protocol):
         """Answer ACME challenges for a host; return who lacks the texts. Raises RrdnsError."""
         ...
 
-    async def override(self, request: OverrideRequest) -> Done:
+    async def override(self, request: OverrideRequest) -> OverrideResult:
         """Carry out an operator's request; raises NoSuchNodeError if it matches nothing."""
         ...
 

@@ -7,7 +7,7 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, Reader, duration
 from rrdns.features.peers import web as others
 from rrdns.model.targets import Verdict
-from rrdns.selection.overrides import Change, Done, OverrideRequest
+from rrdns.selection.overrides import Change, OverrideRequest, OverrideResult
 from rrdns.web.status import override_entry
 
 MAX_REASON_CHARACTERS = 200
@@ -62,7 +62,7 @@ def _reason(value: Any) -> str:
     return value
 
 
-def done_entry(done: Done) -> dict[str, Any]:
+def done_entry(done: OverrideResult) -> dict[str, Any]:
     """Return the result of a request as an object for JSON."""
     warnings = list(done.warnings)
     if done.not_kept is not None:

@@ -16,8 +16,8 @@ from support.waiting import wait_until
 
 from rrdns.features.audit.report import Report
 from rrdns.features.audit.store import AuditFile
-from rrdns.features.dnssec.presignature_store import SealFile
-from rrdns.features.dnssec.presignatures import NO_SEALS
+from rrdns.features.dnssec.presignature_store import PresignatureFile
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES
 from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.secondaries.store import JournalFile
 from rrdns.features.whole_zones.store import ZoneCacheFile
@@ -134,7 +134,7 @@ def with_every_file(filled):
     AuditFile(state).save(Report(0.0, 0.0, 0, 0, {}, []))
     JournalFile(state).save({})
     PrimariesFile(state).save({}, {}, ())
-    SealFile(state).save(NO_SEALS)
+    PresignatureFile(state).save(NO_PRESIGNATURES)
     ZoneCacheFile(state).save("", [], None)
     write_json(state / "alerts.json", {"alerts": [], "waiting": {}})
     write_json(state / "orders.json", {"known": {}, "synced": {}})

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from golden.case import DIRECTORY
-from support.worlds.signing import sealed, signed
+from support.worlds.signing import presigned, signed
 
 from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
@@ -17,4 +17,4 @@ def golden_snapshots(path: Path = DIRECTORY / "golden.yaml") -> list[Snapshot]:
     config = load(path).config
     downs = [[], *(targets_of(config)[first::3] for first in range(3))]
     found = [make_snapshot(config, {target.key: Health.DOWN for target in down}) for down in downs]
-    return [*found, sealed(signed(found[0])), *map(signed, found[1:])]
+    return [*found, presigned(signed(found[0])), *map(signed, found[1:])]

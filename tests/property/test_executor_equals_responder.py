@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from support.stages.executors import BUILT, Executor
 from support.wire.queries import RD, message, opt, question
-from support.worlds.signing import sealed, signed
+from support.worlds.signing import presigned, signed
 from support.worlds.strategies import (
     CLIENTS,
     NOW,
@@ -124,7 +124,7 @@ def test_executors_say_what_the_responder_says(data: st.DataObject) -> None:
 @given(st.data())
 def test_executors_prove_what_the_responder_proves(data: st.DataObject) -> None:
     config = data.draw(configs())
-    snapshot = sealed(signed(make_snapshot(config, data.draw(healths(config)))))
+    snapshot = presigned(signed(make_snapshot(config, data.draw(healths(config)))))
     executors = [make(compile_table(snapshot, 1)) for make in BUILT]
     rotation = Turns()
     types = st.sampled_from((MX, SOA, TXT, A, AAAA, DNSKEY, NS, DS, CNAME))

@@ -121,7 +121,7 @@ cdef void read_one(file_t *file, room_t *room) noexcept nogil:
     cdef Py_ssize_t size = file.at.st_size
     # An octet more shows whether the file grows at this moment.
     if (
-        has_room(room, size + 1)
+        has_space(room, size + 1)
         and read(file.descriptor, room.octets + room.size, size + 1) == size
         and (size == 0 or not is_mark(room.octets[room.size]))
     ):
@@ -137,7 +137,7 @@ cdef inline bint is_mark(uint8_t octet) noexcept nogil:
     return octet == 0xEF or octet == 0xFE or octet == 0xFF
 
 
-cdef bint has_room(room_t *room, Py_ssize_t size) noexcept nogil:
+cdef bint has_space(room_t *room, Py_ssize_t size) noexcept nogil:
     cdef Py_ssize_t wanted = room.size + size
     cdef uint8_t *octets
     if wanted > room.room:

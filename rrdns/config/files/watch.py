@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple, ParamSpec, TypeVar
 
 from rrdns.config.files.reading import Stamp, stamp
-from rrdns.process.threads import aside
+from rrdns.process.threads import run_in_thread
 
 _log = logging.getLogger("rrdns")
 
@@ -192,7 +192,7 @@ class Watcher:
     @staticmethod
     async def _ask(question: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Ask the file system in a thread. If it hangs, only the watch waits, with a log line."""
-        answer = asyncio.ensure_future(aside(question, *args, **kwargs))
+        answer = asyncio.ensure_future(run_in_thread(question, *args, **kwargs))
         done, _ = await asyncio.wait({answer}, timeout=_HANGS_SECONDS)
         if not done:
             _log.warning(

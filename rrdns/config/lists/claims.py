@@ -64,7 +64,7 @@ def followed(domains: DomainMap, old: Lists, new: Lists) -> DomainMap:
         before, now = old.get(source, NO_DOMAINS), new.get(source, NO_DOMAINS)
         for name, _, _ in differences(before, now):
             names.add(name)
-            if not domains.has_room(len(names)):
+            if not domains.has_space(len(names)):
                 return merged(new)
     return updated(new, domains, names)
 

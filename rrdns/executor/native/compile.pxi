@@ -7,8 +7,8 @@
 cdef void fill_entry(entry_t *to, Arena arena, object entry, int rrtype) except *:
     cdef object template = entry.template
     cdef object bodies = entry.bodies if template is None else (template.body,)
-    if entry.sealed is not None:
-        to.sealed = new_sealed(arena, entry.sealed)
+    if entry.presigned is not None:
+        to.presigned = new_presigned(arena, entry.presigned)
         bodies = (b"",)
     cdef body_t *made = <body_t *> arena.take(len(bodies) * sizeof(body_t))
     cdef Py_ssize_t index
@@ -29,28 +29,28 @@ cdef void fill_entry(entry_t *to, Arena arena, object entry, int rrtype) except 
         fill_moves(to, arena, template)
 
 
-cdef const sealed_t *new_sealed(Arena arena, object sealed) except NULL:
-    cdef sealed_t *made = <sealed_t *> arena.take(sizeof(sealed_t))
-    cdef step_t *steps = <step_t *> arena.take(len(sealed.steps) * sizeof(step_t))
+cdef const presigned_t *new_presigned(Arena arena, object presigned) except NULL:
+    cdef presigned_t *made = <presigned_t *> arena.take(sizeof(presigned_t))
+    cdef step_t *steps = <step_t *> arena.take(len(presigned.steps) * sizeof(step_t))
     cdef Py_ssize_t index
     cdef uint32_t end
-    if len(sealed.layout) != LAYOUT:
+    if len(presigned.layout) != LAYOUT:
         raise ValueError(f"a layout has {LAYOUT} octets")
-    memcpy(made.layout, <const uint8_t *> <bytes> sealed.layout, LAYOUT)
-    made.seal_octets = LAYOUT
-    made.size = sealed.octets
-    made.apexes = sealed.apexes
-    for index, step in enumerate(sealed.steps):
+    memcpy(made.layout, <const uint8_t *> <bytes> presigned.layout, LAYOUT)
+    made.presignature_octets = LAYOUT
+    made.size = presigned.octets
+    made.apexes = presigned.apexes
+    for index, step in enumerate(presigned.steps):
         steps[index].octets = copied(arena, step.octets)
         steps[index].size = len(step.octets)
         steps[index].kind = step.kind
         steps[index].value = step.value
         steps[index].apexes = step.apexes
-        if step.kind == STEP_SEAL:
+        if step.kind == STEP_PRESIGNATURE:
             end = (steps[index].value & 0xFFFF) + (steps[index].value >> 16)
-            made.seal_octets = max(made.seal_octets, end)
+            made.presignature_octets = max(made.presignature_octets, end)
     made.steps = steps
-    made.step_count = len(sealed.steps)
+    made.step_count = len(presigned.steps)
     return made
 
 

@@ -95,7 +95,7 @@ cdef inline bint is_common(const asked_t *asked) noexcept nogil:
 
 cdef inline bint is_shared(const entry_t *entry) noexcept nogil:
     """Tell whether an answer is one that several names share."""
-    return entry.is_template or entry.sealed != NULL
+    return entry.is_template or entry.presigned != NULL
 
 
 cdef inline bint is_of_signing(uint32_t rrtype) noexcept nogil:

@@ -52,13 +52,13 @@ cdef inline int32_t write_reply(
     cdef uint32_t opt_size = size_of_opt(table, asked, slot, tells_why) if asked.has_opt else 0
     cdef uint32_t rest = asked.end + opt_size
     cdef uint32_t body_size = body.size
-    cdef const uint8_t *seal = NULL
+    cdef const uint8_t *presignature = NULL
     cdef bint is_truncated
-    if rare(entry.sealed != NULL):
-        seal = find_seal(&table.seals, entry.sealed, asked, found.apex_at)
-        if seal == NULL:
+    if rare(entry.presigned != NULL):
+        presignature = find_presignature(&table.presignatures, entry.presigned, asked, found.apex_at)
+        if presignature == NULL:
             return MISS
-        body_size = entry.sealed.size + entry.sealed.apexes * (asked.name_octets - found.apex_at)
+        body_size = entry.presigned.size + entry.presigned.apexes * (asked.name_octets - found.apex_at)
     if entry.rotor >= 0:
         body = &entry.bodies[state.edition.rotors[entry.rotor].position]
         body_size = body.size
@@ -78,8 +78,8 @@ cdef inline int32_t write_reply(
         memset(buffer + 6, 0, 6)
         buffer[11] = asked.has_opt
     else:
-        if rare(seal != NULL):
-            write_sealed(buffer + rest, entry.sealed, seal, asked, found.apex_at)
+        if rare(presignature != NULL):
+            write_presigned(buffer + rest, entry.presigned, presignature, asked, found.apex_at)
         else:
             memcpy(buffer + rest, body.octets, body_size)
             if entry.is_template:

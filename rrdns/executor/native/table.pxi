@@ -54,15 +54,15 @@ cdef class _Block:
         PyBuffer_Release(&self._ends)
 
 
-cdef class _Seals:
+cdef class _Presignatures:
     """The seals of domains; blocks that are the same objects in `previous` are shared with it."""
 
     cdef object source
     cdef list blocks
-    cdef seals_t raw
+    cdef presignatures_t raw
     cdef Arena arena
 
-    def __cinit__(self, object source, _Seals previous):
+    def __cinit__(self, object source, _Presignatures previous):
         cdef Py_ssize_t number, count = len(source.blocks)
         cdef bint is_like = previous is not None and len(previous.blocks) == count
         cdef _Block made
@@ -194,10 +194,10 @@ cdef class NativeTable:
         self.refused = previous.refused if is_same else _Node(Node({}, table.refused))
         self.raw.refused = (<_Node> self.refused).raw.nodata
         self._fill_domains(previous)
-        self.seals = None if previous is None else previous.seals
-        if self.seals is None or (<_Seals> self.seals).source is not table.snapshot.seals:
-            self.seals = _Seals(table.snapshot.seals, self.seals)
-        self.raw.seals = (<_Seals> self.seals).raw
+        self.presignatures = None if previous is None else previous.presignatures
+        if self.presignatures is None or (<_Presignatures> self.presignatures).source is not table.snapshot.presignatures:
+            self.presignatures = _Presignatures(table.snapshot.presignatures, self.presignatures)
+        self.raw.presignatures = (<_Presignatures> self.presignatures).raw
         if names is None or names.shards is not table.names:
             apexes = {id((<_Node> made).source): made for made in self.profiles.values()}
             names = _Names(table.names, names, table.rotors, apexes)

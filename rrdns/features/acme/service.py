@@ -20,7 +20,7 @@ from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, REFUSED, SERVFAIL
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.zone_map import own_zones
 from rrdns.process.tasks import Tasks
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
@@ -31,7 +31,7 @@ _MOST_TEXTS = 100
 _TELL_SECONDS = 5.0
 
 
-class AcmeTexts(Part):
+class AcmeTexts(Component):
     """Owns the texts that ACME clients set at `_acme-challenge` of hosts, each with its end."""
 
     def __init__(self, publisher: Publisher, secondaries: Secondaries) -> None:

@@ -19,7 +19,7 @@ from rrdns.features.alerts.model import AlertSettings
 from rrdns.prober.hostname import full_host_name
 from rrdns.process.authorities import unread_authorities
 from rrdns.process.programs import how_ended, why_not_started
-from rrdns.process.threads import aside
+from rrdns.process.threads import run_in_thread
 
 if TYPE_CHECKING:
     from smtplib import SMTP
@@ -124,7 +124,7 @@ class Mail:
         smtp_error = ""
         if program is None or (_gains_privileges(program) and not _may_gain_privileges()):
             try:
-                await aside(_send_by_smtp, message, recipients)
+                await run_in_thread(_send_by_smtp, message, recipients)
                 return
             except _NoServerError as error:
                 # Some programs work all the same, such as msmtp.
@@ -374,7 +374,7 @@ async def _run(words: Sequence[str], given: bytes) -> None:
             _Program, *words, stdin=PIPE, stdout=DEVNULL, stderr=PIPE, start_new_session=True
         )
     except (OSError, ValueError) as error:
-        why = await aside(why_not_started, words, error)
+        why = await run_in_thread(why_not_started, words, error)
         raise HookError(f"cannot run {words[0]}: {why}") from None
     try:
         pipe = transport.get_pipe_transport(0)

@@ -18,7 +18,7 @@ from rrdns.features.alerts.model import AlertSettings, Key
 from rrdns.features.alerts.sharing import Sharing, told_here
 from rrdns.features.alerts.store import AlertFile, KeptAlerts
 from rrdns.model.settings import Config
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.web.view import Told, View
@@ -37,7 +37,7 @@ _RETURN_SECONDS = 20.0
 Message = dict[str, Any]
 
 
-class Alerts(Part):
+class Alerts(Component):
     """Looks at the conditions of all alerts, and tells of those that begin and end.
 
     `view` returns the present moment. `open_file` returns the file to keep what was told in, None

@@ -21,7 +21,7 @@ from rrdns.features.audit.store import AuditFile
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 from rrdns.model.settings import AuditSettings, Config, Endpoint
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.web.view import Audit
@@ -42,7 +42,7 @@ _DOMAINS_AT_ONCE = 1000
 _LINE_OCTETS = 1 << 20
 
 
-class Audits(Part):
+class Audits(Component):
     """Audits all filtered domains again and again, where `audit.resolver` is set."""
 
     def __init__(self, publisher: Publisher, file: Callable[[], AuditFile | None]) -> None:

@@ -24,7 +24,7 @@ from rrdns.selection.overrides import Change, Place
 from rrdns.service.checks import NodeChecks
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.overrides import OperatorOverrides
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.web.view import Cluster, utc
@@ -43,7 +43,7 @@ _RESTART_SECONDS = 60.0
 _MISSED_SECONDS = 86400.0
 
 
-class ClusterMember(Part):
+class ClusterMember(Component):
     """Belongs to the cluster that the configuration names, if it names one."""
 
     def __init__(

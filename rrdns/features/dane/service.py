@@ -7,13 +7,13 @@ from contextlib import AsyncExitStack
 from rrdns.features.dane.store import Times, TlsaFile
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import Saver
 
 
-class TlsaAges(Part):
+class TlsaAges(Component):
     """Remembers when each TLSA record came, also over a restart.
 
     `since` has the records by host and RDATA, in unix seconds. Those of a first start have the time

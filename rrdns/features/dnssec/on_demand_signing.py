@@ -9,13 +9,13 @@ from dataclasses import replace
 from rrdns.dns.query import Query
 from rrdns.executor.envelope import Plan
 from rrdns.executor.python import PythonExecutor
-from rrdns.features.dnssec.presignatures import Seals
+from rrdns.features.dnssec.presignatures import Presignatures
 from rrdns.features.dnssec.presigner import Task
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.table.table import Entry, Table
 
 
-class Unsealed:
+class OnDemandSigner:
     """Answers the queries for such domains of one table; to be used by one thread."""
 
     def __init__(self, table: Table) -> None:
@@ -37,9 +37,9 @@ class Unsealed:
         if self._executor is None:
             snapshot = self._table.snapshot
             self._task = Task(snapshot)
-            seals = _SealsOnDemand(snapshot.seals, self._task)
+            presignatures = _PresignaturesOnDemand(snapshot.presignatures, self._task)
             self._executor = _Forgetful(
-                replace(self._table, snapshot=replace(snapshot, seals=seals))
+                replace(self._table, snapshot=replace(snapshot, presignatures=presignatures))
             )
         self._executor.set_time(unix_now)
         return self._executor.execute(packet, slot, client)
@@ -57,18 +57,18 @@ class Unsealed:
         return False
 
 
-class _SealsOnDemand(Seals):
+class _PresignaturesOnDemand(Presignatures):
     """Seals of a snapshot's domains; missing and outdated ones are made when they are asked for."""
 
     __slots__ = ("_task",)
 
-    def __init__(self, seals: Seals, task: Task) -> None:
-        super().__init__(seals.blocks, len(seals))
+    def __init__(self, presignatures: Presignatures, task: Task) -> None:
+        super().__init__(presignatures.blocks, len(presignatures))
         self._task = task
 
     def get(self, name: Name) -> bytes | None:
         """Return the seal of a domain, None if it has none."""
-        return self._task.seal_asked(name, super().get(name))
+        return self._task.presign_queried(name, super().get(name))
 
 
 class _Forgetful(PythonExecutor):

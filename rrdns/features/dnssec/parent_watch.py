@@ -28,7 +28,7 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.zones import Holder
 from rrdns.model.names import Name, suffix_offsets
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
@@ -40,7 +40,7 @@ _COUNT_SECONDS = 3600.0
 _QUESTIONS_PER_SECOND = 2.0
 
 
-class Parents(Part):
+class Parents(Component):
     """Owns what was last seen at the parents.
 
     `parents` has it by zone, and `unknown` why it is not known of others. `follow` gets each zone,

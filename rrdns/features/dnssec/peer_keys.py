@@ -12,7 +12,7 @@ from rrdns.features.dnssec.peer_key_lookup import ask_keys, company
 from rrdns.features.dnssec.rollover import NEW_SECONDS
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.zones import Holder
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
@@ -27,7 +27,7 @@ _LOOK_SECONDS = 15.0
 _ROUNDS = 40
 
 
-class OtherKeys(Part):
+class OtherKeys(Component):
     """Owns what is known of the others' keys; `told` has a sentence for each zone that differs.
 
     `postpone` is called again and again while that is so.

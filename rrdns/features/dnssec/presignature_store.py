@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from hashlib import blake2b
 from pathlib import Path
 
-from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, NO_SEALS, Seals
+from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, NO_PRESIGNATURES, Presignatures
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 
@@ -14,22 +14,22 @@ _DIGEST_OCTETS = 16
 _LENGTH_OCTETS = 2
 
 
-class SealFile:
-    """The file `seals` of a state directory: the records of `model.seals`, and a digest."""
+class PresignatureFile:
+    """The file `presignatures` of a state directory: the records of `model.seals`, and a digest."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / FILE_NAME
 
-    def load(self, unix_time: int) -> Seals:
+    def load(self, unix_time: int) -> Presignatures:
         """Return the seals whose signatures are valid at this time and later.
 
         If the file is unreadable, there are none, and all domains are signed again.
         """
         body = guard(self.path).load(self._read, log_event="event=seals_unreadable")
         if body is None:
-            return NO_SEALS
+            return NO_PRESIGNATURES
         records = [record for record in _records(body) if _end(record) > unix_time]
-        return Seals.of(records, len(records))
+        return Presignatures.of(records, len(records))
 
     def _read(self) -> bytes:
         content = self.path.read_bytes()
@@ -38,11 +38,11 @@ class SealFile:
             raise ValueError("it is damaged")
         return body
 
-    def save(self, seals: Seals) -> None:
+    def save(self, presignatures: Presignatures) -> None:
         """Replace the file. Raises OSError."""
         # There is one copy in memory, and no other beside it.
         content = bytearray(_FORMAT)
-        for record in seals:
+        for record in presignatures:
             content += len(record).to_bytes(_LENGTH_OCTETS, "big")
             content += record
         content += _digest(content)

@@ -54,7 +54,7 @@ class Block:
             yield self.records[self.ends[index] : self.ends[index + 1]]
 
 
-class Seals:
+class Presignatures:
     """The seals of domains by their names. Nothing changes an object once it is there.
 
     `blocks[hash(name) & mask]` is the block that may have a name; their number is a power of two.
@@ -69,7 +69,7 @@ class Seals:
         self._count = count
 
     @classmethod
-    def of(cls, records: Iterable[bytes], count: int) -> "Seals":
+    def of(cls, records: Iterable[bytes], count: int) -> "Presignatures":
         """Return the seals of about `count` records, each a name and its seal."""
         number = 1 << (count // _FEW).bit_length()
         found: list[dict[int, bytes]] = [{} for _ in range(number)]
@@ -98,7 +98,7 @@ class Seals:
             return None
         return block.records[start + len(name) : block.ends[index + 1]]
 
-    def changed(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> "Seals":
+    def changed(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> "Presignatures":
         """Return these with the seals of `put`, and without the names of `drop`.
 
         It shares all blocks but those of the names.
@@ -114,8 +114,8 @@ class Seals:
             count -= len(blocks[number].hashes)
             blocks[number] = Block.of({key: each for key, each in records.items() if each})
             count += len(blocks[number].hashes)
-        found = Seals(tuple(blocks), count)
-        return found if count <= _MANY * len(blocks) else Seals.of(found, count)
+        found = Presignatures(tuple(blocks), count)
+        return found if count <= _MANY * len(blocks) else Presignatures.of(found, count)
 
 
-NO_SEALS: Final = Seals((Block.of({}),), 0)
+NO_PRESIGNATURES: Final = Presignatures((Block.of({}),), 0)

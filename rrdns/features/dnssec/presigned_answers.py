@@ -26,7 +26,7 @@ class Kind(IntEnum):
 
     END = 0  # nothing
     APEX = 1  # the apex
-    SEAL = 2  # a number of octets of the seal (`value` >> 16), from an offset on (the rest)
+    PRESIGNATURE = 2  # a number of octets of the seal (`value` >> 16), from an offset on (the rest)
     LENGTH = 3  # two octets: `value` and the length of the apex
     LABELS = 4  # one octet: `value` and the number of the apex's labels
     OWN = 5  # a pointer to an octet of the body: `value` without the apexes before that
@@ -44,7 +44,7 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class Sealed:
+class PresignedAnswer:
     """The records of an answer of a signed domain. `layout` is that of the seals that fit.
 
     `octets` is the length of the body, with apexes of no length; it has `apexes` of them.
@@ -55,9 +55,9 @@ class Sealed:
     octets: int
     apexes: int
 
-    def at(self, name_octets: int, apex: Name, seal: bytes) -> bytes | None:
+    def at(self, name_octets: int, apex: Name, presignature: bytes) -> bytes | None:
         """Return the body for a QNAME of this length below or at an apex; None for another seal."""
-        if not seal.startswith(self.layout):
+        if not presignature.startswith(self.layout):
             return None
         body_start, apex_at = HEADER_OCTETS + name_octets + 4, HEADER_OCTETS + name_octets
         apex_at -= len(apex)
@@ -65,9 +65,9 @@ class Sealed:
         for step in self.steps:
             body += step.octets
             kind, value = step.kind, step.value
-            if kind is Kind.SEAL:
+            if kind is Kind.PRESIGNATURE:
                 start = value & 0xFFFF
-                body += seal[start : start + (value >> 16)]
+                body += presignature[start : start + (value >> 16)]
             elif kind is Kind.APEX:
                 body += apex
             elif kind is Kind.LENGTH:
@@ -88,7 +88,7 @@ class Sample:
 
     name: Name
     apex: Name
-    seal: bytes
+    presignature: bytes
     encoded: Encoded
 
     @property
@@ -97,7 +97,7 @@ class Sample:
         return HEADER_OCTETS + len(self.name) + 4
 
 
-def sealed(samples: Sequence[Sample]) -> Sealed | None:
+def presigned(samples: Sequence[Sample]) -> PresignedAnswer | None:
     """Return what makes all these answers; None if the domains differ in more, or in a signature
     that their seals do not have.
     """
@@ -105,7 +105,7 @@ def sealed(samples: Sequence[Sample]) -> Sealed | None:
     if found is None:
         return None
     for sample in samples:
-        body = found.at(len(sample.name), sample.apex, sample.seal)
+        body = found.at(len(sample.name), sample.apex, sample.presignature)
         if body != sample.encoded.wire[sample.body_start :]:
             return None
     longest = HEADER_OCTETS + 2 * MAX_NAME_OCTETS + found.octets + found.apexes * MAX_NAME_OCTETS
@@ -116,7 +116,7 @@ def sealed(samples: Sequence[Sample]) -> Sealed | None:
 _Mark = tuple[int, int, Kind, int, int]
 
 
-def _read(sample: Sample) -> Sealed | None:
+def _read(sample: Sample) -> PresignedAnswer | None:
     wire, start, apex_octets = sample.encoded.wire, sample.body_start, len(sample.apex)
     marks: list[_Mark] = []
     for rrtype, rdata, end in _records(wire, start):
@@ -127,16 +127,16 @@ def _read(sample: Sample) -> Sealed | None:
         if rrtype == NSEC:
             marks.append((wire.index(sample.apex, rdata), apex_octets, Kind.APEX, 0, 0))
             continue
-        place = _place(sample.seal, wire[end - SIGNATURE_OCTETS : end])
+        place = _place(sample.presignature, wire[end - SIGNATURE_OCTETS : end])
         if place is None:
             return None
         times = 8 << 16 | LAYOUT_OCTETS
         ours = SIGNATURE_OCTETS << 16 | place
         marks += (
             (rdata + _LABELS_AT, 1, Kind.LABELS, wire[rdata + _LABELS_AT] - depth, 0),
-            (rdata + _TIMES_AT, 8, Kind.SEAL, times, 0),
+            (rdata + _TIMES_AT, 8, Kind.PRESIGNATURE, times, 0),
             (rdata + _SIGNER_AT, apex_octets, Kind.APEX, 0, 0),
-            (end - SIGNATURE_OCTETS, SIGNATURE_OCTETS, Kind.SEAL, ours, 0),
+            (end - SIGNATURE_OCTETS, SIGNATURE_OCTETS, Kind.PRESIGNATURE, ours, 0),
         )
     apexes = sorted(offset for offset, _, kind, _, _ in marks if kind is Kind.APEX)
     apex_at = HEADER_OCTETS + len(sample.name) - apex_octets
@@ -154,7 +154,7 @@ def _read(sample: Sample) -> Sealed | None:
         end = offset + size
     steps.append(Step(wire[end:], Kind.END))
     octets = len(wire) - start - len(apexes) * apex_octets
-    return Sealed(sample.seal[:LAYOUT_OCTETS], tuple(steps), octets, len(apexes))
+    return PresignedAnswer(sample.presignature[:LAYOUT_OCTETS], tuple(steps), octets, len(apexes))
 
 
 def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
@@ -169,7 +169,7 @@ def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
         start = end
 
 
-def _place(seal: bytes, signature: bytes) -> int | None:
+def _place(presignature: bytes, signature: bytes) -> int | None:
     """Return where a signature is in a seal."""
-    places = range(FIRST_SIGNATURE, len(seal), SIGNATURE_OCTETS)
-    return next((place for place in places if seal.startswith(signature, place)), None)
+    places = range(FIRST_SIGNATURE, len(presignature), SIGNATURE_OCTETS)
+    return next((place for place in places if presignature.startswith(signature, place)), None)

@@ -10,7 +10,7 @@ from hashlib import blake2b
 
 from rrdns.dns.places import cut_above
 from rrdns.features.dnssec.model import APEX, MOST_ASKED, Signed
-from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, Seals
+from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, Presignatures
 from rrdns.features.dnssec.signer import canonical
 from rrdns.model.names import ROOT, Name, Prefix
 from rrdns.model.rrtypes import DNSKEY, NS, NSEC, SOA
@@ -21,7 +21,7 @@ from rrdns.model.zones import Contents, Profile, RRset
 MOST_SIGNATURES = 32
 
 
-class Sealer:
+class Presigner:
     """Makes the seals of the domains of one profile.
 
     `layout` tells what a seal is about: it is another one when the profile's records or keys are
@@ -34,21 +34,21 @@ class Sealer:
         digest = blake2b(self._series.told.encode(), digest_size=LAYOUT_OCTETS).digest()
         self.layout = digest if self._series.count <= MOST_SIGNATURES else None
 
-    def seal(self, apex: Name) -> bytes:
+    def presignature(self, apex: Name) -> bytes:
         """Return the seal of a domain."""
         return (self.layout or b"") + self._series.sign(apex)
 
-    def seal_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
+    def presign_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
         """Return the seals of many domains; `call` may call a function in another process."""
         layout = self.layout or b""
         return [layout + signatures for signatures in self._series.sign_all(apexes, call)]
 
-    def is_current(self, apex: Name, seal: bytes | None) -> bool:
-        """Return whether a seal is what `seal` would make now."""
+    def is_current(self, apex: Name, presignature: bytes | None) -> bool:
+        """Return whether a seal is what `presignature` would make now."""
         return (
-            seal is not None
+            presignature is not None
             and self.layout is not None
-            and seal.startswith(self.layout + self.signed.signer.times(apex))
+            and presignature.startswith(self.layout + self.signed.signer.times(apex))
         )
 
 
@@ -60,37 +60,39 @@ class Task:
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.domains = snapshot.domains
-        self.sealers = {
-            name: Sealer(profile, snapshot.signed[name])
+        self.presigners = {
+            name: Presigner(profile, snapshot.signed[name])
             for name, profile in snapshot.profiles.items()
             if name in snapshot.signed
         }
         self._signed = snapshot.signed
         self.made = 0
 
-    def sealer(self, name: Name) -> Sealer | None:
+    def presigner(self, name: Name) -> Presigner | None:
         """Return who makes a domain's seal; None if it has none.
 
         A domain with another one below it has an NSEC chain of its own, and so no seal.
         """
         profile = self.domains.get(name)
-        sealer = None if profile is None else self.sealers.get(profile.name)
-        if sealer is None or sealer.layout is None or name in self._signed:
+        presigner = None if profile is None else self.presigners.get(profile.name)
+        if presigner is None or presigner.layout is None or name in self._signed:
             return None
-        return sealer
+        return presigner
 
-    def missing(self, names: Iterable[Name], seals: Callable[[], Seals]) -> Iterator[Name]:
-        """Yield those of `names` whose seal is missing or old; `seals` returns the present ones."""
+    def missing(
+        self, names: Iterable[Name], presignatures: Callable[[], Presignatures]
+    ) -> Iterator[Name]:
+        """Yield those of `names` whose seal is missing or old; `presignatures` returns the present ones."""
         for name in names:
-            sealer = self.sealer(name)
-            if sealer is not None and not sealer.is_current(name, seals().get(name)):
+            presigner = self.presigner(name)
+            if presigner is not None and not presigner.is_current(name, presignatures().get(name)):
                 yield name
 
-    def seal(self, name: Name) -> bytes:
+    def presignature(self, name: Name) -> bytes:
         """Return the seal of a domain that `missing` has named."""
-        return self.sealers[self.domains[name].name].seal(name)
+        return self.presigners[self.domains[name].name].presignature(name)
 
-    def seal_all(
+    def presign_all(
         self, names: Iterable[Name], call: Callable[..., list[bytes]]
     ) -> Iterator[tuple[Name, bytes]]:
         """Yield the names and seals of domains that `missing` has named; see `Sealer.seal_all`."""
@@ -98,26 +100,26 @@ class Task:
         for name in names:
             apexes.setdefault(self.domains[name].name, []).append(name)
         for profile, some in apexes.items():
-            yield from zip(some, self.sealers[profile].seal_all(some, call), strict=True)
+            yield from zip(some, self.presigners[profile].presign_all(some, call), strict=True)
 
-    def seal_asked(self, name: Name, known: bytes | None) -> bytes | None:
+    def presign_queried(self, name: Name, known: bytes | None) -> bytes | None:
         """Return a seal for a domain that somebody asks for: `known` if it fits, else a new one.
 
         A new one is remembered for `take_asked`. Returns None for a domain that has no seal.
         """
-        sealer = self.sealer(name)
-        if sealer is None or sealer.layout is None:
+        presigner = self.presigner(name)
+        if presigner is None or presigner.layout is None:
             return None
-        if known is not None and known.startswith(sealer.layout):
+        if known is not None and known.startswith(presigner.layout):
             return known
-        asked = sealer.signed.signer.asked
-        seal = asked.get(name)
-        if seal is None or not sealer.is_current(name, seal):
-            seal = sealer.seal(name)
+        asked = presigner.signed.signer.asked
+        presignature = asked.get(name)
+        if presignature is None or not presigner.is_current(name, presignature):
+            presignature = presigner.presignature(name)
             self.made += 1
             if len(asked) < MOST_ASKED:
-                asked[name] = seal
-        return seal
+                asked[name] = presignature
+        return presignature
 
     def take_asked(self) -> dict[Name, bytes | None]:
         """Return the domains that were signed because somebody asked, each once, with its seal.
@@ -125,18 +127,18 @@ class Task:
         That is None if only an answer was signed.
         """
         found: dict[Name, bytes | None] = {}
-        for sealer in self.sealers.values():
-            asked = sealer.signed.signer.asked
+        for presigner in self.presigners.values():
+            asked = presigner.signed.signer.asked
             # Other threads add names meanwhile.
             for name in list(asked):
-                seal = asked.pop(name)
-                found[name] = seal if sealer.is_current(name, seal) else None
+                presignature = asked.pop(name)
+                found[name] = presignature if presigner.is_current(name, presignature) else None
         return found
 
-    def useless(self, seals: Seals) -> list[Name]:
+    def useless(self, presignatures: Presignatures) -> list[Name]:
         """Return the names of seals that no domain needs any more."""
-        names = (record[: record.index(0) + 1] for record in seals)
-        return [name for name in names if self.sealer(name) is None]
+        names = (record[: record.index(0) + 1] for record in presignatures)
+        return [name for name in names if self.presigner(name) is None]
 
 
 def _rrsets(contents: Contents, signed: Signed) -> Iterator[tuple[Prefix, RRset]]:

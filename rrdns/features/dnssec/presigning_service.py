@@ -11,8 +11,8 @@ from itertools import chain, islice
 
 from rrdns.features.dnssec.changes import has_lost_its_key
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.presignature_store import SealFile
-from rrdns.features.dnssec.presignatures import NO_SEALS, Seals
+from rrdns.features.dnssec.presignature_store import PresignatureFile
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.dnssec.presigner import Task
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.zones import Holder
@@ -22,8 +22,8 @@ from rrdns.model.names import Name, to_text
 from rrdns.model.shards import differing
 from rrdns.process.memory import give_back_free_pages
 from rrdns.process.threads import in_background
-from rrdns.process.worker_process import Apart
-from rrdns.service.parts import Part
+from rrdns.process.worker_process import WorkerProcess
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import BackgroundSaver
@@ -44,7 +44,7 @@ _RETRY_SECONDS = 60
 _SHOWN = 10
 
 
-class DomainSeals(Part):
+class PresigningService(Component):
     """Owns the seals of domains.
 
     `pending` is the number of domains without one, by profile; empty before they are counted.
@@ -57,42 +57,48 @@ class DomainSeals(Part):
         self._publisher = publisher
         self._signing = signing
         self._state_directory = state_directory
-        self._seals = NO_SEALS
+        self._presignatures = NO_PRESIGNATURES
         # Seals are used between these times: all are checked long before they expire.
         self._from, self._until = 0.0, 0.0
         self._unsaved = 0
         self._saver: BackgroundSaver | None = None
-        self._used: tuple[Seals, object, Seals] = (NO_SEALS, None, NO_SEALS)
+        self._used: tuple[Presignatures, object, Presignatures] = (
+            NO_PRESIGNATURES,
+            None,
+            NO_PRESIGNATURES,
+        )
         self._wake = asyncio.Event()
         self._is_all_due = False
         self._changed: dict[Name, None] = {}
-        self._apart = Apart()
+        self._worker = WorkerProcess()
         publisher.listen(self._on_publish)
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Read the seals from before the start, and begin to make the others."""
         config, now = self._publisher.config, time.time()
         self._from, self._until = now, now + min(_HOUR, config.dnssec.refresh_seconds / 2)
-        file = self._state_directory.file(SealFile)
+        file = self._state_directory.file(PresignatureFile)
         if file is not None:
             if config.signed:
-                self._seals = await asyncio.to_thread(file.load, int(self._until))
-            self._saver = BackgroundSaver(file.path, lambda: partial(_save, file, self._seals))
+                self._presignatures = await asyncio.to_thread(file.load, int(self._until))
+            self._saver = BackgroundSaver(
+                file.path, lambda: partial(_save, file, self._presignatures)
+            )
             self._saver.start(stack)
-        task = asyncio.create_task(self._keep_sealing(), name="sealing")
-        stack.callback(self._apart.close)
+        task = asyncio.create_task(self._keep_presigning(), name="presigning")
+        stack.callback(self._worker.close)
         stack.callback(task.cancel)
 
-    def usable(self, signed: Mapping[Holder, Signed]) -> Seals:
+    def usable(self, signed: Mapping[Holder, Signed]) -> Presignatures:
         """Return the seals for a snapshot that is signed like this; for any thread."""
-        seals = self._seals
-        if not seals or not self._from <= time.time() < self._until:
-            return NO_SEALS
+        presignatures = self._presignatures
+        if not presignatures or not self._from <= time.time() < self._until:
+            return NO_PRESIGNATURES
         known, by, usable = self._used
-        if known is not seals or by is not signed:
+        if known is not presignatures or by is not signed:
             # These domains have an NSEC chain of their own.
-            usable = seals.changed({}, [name for name in signed if isinstance(name, bytes)])
-            self._used = seals, signed, usable
+            usable = presignatures.changed({}, [name for name in signed if isinstance(name, bytes)])
+            self._used = presignatures, signed, usable
         return usable
 
     def _on_publish(self, before: Table, now: Table) -> None:
@@ -118,12 +124,12 @@ class DomainSeals(Part):
             self._is_all_due = True
         self._wake.set()
 
-    async def _keep_sealing(self) -> None:
+    async def _keep_presigning(self) -> None:
         while True:
             await self._wake.wait()
             self._wake.clear()
             try:
-                await self._seal()
+                await self._presign()
             except Exception:
                 _log.exception("event=sealing_failed")
                 self._signing.failures += 1
@@ -131,18 +137,18 @@ class DomainSeals(Part):
                 self._wake.set()
                 await asyncio.sleep(_RETRY_SECONDS)
 
-    async def _seal(self) -> None:
+    async def _presign(self) -> None:
         """Make the missing seals; domains that somebody asked for come first."""
         snapshot, now = self._publisher.table.snapshot, time.time()
         if not any(name in snapshot.signed for name in snapshot.profiles):
-            self._seals, self.pending = NO_SEALS, {}
+            self._presignatures, self.pending = NO_PRESIGNATURES, {}
             return
         is_all, self._is_all_due = self._is_all_due, False
         task = await in_background(Task, snapshot)
         rest: Iterator[Name] = iter(())
         if is_all:
             self.pending = await in_background(self._count, task)
-            rest = task.missing(task.domains, lambda: self._seals)
+            rest = task.missing(task.domains, lambda: self._presignatures)
         made: dict[Name, bytes] = {}
         # A newer configuration ends this; what was made stays.
         while not self._is_all_due:
@@ -150,45 +156,47 @@ class DomainSeals(Part):
             if changed:
                 # Some of them are new.
                 task.domains = self._publisher.table.snapshot.domains
-                rest = chain(task.missing(changed, lambda: self._seals), rest)
-            rest_seconds = await in_background(self._seal_some, task, rest, made)
+                rest = chain(task.missing(changed, lambda: self._presignatures), rest)
+            rest_seconds = await in_background(self._presign_some, task, rest, made)
             if rest_seconds is None:
                 break
-            if len(made) * _GROWTH > len(self._seals):
+            if len(made) * _GROWTH > len(self._presignatures):
                 await self._change(made)
                 made = {}
             await asyncio.sleep(rest_seconds)
-        await in_background(self._apart.close)
+        await in_background(self._worker.close)
         await self._change(made)
         if is_all and not self._is_all_due:
             await self._finish(task, now)
 
     def _count(self, task: Task) -> dict[str, int]:
-        missing = task.missing(task.domains, lambda: self._seals)
+        missing = task.missing(task.domains, lambda: self._presignatures)
         found = Counter(task.domains[name].name for name in missing)
-        return {name: found[name] for name in task.sealers}
+        return {name: found[name] for name in task.presigners}
 
-    def _seal_some(
+    def _presign_some(
         self, task: Task, names: Iterator[Name], made: dict[Name, bytes]
     ) -> float | None:
         """Add the next seals to `made`; return the seconds to rest afterwards, None at the end."""
         started, started_at = time.thread_time(), time.monotonic()
-        apart = self._apart.used_seconds
+        apart = self._worker.used_seconds
         asked = task.take_asked()
-        due = [*task.missing(asked, lambda: self._seals), *islice(names, _PIECE)]
+        due = [*task.missing(asked, lambda: self._presignatures), *islice(names, _PIECE)]
         if not due:
             return None
         new = {name: asked.get(name) for name in due if name not in made}
-        missing = [name for name, seal in new.items() if seal is None]
+        missing = [name for name, presignature in new.items() if presignature is None]
         if len(missing) < _PIECE // 2:
-            made |= {name: task.seal(name) for name in missing}
+            made |= {name: task.presignature(name) for name in missing}
         else:
-            made |= task.seal_all(missing, self._apart.call)
-        made |= {name: seal for name, seal in new.items() if seal is not None}
+            made |= task.presign_all(missing, self._worker.call)
+        made |= {
+            name: presignature for name, presignature in new.items() if presignature is not None
+        }
         for name in new:
             profile = task.domains[name].name
             self.pending[profile] = max(self.pending.get(profile, 0) - 1, 0)
-        used = time.thread_time() - started + self._apart.used_seconds - apart
+        used = time.thread_time() - started + self._worker.used_seconds - apart
         # Those that were made for an answer have taken their time already.
         used *= len(new) / max(len(missing), 1)
         return max(used / _SHARE - (time.monotonic() - started_at), 0.0)
@@ -196,7 +204,7 @@ class DomainSeals(Part):
     async def _change(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> None:
         """Publish new seals."""
         if put or drop:
-            self._seals = await in_background(self._seals.changed, put, drop)
+            self._presignatures = await in_background(self._presignatures.changed, put, drop)
             self._unsaved += len(put) + len(drop)
             self._publisher.note_change()
 
@@ -204,14 +212,14 @@ class DomainSeals(Part):
         """Note that all domains have the seals of this time, and keep them for a restart."""
         self._from = checked_at
         self._until = checked_at + self._publisher.config.dnssec.refresh_seconds / 2
-        await self._change({}, await in_background(task.useless, self._seals))
-        if self._saver is not None and self._unsaved * _LACKING > len(self._seals):
+        await self._change({}, await in_background(task.useless, self._presignatures))
+        if self._saver is not None and self._unsaved * _LACKING > len(self._presignatures):
             self._unsaved = 0
             self._saver.note_change()
 
 
-def _save(file: SealFile, seals: Seals) -> None:
-    file.save(seals)
+def _save(file: PresignatureFile, presignatures: Presignatures) -> None:
+    file.save(presignatures)
     give_back_free_pages()
 
 

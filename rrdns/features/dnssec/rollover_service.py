@@ -38,7 +38,7 @@ from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
 from rrdns.features.dnssec.signer import Signer
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
 from rrdns.model.names import Name
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.web.view import SignedView
 
@@ -51,7 +51,7 @@ Step = Callable[[Holder, Sequence[Key], int], Sequence[Key]]
 _WORST_FIRST = (ParentState.FOREIGN, ParentState.MISSING, ParentState.MATCH)
 
 
-class Rollovers(Part):
+class Rollovers(Component):
     """Carries out the verbs of `rrdns dnssec`; `looking` knows the parents."""
 
     def __init__(self, publisher: Publisher, signing: Signing) -> None:

@@ -24,7 +24,7 @@ from rrdns.features.dnssec.first_keys import (
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.keys import Key, changes
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.presignatures import NO_SEALS, Seals
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.dnssec.shared_keys import following, profile_of, with_earlier_keys
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.signer import Signer, Windows
@@ -35,8 +35,8 @@ from rrdns.model.index import Index
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.state_files import StateFileProblem
-from rrdns.process.threads import Patience, aside
-from rrdns.service.parts import Part
+from rrdns.process.threads import Patience, run_in_thread
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
@@ -94,10 +94,10 @@ def _profiles_first(holder: Holder) -> tuple[bool, str]:
     return isinstance(holder, bytes), holder_text(holder)
 
 
-class Signing(Part):
+class Signing(Component):
     """Owns the keys, and what is signed with them.
 
-    `failures` counts how often keys could not be used, for the metrics. `seals` returns what was
+    `failures` counts how often keys could not be used, for the metrics. `presignatures` returns what was
     signed ahead for a snapshot that is signed like its argument.
     """
 
@@ -105,10 +105,12 @@ class Signing(Part):
         self,
         publisher: Publisher,
         state_directory: StateDirectory,
-        seals: Callable[[Mapping[Holder, Signed]], Seals] = lambda _: NO_SEALS,
+        presignatures: Callable[[Mapping[Holder, Signed]], Presignatures] = lambda _: (
+            NO_PRESIGNATURES
+        ),
     ) -> None:
         self.failures = 0
-        self._seals = seals
+        self._presignatures = presignatures
         self._made_before = 0
         self._exposed: set[str] = set()
         self.current = Signings()
@@ -147,7 +149,7 @@ class Signing(Part):
 
     async def _reread(self, file: SignedFile, saver: Saver[frozenset[Holder]]) -> None:
         """Use the list of signed zones again after it was changed or removed."""
-        in_file = await aside(file.load)
+        in_file = await run_in_thread(file.load)
         self._signed_once |= in_file
         saver.note_change()
         if self._publisher.config.signed:
@@ -221,8 +223,10 @@ class Signing(Part):
     def _with(self, found: Signings, snapshot: Snapshot) -> Snapshot:
         if not (found.signed or found.withheld):
             return snapshot
-        seals = self._seals(found.signed)
-        return replace(snapshot, signed=found.signed, withheld=found.withheld, seals=seals)
+        presignatures = self._presignatures(found.signed)
+        return replace(
+            snapshot, signed=found.signed, withheld=found.withheld, presignatures=presignatures
+        )
 
     # --- keys ---------------------------------------------------------------------------------
 

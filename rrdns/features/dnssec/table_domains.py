@@ -6,8 +6,8 @@ from typing import Final
 
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS
-from rrdns.features.dnssec.presigned_answers import Kind, Sample, Sealed, Step, sealed
-from rrdns.features.dnssec.presigner import Sealer
+from rrdns.features.dnssec.presigned_answers import Kind, PresignedAnswer, Sample, Step, presigned
+from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.table_denial import denial_of
 from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix
 from rrdns.model.rrtypes import DNSKEY
@@ -18,20 +18,22 @@ from rrdns.table.templates import SAMPLE_APEXES, absent_type, ask, heads_of, typ
 
 # No seal has this layout: the responder answers.
 _MISS: Final = Entry(
-    0, (bytes(10),) * 4, sealed=Sealed(bytes(LAYOUT_OCTETS), (Step(b"", Kind.END),), 0, 0)
+    0,
+    (bytes(10),) * 4,
+    presigned=PresignedAnswer(bytes(LAYOUT_OCTETS), (Step(b"", Kind.END),), 0, 0),
 )
 
 
-def sealed_node(profile: Profile, signed: Signed, plain: Node) -> Node:
+def presigned_node(profile: Profile, signed: Signed, plain: Node) -> Node:
     """Return the signed twin of the node for the apexes of a profile's domains."""
-    sealer = Sealer(profile, signed)
-    if sealer.layout is None or plain.branch is None:
+    presigner = Presigner(profile, signed)
+    if presigner.layout is None or plain.branch is None:
         return UNKNOWN
     stage = Snapshot(
         {}, {profile.name: profile}, dict.fromkeys(SAMPLE_APEXES, profile), {},
         signed={profile.name: signed},
     )  # fmt: skip
-    apexes = [(apex, sealer.seal(apex)) for apex in SAMPLE_APEXES]
+    apexes = [(apex, presigner.presignature(apex)) for apex in SAMPLE_APEXES]
     nodes = {
         prefix: _node(stage, apexes, prefix, node) for prefix, node in plain.branch.nodes.items()
     }
@@ -58,12 +60,14 @@ def _entry(
 ) -> Entry | None:
     """Return what a name in all domains answers; None for a miss."""
     samples = [
-        Sample(prefix + apex, apex, seal, ask(stage, prefix + apex, rrtype, 0, dnssec_ok=True))
-        for apex, seal in apexes
+        Sample(
+            prefix + apex, apex, presignature, ask(stage, prefix + apex, rrtype, 0, dnssec_ok=True)
+        )
+        for apex, presignature in apexes
         if len(prefix + apex) <= MAX_NAME_OCTETS
     ]
-    found = sealed(samples) if samples else None
+    found = presigned(samples) if samples else None
     if found is None:
         return None
     wire = samples[0].encoded.wire
-    return Entry(tally(rrtype, wire[3]), heads_of(wire), sealed=found)
+    return Entry(tally(rrtype, wire[3]), heads_of(wire), presigned=found)

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import AsyncExitStack, suppress
 
 from rrdns.features.domain_sources.polling import ListSource
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 
 # As long as the first round of checks may take, which runs beside it; on a busy machine, a little
 # longer than that round.
@@ -17,7 +17,7 @@ _SECONDS = 5.0
 _LEAST_SECONDS = 1.0
 
 
-class FirstLists(Part):
+class FirstLists(Component):
     """Starts after the checks and before the answers; `sources` are those that are fetched.
 
     `may_take` is set when lists may come into force, because all parts that they concern have

@@ -11,7 +11,7 @@ from hashlib import sha256
 
 from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Texts, Trouble, fetcher_for
 from rrdns.model.sources import Source, SourceState
-from rrdns.process.threads import aside, in_background
+from rrdns.process.threads import in_background, run_in_thread
 
 _log = logging.getLogger("rrdns.sources")
 
@@ -140,7 +140,7 @@ class ListSource:
         try:
             if self._fetcher is None or not self._taken:
                 # One that does not know the list, and so cannot call it unchanged.
-                self._fetcher = await aside(fetcher_for, self.source)
+                self._fetcher = await run_in_thread(fetcher_for, self.source)
             texts = None if self._fetcher is None else await self._fetcher.fetch()
             self.heard.set()
             digest = self._taken if texts is None else await in_background(_digest, texts)

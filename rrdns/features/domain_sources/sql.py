@@ -30,7 +30,7 @@ from rrdns.features.domain_sources.sql_connection import (
     prepare,
     read_address,
 )
-from rrdns.process.threads import aside
+from rrdns.process.threads import run_in_thread
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection
@@ -147,7 +147,7 @@ class SqlFetcher(Fetcher):
         """Return what the query finds of some names, None if it does not find them all."""
         try:
             async with asyncio.timeout(2 * CONNECT_SECONDS):
-                return await aside(self._fetch_some, names)
+                return await run_in_thread(self._fetch_some, names)
         except (FetchError, TimeoutError):
             return None
 

@@ -10,7 +10,7 @@ from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
-from rrdns.process.threads import aside
+from rrdns.process.threads import run_in_thread
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Request, Routes
 
@@ -45,7 +45,7 @@ class _Policies:
         if config.audit.domains_file is None:
             return None
         if self._reading is None or self._reading.done():
-            self._reading = asyncio.ensure_future(aside(self._read, config))
+            self._reading = asyncio.ensure_future(run_in_thread(self._read, config))
         await asyncio.wait([self._reading], timeout=_PATIENCE_SECONDS)
         # Without a name of its own, a domain has the first profile.
         named = self._listed.get(domain, "") or next(iter(config.profiles))

@@ -69,7 +69,7 @@ class Question(NamedTuple):
 _ANYTHING: Final = Question(Kind.ZONE, ROOT, SOA)
 
 
-def questions(snapshot: Snapshot, tosses: Sequence[float]) -> Iterator[Question]:
+def questions(snapshot: Snapshot, random_samples: Sequence[float]) -> Iterator[Question]:
     """Yield what to ask: zones, hosts, and some domains for each toss (0 to 1, at random).
 
     Domains that were removed lately are among them.
@@ -78,21 +78,21 @@ def questions(snapshot: Snapshot, tosses: Sequence[float]) -> Iterator[Question]
         if zone.whole is None:
             yield Question(Kind.ZONE, apex, SOA)
             yield Question(Kind.KEY, apex, DNSKEY)
-            yield from _records(Kind.ZONE, apex, zone.contents, tosses)
+            yield from _records(Kind.ZONE, apex, zone.contents, random_samples)
     for name, rrtype in snapshot.answers:
         yield Question(Kind.HOST, name, rrtype)
-    domains = dict.fromkeys(some_domains(DomainMap.of(snapshot.domains), tosses))
-    whole = some_names(packed_zones(snapshot.zones), tosses)
+    domains = dict.fromkeys(some_domains(DomainMap.of(snapshot.domains), random_samples))
+    whole = some_names(packed_zones(snapshot.zones), random_samples)
     for name in dict.fromkeys(chain(domains, whole)):
         yield Question(Kind.DOMAIN, name, MX)
     # One domain shows the other records of all that have its profile.
     there = (name for name in domains if name in snapshot.domains)
     for name in {snapshot.domains[name].name: name for name in there}.values():
-        yield from _records(Kind.DOMAIN, name, snapshot.domains[name].contents, tosses)
+        yield from _records(Kind.DOMAIN, name, snapshot.domains[name].contents, random_samples)
 
 
 def _records(
-    kind: Kind, apex: Name, contents: Contents, tosses: Sequence[float]
+    kind: Kind, apex: Name, contents: Contents, random_samples: Sequence[float]
 ) -> Iterator[Question]:
     """Yield questions for the records that nothing else asks for; for some of very many."""
     found = [
@@ -102,7 +102,9 @@ def _records(
         if (kind, rrtype) != (Kind.DOMAIN, MX) and not owner.startswith(_PASSING)
     ]
     yield from (
-        found if len(found) <= _MOST_RECORDS else (found[int(t * len(found))] for t in tosses)
+        found
+        if len(found) <= _MOST_RECORDS
+        else (found[int(t * len(found))] for t in random_samples)
     )
 
 

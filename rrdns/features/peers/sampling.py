@@ -11,16 +11,16 @@ from rrdns.model.shards import Shards
 Value = TypeVar("Value")
 
 
-def some_domains(domains: DomainMap, tosses: Iterable[float]) -> Iterator[Name]:
+def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterator[Name]:
     """Yield up to two domains for each toss (0 to 1, at random), a newer one first.
 
     What was added, changed or removed last is the likeliest to differ elsewhere.
     """
     blob, slots, mask = domains.blob, domains.slots, len(domains.slots) - 1
     newer = newer_domains(domains)
-    for toss in tosses:
-        yield from some_names(newer, (toss,))
-        place = int(toss * mask)
+    for random_sample in random_samples:
+        yield from some_names(newer, (random_sample,))
+        place = int(random_sample * mask)
         if blob:
             while not slots[place]:
                 place = (place + 1) & mask
@@ -30,8 +30,8 @@ def some_domains(domains: DomainMap, tosses: Iterable[float]) -> Iterator[Name]:
                 yield name
 
 
-def some_names(names: Shards[Value], tosses: Iterable[float]) -> Iterator[Name]:
+def some_names(names: Shards[Value], random_samples: Iterable[float]) -> Iterator[Name]:
     """Yield up to one name for each toss (0 to 1, at random)."""
-    for toss in tosses:
-        part = names.parts[int(toss * names.mask)]
-        yield from list(part)[int(toss * 997) % len(part) :][:1] if part else ()
+    for random_sample in random_samples:
+        part = names.parts[int(random_sample * names.mask)]
+        yield from list(part)[int(random_sample * 997) % len(part) :][:1] if part else ()

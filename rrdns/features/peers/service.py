@@ -25,8 +25,8 @@ from rrdns.model.names import to_text
 from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.zone_map import own_zones
-from rrdns.selection.overrides import Done
-from rrdns.service.parts import Part
+from rrdns.selection.overrides import OverrideResult
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.table.table import Table
@@ -55,7 +55,7 @@ _MOST_HOSTS = 20
 _SHOWN = 3
 
 
-class Others(Part):
+class Others(Component):
     """Owns what is known of the other name servers that the configuration names.
 
     `take_over` is called when one of them gives no answers any more. `open_file` returns the file
@@ -167,7 +167,7 @@ class Others(Part):
                 if time.monotonic() >= round_at:
                     began = time.monotonic()
                     round_at = began + _ROUND_SECONDS
-                    await watch.look(_tosses(), self._gone)
+                    await watch.look(_random_samples(), self._gone)
                     ended = time.monotonic()
                     round_at = max(round_at, ended + _PAUSES * (ended - began))
                 elif watch.is_well:
@@ -235,7 +235,7 @@ class Others(Part):
             return min(self._patience(found), _COMMAND_PATIENCE_SECONDS)
 
         watch = self._watch(server, patience)
-        await watch.look(_tosses(), self._gone)
+        await watch.look(_random_samples(), self._gone)
         # While nodes flap, there is always something new.
         until = time.monotonic() + _COMMAND_SECONDS
         while watch.state is None or (not watch.is_sure and time.monotonic() < until):
@@ -243,7 +243,7 @@ class Others(Part):
             await watch.look_again()
         return watch.state
 
-    async def after(self, done: Done, *, is_shared: bool = False) -> Done:
+    async def after(self, done: OverrideResult, *, is_shared: bool = False) -> OverrideResult:
         """Add to a finished override which servers answer otherwise with its nodes, or not at all.
 
         Nobody waits for long: it is in force here already. Where nobody is asked, the names of the
@@ -295,7 +295,7 @@ class Others(Part):
         return OtherServer(server, OtherState.DIFFERS, time.time()) if unlike else None
 
 
-def _tosses() -> list[float]:
+def _random_samples() -> list[float]:
     return [random.random() for _ in range(_SAMPLES)]  # noqa: S311 - any domain will do
 
 

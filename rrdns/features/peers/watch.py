@@ -84,12 +84,12 @@ class OtherWatch:
             return self._failures >= _SILENT_LOOKS
         return len(self._settled()) == len(self.opened)
 
-    async def look(self, tosses: Sequence[float], gone: Iterable[Question] = ()) -> None:
+    async def look(self, random_samples: Sequence[float], gone: Iterable[Question] = ()) -> None:
         """Ask for everything, and for some domains for each toss (0 to 1, at random).
 
         `gone` are questions for what is no longer here.
         """
-        await self._ask((*questions(self._snapshot(), tosses), *gone))
+        await self._ask((*questions(self._snapshot(), random_samples), *gone))
 
     async def look_for_life(self) -> None:
         """Ask only whether it answers at all."""

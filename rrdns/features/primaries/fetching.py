@@ -9,7 +9,7 @@ from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySour
 from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.model.names import Name
-from rrdns.process.loop_thread import Lane
+from rrdns.process.loop_thread import EventLoopThread
 
 _AT_ONCE = 10
 # One zone of this size is asked for sooner than the other event loop wakes up, and its answer read.
@@ -27,7 +27,7 @@ class PrimaryFetches:
 
     def __init__(self, on_end: Callable[[], None]) -> None:
         self._on_end = on_end
-        self._lane: Lane | None = None
+        self._loop_thread: EventLoopThread | None = None
         self._under_way = 0
         self._slots = asyncio.Semaphore(_AT_ONCE)
         # Until when the primaries of a source are away, and why. A reload may name others.
@@ -42,8 +42,8 @@ class PrimaryFetches:
 
     async def stop(self) -> None:
         """End the event loop of the transfers."""
-        if self._lane is not None:
-            await self._lane.stop()
+        if self._loop_thread is not None:
+            await self._loop_thread.stop()
 
     def is_back(self, source: PrimarySource) -> None:
         """Ask the primaries of a source again: one of them was heard."""
@@ -74,7 +74,7 @@ class PrimaryFetches:
                 if self._under_way == 1 and 0 < len(held.octets or b"") <= _SMALL_OCTETS:
                     found = await asking
                 else:
-                    found = await self._on_lane(asking)
+                    found = await self._on_loop_thread(asking)
                 self.is_back(source)
                 return found
         except TransferError as error:
@@ -86,11 +86,11 @@ class PrimaryFetches:
             self._under_way -= 1
             self._on_end()
 
-    async def _on_lane(self, asking: Coroutine[None, None, Fetched]) -> Fetched:
-        if self._lane is None:
-            self._lane = Lane("transfers", lambda _: None)
-            await self._lane.start()
-        return await self._lane.run(asking)
+    async def _on_loop_thread(self, asking: Coroutine[None, None, Fetched]) -> Fetched:
+        if self._loop_thread is None:
+            self._loop_thread = EventLoopThread("transfers", lambda _: None)
+            await self._loop_thread.start()
+        return await self._loop_thread.run(asking)
 
     async def _fetch(
         self, name: Name, primaries: list[Primary], held: PrimaryZone, bounds: PrimarySettings

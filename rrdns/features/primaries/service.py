@@ -28,7 +28,7 @@ from rrdns.health.schedule import Agenda
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns.sources")
@@ -54,7 +54,7 @@ def resumed(config: Config) -> tuple[Config, PrimaryZones]:
     return zones.completed(config), zones
 
 
-class Primaries(Part):
+class Primaries(Component):
     """Owns the zones from primaries; `zones` is what `resumed` returned."""
 
     def __init__(self, publisher: Publisher, zones: PrimaryZones) -> None:

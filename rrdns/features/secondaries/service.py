@@ -27,7 +27,7 @@ from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Profile, RRset, Zone
 from rrdns.process.tasks import Tasks
 from rrdns.process.threads import in_background
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.table.table import Table
 
@@ -50,7 +50,7 @@ class _Known:
         self.serials: dict[Name, int] = {}
 
 
-class Secondaries(Part):
+class Secondaries(Component):
     """Notifies secondaries of every published change, and of all zones at the start.
 
     `note_held` takes note of a newer serial than ours that a secondary has, and returns whether the

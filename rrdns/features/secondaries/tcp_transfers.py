@@ -116,8 +116,8 @@ class Transfers:
     def _send(self, outgoing: _Outgoing) -> None:
         transport = outgoing.transport
         # With more than this unread the event loop calls `go_on` when there is room again.
-        has_room = transport.get_write_buffer_size() <= _WAITING_OCTETS
-        if not outgoing.streams or transport.is_closing() or not has_room:
+        has_space = transport.get_write_buffer_size() <= _WAITING_OCTETS
+        if not outgoing.streams or transport.is_closing() or not has_space:
             return
         try:
             message = next(outgoing.streams[0], None)

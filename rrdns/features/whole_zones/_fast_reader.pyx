@@ -24,7 +24,7 @@ cdef enum:
     MAX_NAMES = 1200
     MAX_TTL = 0x7FFFFFFF
     # What names and records of one file may take, and the octets of its zone.
-    ROOM_OCTETS = 1 << 18
+    BUFFER_OCTETS = 1 << 18
     MADE_OCTETS = 1 << 18
     TYPE_A = 1
     TYPE_NS = 2
@@ -106,8 +106,8 @@ cdef struct made_t:
 
 # All of them are used under the interpreter's lock, by one file at a time.
 cdef reader_t reader
-cdef uint8_t room[ROOM_OCTETS]
-cdef uint32_t room_size
+cdef uint8_t room[BUFFER_OCTETS]
+cdef uint32_t buffer_size
 cdef record_t records[MAX_RECORDS]
 cdef int record_count
 cdef name_t names[MAX_NAMES]

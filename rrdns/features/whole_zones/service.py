@@ -19,7 +19,7 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.shards import Shards, differing
 from rrdns.model.zone_map import ZoneMap, packed_zones
-from rrdns.service.parts import Part
+from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.state_directory import StateDirectory
@@ -30,7 +30,7 @@ from rrdns.store.saver import BackgroundSaver
 _NO_DEVICE = 0
 
 
-class ZoneCache(Part):
+class ZoneCache(Component):
     """Writes down the zones of changed files after each reload; `kept` are those already there."""
 
     def __init__(

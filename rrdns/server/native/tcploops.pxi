@@ -3,7 +3,7 @@
 cdef class TcpLoops(NativeExecutor):
     """What the threads do; `TcpCore` adds the control side."""
 
-    cdef door_t _door
+    cdef limiter_t _limiter
     cdef pthread_mutex_t _lock       # covers what moves in the executor
     cdef NativeNetworks _exempt
     cdef connection_t *_listeners    # linked by `later`
@@ -21,7 +21,7 @@ cdef class TcpLoops(NativeExecutor):
     cdef uint64_t _shortage
 
     def __cinit__(self, object table, uint32_t stagger=0):
-        open_door(&self._door)
+        open_limiter(&self._limiter)
         pthread_mutex_init(&self._lock, NULL)
         self._epoll = epoll_create1(EPOLL_CLOEXEC)
         self._greedy = epoll_create1(EPOLL_CLOEXEC)
@@ -33,7 +33,7 @@ cdef class TcpLoops(NativeExecutor):
         if min(self._epoll, self._greedy, self._end, self.wake) < 0:
             raise OSError(errno, "no descriptor for the TCP loops")
         self._exempt = NativeNetworks(())
-        self._door.exempt = &self._exempt.raw
+        self._limiter.exempt = &self._exempt.raw
         self._watch(self._greedy, &self._crowd)
         # It has no connection, and ends the loops.
         self._watch(self._end, NULL)
@@ -48,7 +48,7 @@ cdef class TcpLoops(NativeExecutor):
         for descriptor in (self._epoll, self._greedy, self._end, self.wake):
             if descriptor > 0:
                 close(descriptor)
-        pthread_mutex_destroy(&self._door.lock)
+        pthread_mutex_destroy(&self._limiter.lock)
         pthread_mutex_destroy(&self._lock)
 
     cdef int _watch(self, int descriptor, connection_t *connection) except -1:
@@ -154,7 +154,7 @@ cdef class TcpLoops(NativeExecutor):
             connection.client, name + (4 if listener.client_octets == 4 else 8),
             listener.client_octets,
         )
-        if admit(&self._door, connection, milliseconds_of(CLOCK_MONOTONIC_COARSE)):
+        if admit(&self._limiter, connection, milliseconds_of(CLOCK_MONOTONIC_COARSE)):
             accepted[0] = connection
         else:
             close(descriptor)
@@ -195,7 +195,7 @@ cdef class TcpLoops(NativeExecutor):
                     # Only what a client takes counts: one that sends an octet now and then is as
                     # idle as one that sends none.
                     note_activity(
-                        &self._door, connection, milliseconds_of(CLOCK_MONOTONIC_COARSE)
+                        &self._limiter, connection, milliseconds_of(CLOCK_MONOTONIC_COARSE)
                     )
                 elif sent < 0:
                     is_cut = errno != EAGAIN and errno != EINTR
@@ -214,7 +214,7 @@ cdef class TcpLoops(NativeExecutor):
         if is_cut:
             self._close(connection)
         elif turn.is_miss:
-            if put_miss(&self._door, connection):
+            if put_miss(&self._limiter, connection):
                 eventfd_write(self.wake, 1)
         elif connection.unsent_size or has_message(connection):
             # A socket that can be written to is ready at once, and takes its place in the line.
@@ -298,8 +298,8 @@ cdef class TcpLoops(NativeExecutor):
         free(connection)
 
     cdef void _let_go(self, connection_t *connection) noexcept nogil:
-        pthread_mutex_lock(&self._door.lock)
-        unlist(&self._door, connection)
-        pthread_mutex_unlock(&self._door.lock)
+        pthread_mutex_lock(&self._limiter.lock)
+        unlist(&self._limiter, connection)
+        pthread_mutex_unlock(&self._limiter.lock)
         free(connection.unread)
         free(connection.unsent)

@@ -5,7 +5,7 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 from rrdns.config.files.loader import load
-from rrdns.features.dnssec.presigning_service import DomainSeals
+from rrdns.features.dnssec.presigning_service import PresigningService
 from rrdns.features.dnssec.service import Signing
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
@@ -51,12 +51,12 @@ class SigningStage:
         )
         state_directory = StateDirectory(publisher)
         self.signing = Signing(
-            publisher, state_directory, lambda signed: self.domain_seals.usable(signed)
+            publisher, state_directory, lambda signed: self.presigning.usable(signed)
         )
-        self.domain_seals = DomainSeals(publisher, self.signing, state_directory)
+        self.presigning = PresigningService(publisher, self.signing, state_directory)
         await state_directory.start(self.stack)
         await self.signing.start(self.stack)
-        await self.domain_seals.start(self.stack)
+        await self.presigning.start(self.stack)
         publisher.begin()
         self.publisher = publisher
         return publisher

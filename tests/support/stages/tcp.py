@@ -14,7 +14,7 @@ from rrdns.model.rrtypes import TXT
 from rrdns.model.settings import Limits
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
-from rrdns.server.miss_scheduler import MissDesk
+from rrdns.server.miss_scheduler import MissScheduler
 from rrdns.server.tcp import TcpServer
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
@@ -87,13 +87,13 @@ async def serving(
     )
     await server.start([(listener, TCP6 if ":" in address else TCP4)])
     stage = Stage(server, listener.getsockname()[:2])
-    desk = MissDesk([server]) if kind == "native" else None
+    miss_scheduler = MissScheduler([server]) if kind == "native" else None
     try:
         async with asyncio.timeout(DEADLINE_SECONDS):
             yield stage
     finally:
-        if desk is not None:
-            desk.close()
+        if miss_scheduler is not None:
+            miss_scheduler.close()
         await stage.close()
 
 
@@ -124,7 +124,7 @@ def big_snapshot(texts: int) -> Snapshot:
 async def opened(stage: Stage, count: int) -> list[Any]:
     """Wait for `count` connections; return those that the event loop serves."""
     await until(lambda: stage.server.connections == count, f"{count} connections")
-    return list(stage.server.door.open)
+    return list(stage.server.limiter.open)
 
 
 def short_packets(stage: Stage) -> int:

@@ -16,7 +16,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
-from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
+from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web.app import make_app
 from rrdns.web.connections import Bounds, serve
 from rrdns.web.control_api import add_verbs
@@ -65,7 +65,7 @@ class FakeBackend:
         self.errors = errors or []
         self.reloads = 0
         self.orders: list[OverrideRequest] = []
-        self.done = Done((), None, ())
+        self.done = OverrideResult((), None, ())
         self.domains = FakeDomains()
         self.signed_zones = FakeSignedZones()
         self.texts: list[tuple[str, list[str], float]] = []
@@ -92,7 +92,7 @@ class FakeBackend:
     async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
         return [OtherServer(server, OtherState.SILENT, 1.0) for server in servers]
 
-    async def override(self, order: OverrideRequest) -> Done:
+    async def override(self, order: OverrideRequest) -> OverrideResult:
         self.orders.append(order)
         if order.pattern.startswith("nobody"):
             raise NoSuchNodeError("no node matches")

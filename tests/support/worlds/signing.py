@@ -6,8 +6,8 @@ from hashlib import sha256
 
 from rrdns.features.dnssec.algorithms import ECDSAP256SHA256
 from rrdns.features.dnssec.keys import Key, Timing
-from rrdns.features.dnssec.presignatures import NO_SEALS
-from rrdns.features.dnssec.presigner import Sealer
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES
+from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.signer import Windows
 from rrdns.features.dnssec.zones import Holder, World, sign_all
 from rrdns.model.names import Name, from_text, suffix_offsets
@@ -54,11 +54,11 @@ def signed(
     return replace(snapshot, signed=sign_all(world, keys, WINDOWS, now, before=known))
 
 
-def sealed(snapshot: Snapshot) -> Snapshot:
+def presigned(snapshot: Snapshot) -> Snapshot:
     """Return a signed snapshot with a seal for each domain that can have one."""
-    seals = {}
+    presignatures = {}
     for name, profile in snapshot.domains.items():
         signer = snapshot.signed.get(profile.name)
         if signer is not None and name not in snapshot.signed:
-            seals[name] = Sealer(profile, signer).seal(name)
-    return replace(snapshot, seals=NO_SEALS.changed(seals))
+            presignatures[name] = Presigner(profile, signer).presignature(name)
+    return replace(snapshot, presignatures=NO_PRESIGNATURES.changed(presignatures))

@@ -16,13 +16,13 @@ from support.worlds.tables import UDP4, expected, snapshot_of
 from rrdns.dns.cookie import is_valid, server_cookie
 from rrdns.dns.query import Query
 from rrdns.executor.rate_limit import PLACES, RateLimiter, account
-from rrdns.executor.rate_limit_keys import Kinship
+from rrdns.executor.rate_limit_keys import RateLimitKeys
 from rrdns.table.compiler import compile_table
 
 SECRETS = (bytes(range(16)), b"secret of before")
 SNAPSHOT = replace(snapshot_of(), cookie_secrets=SECRETS)
 TABLE = compile_table(SNAPSHOT, 1)
-KINSHIP = Kinship(TABLE)
+RATE_LIMIT_KEYS = RateLimitKeys(TABLE)
 NOW = 1_700_000_040
 CLIENTS = tuple(
     ipaddress.ip_address(text).packed
@@ -58,7 +58,7 @@ def is_known(query: Query, client: bytes) -> bool:
 
 
 def _native_key(client: bytes, reply: bytes) -> bytes:
-    kind = account(reply, KINSHIP)
+    kind = account(reply, RATE_LIMIT_KEYS)
     assert not isinstance(kind, str)
     octets = 3 if len(client) == 4 else 7
     return bytes([octets]) + client[:octets] + (bytes([kind]) if isinstance(kind, int) else kind)
@@ -68,7 +68,8 @@ def _collide(replies: Iterable[tuple[bytes, bytes]]) -> bool:
     """Return whether two accounts share a place in either limiter."""
     pairs = list(replies)
     python = {
-        (client[: 3 if len(client) == 4 else 7], account(reply, KINSHIP)) for client, reply in pairs
+        (client[: 3 if len(client) == 4 else 7], account(reply, RATE_LIMIT_KEYS))
+        for client, reply in pairs
     }
     native = {_native_key(client, reply) for client, reply in pairs}
     return any(len({hash(key) % PLACES for key in keys}) < len(keys) for keys in (python, native))

@@ -17,7 +17,7 @@ from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import Query
 from rrdns.dns.responder import respond
 from rrdns.executor.rate_limit import PLACES, WINDOW_SECONDS, RateLimiter, account
-from rrdns.executor.rate_limit_keys import Kinship
+from rrdns.executor.rate_limit_keys import RateLimitKeys
 from rrdns.features.secondaries.model import Network
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import AAAA, MX, NS, A
@@ -65,7 +65,7 @@ def reply_to(query: bytes) -> bytes:
 
 
 def account_of(name: str, rrtype: int = A) -> bytes | str | int:
-    return account(reply_to(make_query(name, rrtype)), Kinship(TABLE))
+    return account(reply_to(make_query(name, rrtype)), RateLimitKeys(TABLE))
 
 
 def nobody(_query: Query, _client: bytes) -> bool:
@@ -152,7 +152,7 @@ def test_errors_are_counted_by_their_rcode() -> None:
 
 
 def test_a_reply_without_a_question_is_counted_by_its_rcode() -> None:
-    assert account(bytes(12), Kinship(TABLE)) == dns.rcode.NOERROR
+    assert account(bytes(12), RateLimitKeys(TABLE)) == dns.rcode.NOERROR
 
 
 def test_each_account_gets_its_replies_a_second_and_no_more(kind: str) -> None:

@@ -6,8 +6,8 @@ import pytest
 from support.worlds.tables import snapshot_of
 from support.worlds.wholezones import PLAIN, WHOLE, rrset
 
-from rrdns.executor import rate_limit_keys as kinship
-from rrdns.executor.rate_limit_keys import Kinship
+from rrdns.executor import rate_limit_keys as rate_limit_keys
+from rrdns.executor.rate_limit_keys import RateLimitKeys
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NS, A
 from rrdns.model.zone_map import ZoneMap
@@ -31,18 +31,18 @@ def table() -> Table:
 
 
 @pytest.fixture
-def known(table: Table) -> Kinship:
-    return Kinship(table)
+def known(table: Table) -> RateLimitKeys:
+    return RateLimitKeys(table)
 
 
 @pytest.fixture(scope="module")
-def whole() -> Kinship:
+def whole() -> RateLimitKeys:
     address = {A: rrset(A, bytes(4))}
     more = {b"\1*\4many": address, b"\4less\4many": address}
     contents = replace(PLAIN, rrsets={**PLAIN.rrsets, **more})
     snapshot, apex = snapshot_of(), from_text("whole.test.")
     zones = ZoneMap(snapshot.zones).changed({apex: Zone(apex, contents, WHOLE)})
-    return Kinship(compile_table(replace(snapshot, zones=zones), 1))
+    return RateLimitKeys(compile_table(replace(snapshot, zones=zones), 1))
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,9 @@ def whole() -> Kinship:
         ("elsewhere.test.", None),
     ],
 )
-def test_finds_the_wildcard_that_answers(known: Kinship, name: str, wildcard: str | None) -> None:
+def test_finds_the_wildcard_that_answers(
+    known: RateLimitKeys, name: str, wildcard: str | None
+) -> None:
     wanted = None if wildcard is None else from_text(wildcard)
     assert known.wildcard_of(from_text(name)) == wanted
     assert known.wildcard_of(from_text(name)) == wanted
@@ -79,22 +81,22 @@ def test_finds_the_wildcard_that_answers(known: Kinship, name: str, wildcard: st
     ],
 )
 def test_finds_the_wildcard_of_a_whole_zone(
-    whole: Kinship, name: str, wildcard: str | None
+    whole: RateLimitKeys, name: str, wildcard: str | None
 ) -> None:
     assert whole.wildcard_of(from_text(name)) == (wildcard and from_text(wildcard))
 
 
-def test_a_name_that_ends_within_a_label_has_none(known: Kinship) -> None:
+def test_a_name_that_ends_within_a_label_has_none(known: RateLimitKeys) -> None:
     assert known.wildcard_of(b"\5ab\0") is None
 
 
-def test_remembers_a_bounded_number(known: Kinship, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kinship, "_MAX_KNOWN", 3)
+def test_remembers_a_bounded_number(known: RateLimitKeys, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rate_limit_keys, "_MAX_KNOWN", 3)
     for number in range(10):
         known.wildcard_of(from_text(f"n{number}.many.example.com."))
         assert len(known._known) <= 3
 
 
-def test_domains_of_a_profile_are_one_zone(known: Kinship) -> None:
+def test_domains_of_a_profile_are_one_zone(known: RateLimitKeys) -> None:
     assert known.zone_of(from_text("customer.test.")) == "default"
     assert known.zone_of(APEX) == APEX

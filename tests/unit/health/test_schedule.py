@@ -87,10 +87,14 @@ def test_waiting_in_line() -> None:
 def test_a_start_is_placed_where_others_are() -> None:
     agenda: Agenda[TargetKey] = Agenda()
     # By chance, where nobody is.
-    assert [agenda.place(1.02, 1.41, toss) for toss in (0.0, 0.5, 0.99)] == [1.1, 1.2, 1.3]
+    assert [agenda.place(1.02, 1.41, random_sample) for random_sample in (0.0, 0.5, 0.99)] == [
+        1.1,
+        1.2,
+        1.3,
+    ]
     for number, at in enumerate((1.1, 1.2, 1.25, 1.3)):
         agenda.plan(key(number), at)
-    assert {agenda.place(1.02, 1.41, toss / 10) for toss in range(10)} == {1.2}
+    assert {agenda.place(1.02, 1.41, random_sample / 10) for random_sample in range(10)} == {1.2}
     taken(agenda, 1.26)
     assert agenda.place(1.02, 1.41, 0.0) == 1.3
 
@@ -98,7 +102,7 @@ def test_a_start_is_placed_where_others_are() -> None:
 def test_short_intervals_start_together_between_the_routine_probes() -> None:
     agenda: Agenda[TargetKey] = Agenda()
     agenda.plan(key(1), 1.1)
-    assert {agenda.place(1.04, 1.11, toss / 10) for toss in range(10)} == {1.05}
+    assert {agenda.place(1.04, 1.11, random_sample / 10) for random_sample in range(10)} == {1.05}
     assert agenda.place(1.09, 1.16, 0.0) == 1.15
     # No such moment is within the limits.
     assert agenda.place(1.06, 1.11, 0.2) == pytest.approx(1.07)

@@ -59,7 +59,7 @@ class Counter:
 
 
 @dataclass(slots=True, eq=False)
-class Door:
+class ConnectionLimiter:
     """Something that is only equal to itself."""
 
     is_open: bool
@@ -139,9 +139,9 @@ def test_what_is_not_frozen_changes_and_has_no_hash() -> None:
 
 
 def test_instances_may_be_compared_by_identity() -> None:
-    door = Door(is_open=True)
+    limiter = ConnectionLimiter(is_open=True)
 
-    assert len({door, Door(is_open=True)}) == 2
+    assert len({limiter, ConnectionLimiter(is_open=True)}) == 2
 
 
 def test_instances_may_have_an_order() -> None:

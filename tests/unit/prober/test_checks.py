@@ -17,7 +17,7 @@ from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, Targ
 from rrdns.prober import checks as module
 from rrdns.prober.checks import Checks
 from rrdns.prober.messages import Line, Report
-from rrdns.prober.spawn import Hired, hire_checker
+from rrdns.prober.spawn import CheckerProcess, spawn_checker
 
 ONE, TWO = "127.0.4.31", "127.0.4.32"
 BUSY = script(b"421 busy\r\n")
@@ -29,7 +29,7 @@ async def checking(
 ) -> AsyncIterator[tuple[Checks, list[dict[str, Health]]]]:
     """Have addresses checked; yields the checks, and the healths at each change."""
     changes: list[dict[str, Health]] = []
-    checks = Checks(hire_checker, lambda: changes.append(healths(checks)))
+    checks = Checks(spawn_checker, lambda: changes.append(healths(checks)))
     watch(checks, peers, *addresses)
     await checks.start()
     try:
@@ -79,7 +79,7 @@ async def test_verdicts_come_at_once_and_failures_are_counted(peers: Peers) -> N
 
 
 async def test_a_first_round_has_an_end(peers: Peers) -> None:
-    checks = Checks(hire_checker, lambda: None)
+    checks = Checks(spawn_checker, lambda: None)
     watch(checks, peers, ONE, added_by_reload=True)
     await checks.first_round(0.01)
     assert healths(checks) == {ONE: Health.PENDING}
@@ -91,7 +91,7 @@ async def test_another_checker_goes_on_from_what_is_known(
     async with checking(peers, ONE, TWO) as (checks, changes):
         await checks.first_round(60)
         changes.clear()
-        os.kill(checks._hired.pid, signal.SIGKILL)
+        os.kill(checks._process.pid, signal.SIGKILL)
         await until(lambda: list(checks.troubles()), "the loss is told")
         await until(lambda: not list(checks.troubles()), "another checker")
         assert healths(checks) == {ONE: Health.UP, TWO: Health.DOWN}
@@ -102,9 +102,9 @@ async def test_another_checker_goes_on_from_what_is_known(
 
 
 async def test_its_troubles_and_its_log_are_told(caplog: pytest.LogCaptureFixture) -> None:
-    checks = Checks(hire_checker, lambda: None)
+    checks = Checks(spawn_checker, lambda: None)
     lines = (Line("rrdns.a", 40, 1.0, "event=a", "Traceback"), Line("rrdns.a", 10, 1.0, "b", None))
-    checks._hired = Hired(1, socket.socket())
+    checks._process = CheckerProcess(1, socket.socket())
     checks._take(Report({}, {}, 2, ("the checks are slow",), lines))
     assert list(checks.troubles()) == ["the checks are slow"]
     assert checks.voided == 2
@@ -112,7 +112,7 @@ async def test_its_troubles_and_its_log_are_told(caplog: pytest.LogCaptureFixtur
     assert (told.getMessage(), told.created, told.__dict__["exception"]) == (
         "event=a", 1.0, "Traceback",
     )  # fmt: skip
-    checks._hired.channel.close()
+    checks._process.channel.close()
 
 
 async def test_a_silent_checker_is_replaced(
@@ -120,9 +120,9 @@ async def test_a_silent_checker_is_replaced(
 ) -> None:
     async with checking(peers, ONE) as (checks, _):
         await checks.first_round(60)
-        stopped = checks._hired.pid
+        stopped = checks._process.pid
         os.kill(stopped, signal.SIGSTOP)
-        await until(lambda: checks._hired.pid != stopped, "another checker")
+        await until(lambda: checks._process.pid != stopped, "another checker")
         await until(lambda: not list(checks.troubles()), "its report")
     assert "event=checker_silent" in caplog.text
 
@@ -131,12 +131,12 @@ async def test_a_checker_without_memory_is_replaced_and_blames_nobody(peers: Pee
     async with checking(peers, ONE) as (checks, changes):
         await checks.first_round(60)
         changes.clear()
-        starved = checks._hired.pid
+        starved = checks._process.pid
         resource.prlimit(starved, resource.RLIMIT_DATA, (4096, resource.RLIM_INFINITY))
         [target] = checks._watch.targets
         words = {target.key: "much to remember " * 1_000_000}
         checks.watch([target], words, added_by_reload=False, concurrency=9, user=None)
-        await until(lambda: checks._hired.pid != starved, "another checker")
+        await until(lambda: checks._process.pid != starved, "another checker")
         await until(lambda: not list(checks.troubles()), "its report")
         assert (healths(checks), changes) == ({ONE: Health.UP}, [])
 
@@ -149,7 +149,7 @@ async def test_a_checker_has_its_time_to_start(
     monkeypatch.setattr(module, "_LOOK_SECONDS", 0.005)
     monkeypatch.setattr(module, "_STARTING_LOOKS", 1_000_000)
     async with checking(peers, ONE) as (checks, _):
-        first = checks._hired.pid
+        first = checks._process.pid
         await until(lambda: "event=checker pid=" in caplog.text, "its first report")
     assert f"event=checker pid={first}" in caplog.text
 
@@ -157,7 +157,7 @@ async def test_a_checker_has_its_time_to_start(
 async def test_verdicts_lapse_while_there_is_no_checker(
     peers: Peers, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    def fails() -> Hired:
+    def fails() -> CheckerProcess:
         raise OSError(11, "no more processes")
 
     monkeypatch.setattr(module, "hire_checker", fails)
@@ -168,7 +168,7 @@ async def test_verdicts_lapse_while_there_is_no_checker(
         monkeypatch.setattr(module, "_SILENT_LOOKS", 1000)
         await checks.first_round(60)
         monkeypatch.setattr(module, "_SILENT_LOOKS", 3)
-        os.kill(checks._hired.pid, signal.SIGKILL)
+        os.kill(checks._process.pid, signal.SIGKILL)
         await until(lambda: healths(checks) == {TWO: Health.UNKNOWN}, "the verdict lapses")
         await until(lambda: list(checks.troubles()), "the loss is told")
         missing = "event=checker_missing: no more processes"
@@ -180,7 +180,7 @@ def _lapse(state: TargetState, now: float, _: ProbeSettings) -> TargetState:
 
 
 async def test_what_was_known_before_a_start_is_taken_over(peers: Peers) -> None:
-    checks = Checks(hire_checker, lambda: None)
+    checks = Checks(spawn_checker, lambda: None)
     watch(checks, peers, ONE)
     [key] = checks.states
     down = step(new_state(1.0), ProbeResult(Reason.BUSY), 2.0, ProbeSettings(fall=1))

@@ -4,31 +4,35 @@ import asyncio
 import threading
 import time
 
-from rrdns.process.loop_thread import Lane
+from rrdns.process.loop_thread import EventLoopThread
 
 
 async def test_work_runs_on_the_lane_in_the_order_of_the_calls() -> None:
-    lane, done = Lane("a lane", lambda _: None), list[object]()
+    loop_thread, done = EventLoopThread("a lane", lambda _: None), list[object]()
 
     async def where() -> str:
         done.append("work")
         return threading.current_thread().name
 
     # Nobody else uses what belongs to it yet.
-    lane.call(done.append, "before")
+    loop_thread.call(done.append, "before")
     assert done == ["before"]
-    await lane.start()
-    lane.call(done.append, "one")
-    lane.call(done.append, "two")
-    assert await lane.run(where()) == "a lane"
+    await loop_thread.start()
+    loop_thread.call(done.append, "one")
+    loop_thread.call(done.append, "two")
+    assert await loop_thread.run(where()) == "a lane"
     assert done == ["before", "one", "two", "work"]
-    await lane.stop()
+    await loop_thread.stop()
     # The thread may still close the loop.
     deadline = time.monotonic() + 60
-    while lane._loop is not None and not lane._loop.is_closed() and time.monotonic() < deadline:
+    while (
+        loop_thread._loop is not None
+        and not loop_thread._loop.is_closed()
+        and time.monotonic() < deadline
+    ):
         await asyncio.sleep(0.001)
-    lane.call(done.append, "after")
+    loop_thread.call(done.append, "after")
     assert done == ["before", "one", "two", "work"]
     # What is still under way elsewhere at the end harms nothing.
-    lane.call(done.append, "late")
+    loop_thread.call(done.append, "late")
     assert done == ["before", "one", "two", "work"]

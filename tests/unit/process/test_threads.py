@@ -7,13 +7,13 @@ import threading
 import pytest
 from support.waiting import wait_until
 
-from rrdns.process.threads import Patience, aside, in_background
+from rrdns.process.threads import Patience, in_background, run_in_thread
 
 
 async def test_the_result_or_the_error_comes_back() -> None:
-    assert await aside(divmod, 7, 3) == (2, 1)
+    assert await run_in_thread(divmod, 7, 3) == (2, 1)
     with pytest.raises(ZeroDivisionError):
-        await aside(divmod, 7, 0)
+        await run_in_thread(divmod, 7, 0)
 
 
 async def test_long_work_gives_way_to_others() -> None:
@@ -27,7 +27,7 @@ async def test_long_work_gives_way_to_others() -> None:
 
 async def test_who_waits_can_be_cancelled() -> None:
     forever = threading.Event()
-    waiting = asyncio.create_task(aside(forever.wait))
+    waiting = asyncio.create_task(run_in_thread(forever.wait))
     await asyncio.sleep(0)
     waiting.cancel()
     with pytest.raises(asyncio.CancelledError):

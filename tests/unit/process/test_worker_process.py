@@ -8,17 +8,17 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.process.worker_process import Apart
+from rrdns.process.worker_process import WorkerProcess
 
 
 @pytest.fixture
-def apart() -> Iterator[Apart]:
-    found = Apart()
+def apart() -> Iterator[WorkerProcess]:
+    found = WorkerProcess()
     yield found
     found.close()
 
 
-def test_work_is_done_elsewhere_and_its_time_is_known(apart: Apart) -> None:
+def test_work_is_done_elsewhere_and_its_time_is_known(apart: WorkerProcess) -> None:
     pid = apart.call(os.getpid)
     assert pid not in {os.getpid(), os.getppid()}
     assert apart.call(pow, 2, 10, mod=1000) == 24
@@ -27,11 +27,11 @@ def test_work_is_done_elsewhere_and_its_time_is_known(apart: Apart) -> None:
     assert apart.used_seconds > 0
 
 
-def test_it_gives_way_to_all_others(apart: Apart) -> None:
+def test_it_gives_way_to_all_others(apart: WorkerProcess) -> None:
     assert apart.call(os.sched_getscheduler, 0) == os.SCHED_IDLE
 
 
-def test_a_process_that_dies_is_an_error_and_replaced(apart: Apart) -> None:
+def test_a_process_that_dies_is_an_error_and_replaced(apart: WorkerProcess) -> None:
     pid = apart.call(os.getpid)
     os.kill(pid, signal.SIGKILL)
     with pytest.raises(ChildProcessError):
@@ -39,13 +39,15 @@ def test_a_process_that_dies_is_an_error_and_replaced(apart: Apart) -> None:
     assert apart.call(os.getpid) != pid
 
 
-def test_work_that_fails_is_an_error(apart: Apart, capfd: pytest.CaptureFixture[str]) -> None:
+def test_work_that_fails_is_an_error(
+    apart: WorkerProcess, capfd: pytest.CaptureFixture[str]
+) -> None:
     with pytest.raises(ChildProcessError):
         apart.call(int, "x")
     assert "ValueError" in capfd.readouterr().err
 
 
-def test_to_close_it_ends_the_work(apart: Apart, tmp_path: Path) -> None:
+def test_to_close_it_ends_the_work(apart: WorkerProcess, tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     with ThreadPoolExecutor(1) as threads:

@@ -7,8 +7,8 @@ from collections.abc import AsyncIterator, Callable
 import pytest
 from support.waiting import until
 
-from rrdns.server import miss_scheduler as desk_module
-from rrdns.server.miss_scheduler import Allowance, MissDesk
+from rrdns.server import miss_scheduler as scheduler_module
+from rrdns.server.miss_scheduler import Allowance, MissScheduler
 
 SLICE_SECONDS = 0.0005
 
@@ -127,7 +127,7 @@ class _Stage:
     def __init__(self) -> None:
         self.log: list[str] = []
         self.loops = {name: _Loop(name, self.log) for name in "ab"}
-        self.desk: MissDesk
+        self.miss_scheduler: MissScheduler
 
     async def answered(self, count: int) -> None:
         await until(lambda: len(self.log) >= count, f"{count} answers")
@@ -136,9 +136,9 @@ class _Stage:
 @pytest.fixture
 async def stage() -> AsyncIterator[_Stage]:
     made = _Stage()
-    made.desk = MissDesk(list(made.loops.values()))
+    made.miss_scheduler = MissScheduler(list(made.loops.values()))
     yield made
-    made.desk.close()
+    made.miss_scheduler.close()
     for loop in made.loops.values():
         os.close(loop.wake)
 
@@ -156,12 +156,12 @@ async def test_loops_that_wait_together_take_turns(
     stage: _Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Allow nothing before both loops wait.
-    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", -1.0)
+    monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
     stage.loops["a"].miss(3)
     stage.loops["b"].miss(3)
     await asyncio.sleep(0.01)
     assert stage.log == []
-    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", SLICE_SECONDS)
+    monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", SLICE_SECONDS)
     await stage.answered(6)
     assert stage.log in (list("ababab"), list("bababa"))
 
@@ -169,14 +169,14 @@ async def test_loops_that_wait_together_take_turns(
 async def test_a_loop_that_wakes_the_desk_again_has_no_more_turns_than_others(
     stage: _Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", -1.0)
+    monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
     stage.loops["a"].miss(10)
     await asyncio.sleep(0.01)
     # As TCP does when it has no descriptor left.
     stage.loops["a"].miss(10)
     stage.loops["b"].miss(10)
     await asyncio.sleep(0.01)
-    monkeypatch.setattr(desk_module, "_SLICE_SECONDS", SLICE_SECONDS)
+    monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", SLICE_SECONDS)
     await stage.answered(30)
     assert stage.log[:20].count("b") == 10
 
@@ -202,7 +202,7 @@ async def test_secondaries_take_nothing_from_the_time_for_others(
     stage: _Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     spent: list[float] = []
-    monkeypatch.setattr(stage.desk._allowance, "spend", spent.append)
+    monkeypatch.setattr(stage.miss_scheduler._allowance, "spend", spent.append)
     loop = stage.loops["a"]
     loop.is_owed = True
     loop.miss(5)
@@ -217,7 +217,7 @@ async def test_secondaries_take_nothing_from_the_time_for_others(
 async def test_a_closed_desk_answers_no_more(stage: _Stage) -> None:
     stage.loops["a"].miss(1_000_000_000)
     await stage.answered(1)
-    stage.desk.close()
+    stage.miss_scheduler.close()
     answered = len(stage.log)
     stage.loops["b"].miss(1)
     await asyncio.sleep(0.05)

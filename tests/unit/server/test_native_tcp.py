@@ -122,7 +122,7 @@ async def test_another_thread_reads_the_drops_while_a_new_reason_comes() -> None
                 yield item
 
     async with serving("native") as stage:
-        stage.server.door.cuts = Growing(tcp_idle=2)
+        stage.server.limiter.cuts = Growing(tcp_idle=2)
         assert stage.server.dropped["tcp_idle"] == 2
 
 

@@ -13,7 +13,7 @@ from support.worlds.tables import CONFIGURATION, configure
 from rrdns.health.state import TargetState, new_state, step
 from rrdns.model.targets import Health, ProbeResult, ProbeSettings, Reason, TargetKey
 from rrdns.prober.messages import Channel, Report
-from rrdns.prober.spawn import Hired
+from rrdns.prober.spawn import CheckerProcess
 from rrdns.service.checks import NodeChecks
 from rrdns.service.publisher import Inputs, Publisher
 from rrdns.store.verdicts import VerdictFile
@@ -26,7 +26,7 @@ class Checker:
 
     def __init__(self) -> None:
         ours, self._theirs = socket.socketpair()
-        self.hired = Hired(0, ours, is_gone=True)
+        self.process = CheckerProcess(0, ours, is_gone=True)
         self._channel = Channel(lambda _: None, lambda: None)
         self._connected = False
 
@@ -62,7 +62,7 @@ class Stage:
             self.publisher,
             lambda: VerdictFile(directory),
             self.stopping,
-            lambda: self.checker.hired,
+            lambda: self.checker.process,
         )
 
     async def start(self, stack: AsyncExitStack) -> None:

@@ -37,7 +37,7 @@ async def test_trouble_of_the_checks_is_unhealthy_and_dead_nodes_are_not(stage: 
 
         await until(answers_without_the_dead, "the dead node leaves")
         assert await healthz(stage) == (200, "ok\n")
-        os.kill(service.checking.checks._hired.pid, signal.SIGKILL)
+        os.kill(service.checking.checks._process.pid, signal.SIGKILL)
 
         async def is_unhealthy() -> bool:
             return (await healthz(stage))[0] == 503

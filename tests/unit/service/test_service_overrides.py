@@ -8,7 +8,7 @@ from support.stages.service import REFUSES, Stage
 from support.waiting import until
 
 from rrdns.model.targets import Verdict
-from rrdns.selection.overrides import Done, NoSuchNodeError, OverrideRequest
+from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web.explain import explanation
 from rrdns.web.status import status
 
@@ -16,7 +16,7 @@ ONE, TWO = "127.0.4.1", "127.0.4.2"
 DOWN, UP = Verdict.DOWN, Verdict.UP
 
 
-async def put(stage: Stage, pattern: str, state: Verdict | None) -> Done:
+async def put(stage: Stage, pattern: str, state: Verdict | None) -> OverrideResult:
     return await stage.service.override(OverrideRequest(pattern, state))
 
 
@@ -119,7 +119,7 @@ async def test_an_override_before_the_first_answer_counts_for_it(
     await stage.peers.add(TWO, silent)
     stage.write(ONE, TWO)
 
-    async def early() -> Done:
+    async def early() -> OverrideResult:
         socket = stage.path.parent / "control.sock"
         await until(socket.exists, "the control socket")
         return await put(stage, "server1", DOWN)

@@ -9,7 +9,7 @@ from support.worlds.views import cluster
 from yarl import URL
 
 from rrdns.model.targets import Override, Verdict
-from rrdns.selection.overrides import Change, Done, OverrideRequest, Place
+from rrdns.selection.overrides import Change, OverrideRequest, OverrideResult, Place
 
 
 async def test_an_override_on_the_control_socket(tmp_path: Path) -> None:
@@ -17,7 +17,7 @@ async def test_an_override_on_the_control_socket(tmp_path: Path) -> None:
     place: Place = ("server1", None)
 
     backend = FakeBackend(cluster())
-    backend.done = Done((Change(place, None, override),), "the disk is full", ("a host",))
+    backend.done = OverrideResult((Change(place, None, override),), "the disk is full", ("a host",))
     async with control_client(backend, tmp_path) as session:
         body = {"state": "down", "for": "2h", "reason": "new disks"}
         async with session.put("/api/v1/nodes/server1", json=body) as response:

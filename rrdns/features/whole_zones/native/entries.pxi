@@ -4,11 +4,11 @@ cdef result_t read_file(
     const uint8_t *text, Py_ssize_t size, const uint8_t *origin, Py_ssize_t origin_size,
 ) noexcept nogil:
     """Read all entries into `records`."""
-    global room_size, record_count
+    global buffer_size, record_count
     cdef result_t found
     cdef token_t token
     cdef bint is_blank
-    room_size = record_count = 0
+    buffer_size = record_count = 0
     reader.at, reader.end, reader.depth = text, text + size, 0
     reader.has_default = reader.has_last = False
     reader.origin_size = reader.owner_size = 0
@@ -172,11 +172,11 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
     if record.rrtype == TYPE_SOA and not reader.origin_size:
         memcpy(reader.origin, reader.owner, reader.owner_size)
         reader.origin_size = reader.owner_size
-    start = room_size
+    start = buffer_size
     if not record.rrtype or not read_rdata(record.rrtype):
         return IS_ODD
     record.owner, record.owner_size = reader.owner, reader.owner_size
-    record.rdata, record.size = room + start, room_size - start
+    record.rdata, record.size = room + start, buffer_size - start
     if has_ttl:
         reader.last_ttl, reader.has_last = ttl, True
     elif reader.has_default:
@@ -187,7 +187,7 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
             if record.rrtype != TYPE_SOA:
                 return IS_ODD
             # The SOA's minimum is the default of a file that has none.
-            ttl = reader.default_ttl = load32(room + room_size - 4)
+            ttl = reader.default_ttl = load32(room + buffer_size - 4)
             reader.has_default = True
     # A TTL of 1 is worth a remark.
     if ttl > MAX_TTL or ttl == 1:

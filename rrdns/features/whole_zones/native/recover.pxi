@@ -49,8 +49,8 @@ cdef bytes recover(bytes data, object old, object new):
     cdef made_t rest = made_in(rest_octets), made = made_in(made_octets)
     cdef bint is_replaced = False
     cdef list left = []
-    global room_size
-    room_size = 0
+    global buffer_size
+    buffer_size = 0
     if zone[0] & ~(HAS_WILDCARDS | HAS_CUTS | IS_SERIAL_GIVEN) or size > MADE_OCTETS:
         return None
     # The profile's name and the file's.
@@ -134,7 +134,7 @@ cdef bint uncover_set(
     const uint8_t *at, const uint8_t *end, int name, int number, bytes packed,
 ):
     """Put an owner's set back into the place of the profile's; without one, the place goes."""
-    global room_size
+    global buffer_size
     cdef set_t *found = &sets[number]
     cdef uint32_t size = <uint32_t> PyBytes_GET_SIZE(packed)
     if found.packed_size != size or memcmp(found.packed, PyBytes_AS_STRING(packed), size):
@@ -148,12 +148,12 @@ cdef bint uncover_set(
         found.packed, found.packed_size = at, SET_HEAD + load32(at + 8)
         return True
     # The owner's records are the profile's, with another TTL.
-    if ROOM_OCTETS - room_size < size:
+    if BUFFER_OCTETS - buffer_size < size:
         return False
-    memcpy(room + room_size, found.packed, size)
-    store32(room + room_size + 2, found.ttl)
-    found.packed = room + room_size
-    room_size += size
+    memcpy(room + buffer_size, found.packed, size)
+    store32(room + buffer_size + 2, found.ttl)
+    found.packed = room + buffer_size
+    buffer_size += size
     return True
 
 
@@ -202,7 +202,7 @@ cdef void drop_set(int name, int number) noexcept nogil:
 
 cdef bint take_soa(const uint8_t *at, const uint8_t *end, bytes mname):
     """Take the SOA as a record; in the place of `mname`, it gets the primary server that it had."""
-    global room_size
+    global buffer_size
     cdef record_t *soa = &records[0]
     cdef set_t *found = &sets[0]
     cdef uint32_t own, size
@@ -220,12 +220,12 @@ cdef bint take_soa(const uint8_t *at, const uint8_t *end, bytes mname):
     at += SET_HEAD + 2
     own = name_octets(soa.rdata)
     size = name_octets(at)
-    if ROOM_OCTETS - room_size < size + soa.size - own:
+    if BUFFER_OCTETS - buffer_size < size + soa.size - own:
         return False
-    memcpy(room + room_size, at, size)
-    memcpy(room + room_size + size, soa.rdata + own, soa.size - own)
-    soa.rdata, soa.size = room + room_size, size + soa.size - own
-    room_size += soa.size
+    memcpy(room + buffer_size, at, size)
+    memcpy(room + buffer_size + size, soa.rdata + own, soa.size - own)
+    soa.rdata, soa.size = room + buffer_size, size + soa.size - own
+    buffer_size += soa.size
     return True
 
 

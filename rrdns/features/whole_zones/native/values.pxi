@@ -2,14 +2,14 @@
 
 cdef bint take_owner(const uint8_t *name, uint32_t size) noexcept nogil:
     """Keep a name as the owner of this entry, and of those after it that name none."""
-    global room_size
+    global buffer_size
     if reader.owner_size == size and memcmp(reader.owner, name, size) == 0:
         return True
-    if ROOM_OCTETS - room_size < size:
+    if BUFFER_OCTETS - buffer_size < size:
         return False
-    memcpy(room + room_size, name, size)
-    reader.owner, reader.owner_size = room + room_size, size
-    room_size += size
+    memcpy(room + buffer_size, name, size)
+    reader.owner, reader.owner_size = room + buffer_size, size
+    buffer_size += size
     return True
 
 
@@ -64,22 +64,22 @@ cdef inline bint end_label(uint8_t *name, uint32_t label, uint32_t end) noexcept
 
 cdef bint add_name() noexcept nogil:
     """Read the next word as a name in RDATA, where it keeps its capitals."""
-    global room_size
+    global buffer_size
     cdef uint32_t size = 0
-    if ROOM_OCTETS - room_size < MAX_NAME or next_token() != WORD:
+    if BUFFER_OCTETS - buffer_size < MAX_NAME or next_token() != WORD:
         return False
-    if read_name(room + room_size, &size, False) != IS_FINE:
+    if read_name(room + buffer_size, &size, False) != IS_FINE:
         return False
-    room_size += size
+    buffer_size += size
     return True
 
 
 cdef bint add_number(uint32_t octets) noexcept nogil:
     """Read the next word as a number of this many octets."""
-    global room_size
+    global buffer_size
     cdef uint64_t number = 0
     cdef uint32_t at
-    if next_token() != WORD or reader.size > 10 or ROOM_OCTETS - room_size < octets:
+    if next_token() != WORD or reader.size > 10 or BUFFER_OCTETS - buffer_size < octets:
         return False
     for at in range(reader.size):
         if not c"0" <= reader.word[at] <= c"9":
@@ -88,8 +88,8 @@ cdef bint add_number(uint32_t octets) noexcept nogil:
     if number >> 8 * octets:
         return False
     for at in range(octets):
-        room[room_size + at] = <uint8_t> (number >> 8 * (octets - 1 - at))
-    room_size += octets
+        room[buffer_size + at] = <uint8_t> (number >> 8 * (octets - 1 - at))
+    buffer_size += octets
     return True
 
 
@@ -123,9 +123,9 @@ cdef bint read_rdata(uint32_t rrtype) noexcept nogil:
 
 cdef bint read_address() noexcept nogil:
     """Read four numbers, which have no zeros before them."""
-    global room_size
+    global buffer_size
     cdef uint32_t at = 0, part, digits, value
-    if next_token() != WORD or ROOM_OCTETS - room_size < 4:
+    if next_token() != WORD or BUFFER_OCTETS - buffer_size < 4:
         return False
     for part in range(4):
         value = digits = 0
@@ -135,27 +135,27 @@ cdef bint read_address() noexcept nogil:
             at += 1
         if not 0 < digits < 4 or value > 255 or (digits > 1 and reader.word[at - digits] == c"0"):
             return False
-        room[room_size + part] = <uint8_t> value
+        room[buffer_size + part] = <uint8_t> value
         if part < 3:
             if at == reader.size or reader.word[at] != c".":
                 return False
             at += 1
-    room_size += 4
+    buffer_size += 4
     return at == reader.size
 
 
 cdef bint read_long_address() noexcept nogil:
-    global room_size
+    global buffer_size
     cdef char text[40]
-    if next_token() != WORD or reader.size > 39 or ROOM_OCTETS - room_size < 16:
+    if next_token() != WORD or reader.size > 39 or BUFFER_OCTETS - buffer_size < 16:
         return False
     if memchr(reader.word, c".", reader.size) != NULL:
         return False
     memcpy(text, reader.word, reader.size)
     text[reader.size] = 0
-    if inet_pton(AF_INET6, text, room + room_size) != 1:
+    if inet_pton(AF_INET6, text, room + buffer_size) != 1:
         return False
-    room_size += 16
+    buffer_size += 16
     return True
 
 
@@ -189,9 +189,9 @@ cdef bint read_caa() noexcept nogil:
 
 cdef bint add_text(bint has_size) noexcept nogil:
     """Write the word without its escapes, with its size before it or without."""
-    global room_size
-    cdef uint32_t at = 0, start = room_size + has_size, end = start
-    if ROOM_OCTETS - room_size < reader.size + 1:
+    global buffer_size
+    cdef uint32_t at = 0, start = buffer_size + has_size, end = start
+    if BUFFER_OCTETS - buffer_size < reader.size + 1:
         return False
     while at < reader.size:
         at += reader.word[at] == c"\\"
@@ -201,6 +201,6 @@ cdef bint add_text(bint has_size) noexcept nogil:
     if end - start > 255:
         return False
     if has_size:
-        room[room_size] = <uint8_t> (end - start)
-    room_size = end
+        room[buffer_size] = <uint8_t> (end - start)
+    buffer_size = end
     return True

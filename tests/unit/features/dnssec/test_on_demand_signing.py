@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 from support.wire.queries import make_query, opt
-from support.worlds.signing import NOW, sealed, signed
+from support.worlds.signing import NOW, presigned, signed
 from support.worlds.tables import CONFIGURATION, TCP4, UDP4, configure, expected
 
 from rrdns.dns.query import scan
-from rrdns.features.dnssec.on_demand_signing import Unsealed
+from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
 from rrdns.features.dnssec.presigner import Task
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
@@ -27,19 +27,19 @@ def table() -> Table:
     return compile_table(SNAPSHOT, 1)
 
 
-def ask(unsealed: Unsealed, packet: bytes, slot: int = UDP4) -> bytes | None:
+def ask(on_demand: OnDemandSigner, packet: bytes, slot: int = UDP4) -> bytes | None:
     query = scan(packet)
     assert query is not None
-    return unsealed.answer(packet, query, slot, bytes(4), NOW)
+    return on_demand.answer(packet, query, slot, bytes(4), NOW)
 
 
 @pytest.mark.parametrize("slot", [UDP4, TCP4])
 def test_it_answers_as_the_responder_does(table: Table, slot: int) -> None:
-    unsealed = Unsealed(table)
+    on_demand = OnDemandSigner(table)
     for prefix in ("", "www.", "x.y.", "y.", "absent."):
         for rrtype in ("MX", "SOA", "A", "DNSKEY"):
             packet = make_query(prefix + "Customer.test.", rrtype, tail=DO)
-            said = ask(unsealed, packet, slot)
+            said = ask(on_demand, packet, slot)
             assert said in (None, expected(packet, SNAPSHOT, slot)), (prefix, rrtype)
             assert said is not None or rrtype == "DNSKEY" or prefix == "www.", (prefix, rrtype)
 
@@ -55,33 +55,33 @@ def test_it_answers_as_the_responder_does(table: Table, slot: int) -> None:
     ],
 )
 def test_other_queries_are_not_for_it(table: Table, packet: bytes) -> None:
-    assert ask(Unsealed(table), packet) is None
+    assert ask(OnDemandSigner(table), packet) is None
 
 
 def _asked(snapshot: Snapshot) -> dict[bytes, bytes | None]:
-    unsealed = Unsealed(compile_table(snapshot, 1))
+    on_demand = OnDemandSigner(compile_table(snapshot, 1))
     task = Task(snapshot)
     task.take_asked()
     for _ in range(2):
-        assert ask(unsealed, make_query("customer.test.", "MX", tail=DO)) is not None
+        assert ask(on_demand, make_query("customer.test.", "MX", tail=DO)) is not None
     return task.take_asked()
 
 
 def test_it_counts_the_seals_that_it_makes() -> None:
-    unsealed = Unsealed(compile_table(signed(PLAIN, ["wild"]), 1))
+    on_demand = OnDemandSigner(compile_table(signed(PLAIN, ["wild"]), 1))
     Task(SNAPSHOT).take_asked()
-    assert unsealed.made == 0
+    assert on_demand.made == 0
     for rrtype in ("MX", "SOA"):
-        assert ask(unsealed, make_query("customer.test.", rrtype, tail=DO)) is not None
-        assert unsealed.made == 1
+        assert ask(on_demand, make_query("customer.test.", rrtype, tail=DO)) is not None
+        assert on_demand.made == 1
 
 
 def test_a_seal_is_made_once_and_handed_on() -> None:
-    (name, seal), *others = _asked(SNAPSHOT).items()
+    (name, presignature), *others = _asked(SNAPSHOT).items()
     assert (name, others) == (APEX, [])
-    assert seal == Task(SNAPSHOT).seal(APEX)
+    assert presignature == Task(SNAPSHOT).presignature(APEX)
     # One that is there already is used, if it is about the same records.
-    known = sealed(SNAPSHOT)
+    known = presigned(SNAPSHOT)
     assert _asked(known) == {}
     profile = known.profiles["default"]
     soa = replace(profile.contents.soa, serial=7)

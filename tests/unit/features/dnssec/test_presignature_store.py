@@ -4,27 +4,29 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.features.dnssec.presignature_store import SealFile
-from rrdns.features.dnssec.presignatures import NO_SEALS
+from rrdns.features.dnssec.presignature_store import PresignatureFile
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES
 from rrdns.model.names import from_text
 
 NAMES = [from_text(f"d{number}.test.") for number in range(3)]
 
 
 def test_valid_seals_survive_a_restart(tmp_path: Path) -> None:
-    file = SealFile(tmp_path)
+    file = PresignatureFile(tmp_path)
     assert not file.load(0)
     ends = {name: (100 * number).to_bytes(4, "big") for number, name in enumerate(NAMES)}
-    seals = NO_SEALS.changed({name: bytes(8) + end + bytes(68) for name, end in ends.items()})
-    file.save(seals)
-    assert sorted(file.load(-1)) == sorted(seals)
+    presignatures = NO_PRESIGNATURES.changed(
+        {name: bytes(8) + end + bytes(68) for name, end in ends.items()}
+    )
+    file.save(presignatures)
+    assert sorted(file.load(-1)) == sorted(presignatures)
     found = file.load(100)
-    assert [found.get(name) for name in NAMES] == [None, None, seals.get(NAMES[2])]
+    assert [found.get(name) for name in NAMES] == [None, None, presignatures.get(NAMES[2])]
 
 
 def test_a_damaged_file_is_of_no_use(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    file = SealFile(tmp_path)
-    file.save(NO_SEALS.changed({NAMES[0]: bytes(8) + b"\xff" * 72}))
+    file = PresignatureFile(tmp_path)
+    file.save(NO_PRESIGNATURES.changed({NAMES[0]: bytes(8) + b"\xff" * 72}))
     octets = bytearray((tmp_path / "seals").read_bytes())
     assert len(file.load(0)) == 1
     octets[40] ^= 1
@@ -35,5 +37,5 @@ def test_a_damaged_file_is_of_no_use(tmp_path: Path, caplog: pytest.LogCaptureFi
     (tmp_path / "seals").unlink()
     (tmp_path / "seals").mkdir()
     assert not file.load(0)
-    file.save(NO_SEALS)
+    file.save(NO_PRESIGNATURES)
     assert [path.is_dir() for path in tmp_path.glob("seals.bad-*")] == [True]

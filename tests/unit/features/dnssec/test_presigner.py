@@ -5,10 +5,10 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
-from support.worlds.signing import DAY, NOW, sealed, signed
+from support.worlds.signing import DAY, NOW, presigned, signed
 from support.worlds.tables import CONFIGURATION, configure
 
-from rrdns.features.dnssec.presignatures import NO_SEALS, SIGNATURE_OCTETS, Seals
+from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, SIGNATURE_OCTETS, Presignatures
 from rrdns.features.dnssec.presigner import Task
 from rrdns.features.dnssec.signer import Signer
 from rrdns.model.names import Name, from_text
@@ -19,29 +19,29 @@ CONFIG = configure(CONFIGURATION.replace("[customer.test, ", "[customer.test, ab
 NAME, OTHER = from_text("customer.test."), from_text("wild.test.")
 
 
-def missing(snapshot: Snapshot, seals: Seals) -> set[Name]:
-    return set(Task(snapshot).missing(snapshot.domains, lambda: seals))
+def missing(snapshot: Snapshot, presignatures: Presignatures) -> set[Name]:
+    return set(Task(snapshot).missing(snapshot.domains, lambda: presignatures))
 
 
 def test_a_seal_is_made_anew_for_new_keys_records_and_windows() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}), ["wild"])
-    assert missing(snapshot, NO_SEALS) == set(snapshot.domains) - {OTHER}
-    seals = sealed(snapshot).seals
-    assert not missing(snapshot, seals)
+    assert missing(snapshot, NO_PRESIGNATURES) == set(snapshot.domains) - {OTHER}
+    presignatures = presigned(snapshot).presignatures
+    assert not missing(snapshot, presignatures)
     # The signatures last a week; then each domain has its hour.
     later = [signed(snapshot, ["wild"], NOW + days * DAY) for days in (1, 7)]
-    assert len(missing(later[0], seals)) < len(missing(later[1], seals)) == 3
-    assert missing(signed(snapshot, ["default"]), seals) == {OTHER}
+    assert len(missing(later[0], presignatures)) < len(missing(later[1], presignatures)) == 3
+    assert missing(signed(snapshot, ["default"]), presignatures) == {OTHER}
     profile = snapshot.profiles["default"]
     soa = replace(profile.contents.soa, serial=7)
     profiles = {"default": replace(profile, contents=replace(profile.contents, soa=soa))}
     domains = {NAME: profiles["default"]}
     changed = replace(snapshot, profiles=profiles, domains=domains)
-    assert missing(signed(changed), seals) == {NAME}
+    assert missing(signed(changed), presignatures) == {NAME}
 
 
 def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
-    snapshot = sealed(signed(make_snapshot(CONFIG, {})))
+    snapshot = presigned(signed(make_snapshot(CONFIG, {})))
     task = Task(snapshot)
     task.take_asked()
     signer = snapshot.signed["default"].signer
@@ -49,15 +49,15 @@ def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
     signer.sign(NAME, NAME, next(iter(contents.rrsets[b""].values())))
     assert task.take_asked() == {NAME: None}
     assert not task.take_asked()
-    assert not task.useless(snapshot.seals)
+    assert not task.useless(snapshot.presignatures)
     left = replace(snapshot, domains={OTHER: snapshot.domains[OTHER]})
-    assert set(Task(left).useless(snapshot.seals)) == set(snapshot.domains) - {OTHER}
+    assert set(Task(left).useless(snapshot.presignatures)) == set(snapshot.domains) - {OTHER}
 
 
 def test_a_seal_has_a_signature_for_each_set() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}))
     # SOA, DNSKEY, MX, CNAME, TXT; and the chain: apex, www, x.y.
-    assert len(Task(snapshot).seal(NAME)) == 16 + 8 * SIGNATURE_OCTETS
+    assert len(Task(snapshot).presignature(NAME)) == 16 + 8 * SIGNATURE_OCTETS
 
 
 def test_many_seals_may_be_made_elsewhere() -> None:
@@ -65,15 +65,15 @@ def test_many_seals_may_be_made_elsewhere() -> None:
     task = Task(snapshot)
     signer = snapshot.signed["default"].signer
     assert isinstance(signer, Signer)
-    names, before = list(task.missing(snapshot.domains, lambda: NO_SEALS)), signer.made
+    names, before = list(task.missing(snapshot.domains, lambda: NO_PRESIGNATURES)), signer.made
 
     def elsewhere(work: Callable[..., list[bytes]], *args: object) -> list[bytes]:
         # What another process gets is a copy.
         return work(*pickle.loads(pickle.dumps(args)))
 
-    seals = dict(task.seal_all(names, elsewhere))
+    presignatures = dict(task.presign_all(names, elsewhere))
     made = signer.made - before
-    assert seals == {name: task.seal(name) for name in names}
+    assert presignatures == {name: task.presignature(name) for name in names}
     assert signer.made - before == 2 * made > 0
 
 
@@ -82,7 +82,9 @@ def test_seals_for_those_who_ask_are_kept_up_to_a_bound(monkeypatch: pytest.Monk
     task = Task(snapshot)
     task.take_asked()
     monkeypatch.setattr("rrdns.features.dnssec.presigner.MOST_ASKED", 1)
-    seals = {name: task.seal_asked(name, None) for name in snapshot.domains}
-    assert seals == {name: None if name == OTHER else task.seal(name) for name in seals}
-    assert task.seal_asked(NAME, seals[NAME]) is seals[NAME]
+    presignatures = {name: task.presign_queried(name, None) for name in snapshot.domains}
+    assert presignatures == {
+        name: None if name == OTHER else task.presignature(name) for name in presignatures
+    }
+    assert task.presign_queried(NAME, presignatures[NAME]) is presignatures[NAME]
     assert len(task.take_asked()) == 1

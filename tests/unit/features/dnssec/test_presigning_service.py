@@ -57,33 +57,33 @@ async def test_all_domains_are_signed_and_found_again_after_a_restart(
 ) -> None:
     monkeypatch.setattr(module, "_PIECE", 8)
     publisher = await world.start()
-    assert not publisher.table.snapshot.seals
-    await until(lambda: len(publisher.table.snapshot.seals) == 40)
+    assert not publisher.table.snapshot.presignatures
+    await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
     await until(lambda: (world.directory / "seals").exists())
-    assert world.domain_seals.pending == {"default": 0}
+    assert world.presigning.pending == {"default": 0}
     # A restart has them from its first answer on.
-    made = sorted(publisher.table.snapshot.seals)
+    made = sorted(publisher.table.snapshot.presignatures)
     async with AsyncExitStack() as stack:
         world.stack = stack
         again = await world.start()
-        assert sorted(again.table.snapshot.seals) == made
+        assert sorted(again.table.snapshot.presignatures) == made
 
 
 async def test_a_domain_that_comes_or_goes_costs_itself(world: Stage) -> None:
     publisher = await world.start()
-    await until(lambda: len(publisher.table.snapshot.seals) == 40)
+    await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
     before, signed = world.signing.signatures, publisher.table.snapshot.signed
     profile = publisher.config.profiles["default"]
     domains = DomainMap.of(publisher.config.domains).changed({NEW: profile})
     await publisher.revise(lambda config: replace(config, domains=domains))
-    await until(lambda: publisher.table.snapshot.seals.get(NEW) is not None)
+    await until(lambda: publisher.table.snapshot.presignatures.get(NEW) is not None)
     assert world.signing.signatures - before < 20
     # So nobody looks at the other domains.
     assert publisher.table.snapshot.signed is signed
     # The next look at all domains forgets what is none any more.
     await world.reload()
-    await until(lambda: publisher.table.snapshot.seals.get(NEW) is None)
-    assert len(publisher.table.snapshot.seals) == 40
+    await until(lambda: publisher.table.snapshot.presignatures.get(NEW) is None)
+    assert len(publisher.table.snapshot.presignatures) == 40
 
 
 def _always(revised: Config, _: Config) -> Config:
@@ -94,7 +94,7 @@ async def test_a_domain_that_loses_its_key_is_told(
     world: Stage, caplog: pytest.LogCaptureFixture
 ) -> None:
     publisher = await world.start()
-    await until(lambda: len(publisher.table.snapshot.seals) == 40)
+    await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
     default = publisher.config.profiles["default"]
     profiles = {"default": default, "plain": replace(default, name="plain")}
     domains = DomainMap.of(publisher.config.domains)
@@ -109,8 +109,8 @@ async def test_a_domain_that_loses_its_key_is_told(
 
 async def test_other_records_of_the_profile_are_signed_for_all_domains(world: Stage) -> None:
     publisher = await world.start()
-    await until(lambda: len(publisher.table.snapshot.seals) == 40)
-    before = set(publisher.table.snapshot.seals)
+    await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
+    before = set(publisher.table.snapshot.presignatures)
     contents = publisher.config.profiles["default"].contents
     own = contents.rrsets[b""]
     other = replace(own[MX], rdatas=(b"\0\5" + own[MX].rdatas[0][2:],))
@@ -118,8 +118,8 @@ async def test_other_records_of_the_profile_are_signed_for_all_domains(world: St
     profiles = {"default": Profile("default", replace(contents, rrsets=rrsets))}
     domains = DomainMap.of(publisher.config.domains).with_profiles(profiles)
     await publisher.revise(lambda config: replace(config, profiles=profiles, domains=domains))
-    await until(lambda: before.isdisjoint(publisher.table.snapshot.seals))
-    assert len(publisher.table.snapshot.seals) == 40
+    await until(lambda: before.isdisjoint(publisher.table.snapshot.presignatures))
+    assert len(publisher.table.snapshot.presignatures) == 40
 
 
 async def test_a_domain_that_comes_while_others_are_signed_is_signed_too(
@@ -128,32 +128,32 @@ async def test_a_domain_that_comes_while_others_are_signed_is_signed_too(
     goes_on = threading.Event()
 
     class Slow(Task):
-        def seal(self, name: Name) -> bytes:
+        def presignature(self, name: Name) -> bytes:
             goes_on.wait()
-            return super().seal(name)
+            return super().presignature(name)
 
     monkeypatch.setattr(module, "Task", Slow)
     publisher = await world.start()
-    await until(lambda: world.domain_seals.pending == {"default": 40})
+    await until(lambda: world.presigning.pending == {"default": 40})
     profile = publisher.config.profiles["default"]
     domains = DomainMap.of(publisher.config.domains).changed({NEW: profile})
     await publisher.revise(lambda config: replace(config, domains=domains))
     goes_on.set()
-    await until(lambda: publisher.table.snapshot.seals.get(NEW) is not None)
+    await until(lambda: publisher.table.snapshot.presignatures.get(NEW) is not None)
 
 
 async def test_seals_that_nobody_checks_are_not_used(
     world: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     publisher = await world.start()
-    await until(lambda: len(publisher.table.snapshot.seals) == 40)
+    await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
     # The file comes last, when all domains are known to have their seals.
     await until(lambda: (world.directory / "seals").exists())
     signed, now = publisher.table.snapshot.signed, time.time()
     for days, count in ((-1, 0), (1, 40), (5, 0)):
         clock = SimpleNamespace(time=lambda days=days: now + 86400 * days)
         monkeypatch.setattr(module, "time", clock)
-        assert len(world.domain_seals.usable(signed)) == count
+        assert len(world.presigning.usable(signed)) == count
 
 
 async def test_a_failure_is_told_and_tried_again(
@@ -169,7 +169,7 @@ async def test_a_failure_is_told_and_tried_again(
 
     monkeypatch.setattr(module, "Task", fail_once)
     publisher = await world.start()
-    await until(lambda: len(publisher.table.snapshot.seals) == 40)
+    await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
     assert "event=sealing_failed" in caplog.text
     assert world.signing.failures == 1
 
@@ -183,5 +183,5 @@ async def test_seals_that_the_disk_did_not_take_are_written_later(world, monkeyp
     await until(lambda: f"event=save_failed file={file}:" in caplog.text)
     file.with_suffix(".tmp").rmdir()
     await until(lambda: f"event=save_works_again file={file}" in caplog.text)
-    assert len(module.SealFile(world.directory).load(0)) == len(NAMES)
+    assert len(module.PresignatureFile(world.directory).load(0)) == len(NAMES)
     assert caplog.text.count(f"event=save_failed file={file}:") == 1

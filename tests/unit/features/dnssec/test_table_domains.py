@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 from support.stages.executors import Maker
 from support.wire.queries import make_query, opt
-from support.worlds.signing import sealed, signed
+from support.worlds.signing import presigned, signed
 from support.worlds.tables import CONFIGURATION, TCP4, UDP4, configure, expected
 
-from rrdns.features.dnssec import presigner as seals_module
+from rrdns.features.dnssec import presigner as presigning_module
 from rrdns.model.names import from_text
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
@@ -19,7 +19,7 @@ CONFIG = configure(
     CONFIGURATION.replace("[customer.test, ", "[customer.test, a.b.c.d.test, above.test, ")
     + "  - {profile: wild, names: [x.above.test]}\n"
 )
-SNAPSHOT = sealed(signed(make_snapshot(CONFIG, {})))
+SNAPSHOT = presigned(signed(make_snapshot(CONFIG, {})))
 TABLE = compile_table(SNAPSHOT, 1)
 
 
@@ -77,13 +77,13 @@ def test_a_seal_of_other_records_is_of_no_use(make_executor: Maker) -> None:
     packet = make_query("customer.test.", "MX", tail=DO)
     assert executor.execute(packet, UDP4) is not None
     name = from_text("customer.test.")
-    other = SNAPSHOT.seals.get(from_text("wild.test."))
+    other = SNAPSHOT.presignatures.get(from_text("wild.test."))
     assert other is not None
-    for seals in (
-        SNAPSHOT.seals.changed({}, [name]),
-        SNAPSHOT.seals.changed({name: other}),
+    for presignatures in (
+        SNAPSHOT.presignatures.changed({}, [name]),
+        SNAPSHOT.presignatures.changed({name: other}),
     ):
-        executor.adopt(compile_table(replace(SNAPSHOT, seals=seals), 2, TABLE))
+        executor.adopt(compile_table(replace(SNAPSHOT, presignatures=presignatures), 2, TABLE))
         assert executor.execute(packet, UDP4) is None
         assert executor.execute(make_query("customer.test.", "MX"), UDP4) is not None
 
@@ -91,6 +91,6 @@ def test_a_seal_of_other_records_is_of_no_use(make_executor: Maker) -> None:
 def test_a_profile_with_too_many_records_is_left_to_the_responder(
     make_executor: Maker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(seals_module, "MOST_SIGNATURES", 3)
+    monkeypatch.setattr(presigning_module, "MOST_SIGNATURES", 3)
     executor = make_executor(compile_table(SNAPSHOT, 1))
     assert executor.execute(make_query("customer.test.", "MX", tail=DO), UDP4) is None

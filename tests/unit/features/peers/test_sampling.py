@@ -9,26 +9,26 @@ from rrdns.model.zones import Contents, Profile, Soa
 SOA = Soa(b"\0", b"\0", False, 1, 1, 1, 1, 1, 1)
 PROFILE = Profile("default", Contents(SOA, {}))
 NAMES = [from_text(f"customer{number}.test") for number in range(300)]
-TOSSES = [number / 1000 for number in range(1000)]
+RANDOM_SAMPLES = [number / 1000 for number in range(1000)]
 
 
 def test_every_domain_is_found_by_some_toss() -> None:
     domains = DomainMap.of(dict.fromkeys(NAMES, PROFILE))
-    assert set(some_domains(domains, TOSSES)) <= set(NAMES)
-    assert len(set(some_domains(domains, TOSSES))) > 200
-    assert list(some_domains(DomainMap.of({}), TOSSES)) == []
+    assert set(some_domains(domains, RANDOM_SAMPLES)) <= set(NAMES)
+    assert len(set(some_domains(domains, RANDOM_SAMPLES))) > 200
+    assert list(some_domains(DomainMap.of({}), RANDOM_SAMPLES)) == []
 
 
 def test_what_is_new_or_removed_is_found_at_once() -> None:
     new = from_text("new.test")
     domains = DomainMap.of(dict.fromkeys(NAMES, PROFILE)).changed({new: PROFILE}, NAMES[:1])
-    assert {new, NAMES[0]} <= set(some_domains(domains, TOSSES[::100]))
+    assert {new, NAMES[0]} <= set(some_domains(domains, RANDOM_SAMPLES[::100]))
     # As something that was removed, and not as a domain.
     few = DomainMap.of(dict.fromkeys(NAMES[:2], PROFILE)).changed({}, NAMES[:1])
-    assert list(some_domains(few, TOSSES)).count(NAMES[0]) == len(TOSSES)
+    assert list(some_domains(few, RANDOM_SAMPLES)).count(NAMES[0]) == len(RANDOM_SAMPLES)
 
 
 def test_names_of_shards() -> None:
     names = Shards.of(dict.fromkeys(NAMES, b""))
-    assert len(set(some_names(names, TOSSES))) > 100
-    assert list(some_names(Shards.of({}), TOSSES)) == []
+    assert len(set(some_names(names, RANDOM_SAMPLES))) > 100
+    assert list(some_names(Shards.of({}), RANDOM_SAMPLES)) == []

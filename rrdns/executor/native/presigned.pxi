@@ -4,7 +4,7 @@
 cdef enum:
     # The kinds of `sealed.Kind`.
     STEP_APEX = 1
-    STEP_SEAL = 2
+    STEP_PRESIGNATURE = 2
     STEP_LENGTH = 3
     STEP_LABELS = 4
     STEP_OWN = 5
@@ -12,14 +12,14 @@ cdef enum:
     LAYOUT = 8
 
 
-cdef const uint8_t *find_seal(
-    const seals_t *seals, const sealed_t *sealed, const asked_t *asked, uint32_t apex_at,
+cdef const uint8_t *find_presignature(
+    const presignatures_t *presignatures, const presigned_t *presigned, const asked_t *asked, uint32_t apex_at,
 ) noexcept nogil:
     """Return the seal of the domain that begins in the QNAME at `apex_at`; NULL if none fits."""
     cdef const uint8_t *apex = asked.name + apex_at
     cdef uint32_t apex_octets = asked.name_octets - apex_at
     cdef uint64_t hashed = asked.hashed if apex_at == 0 else hash_of(apex, apex_octets)
-    cdef const block_t *block = &seals.blocks[hashed & seals.mask]
+    cdef const block_t *block = &presignatures.blocks[hashed & presignatures.mask]
     cdef uint32_t low = 0, high = block.count, middle, size
     cdef const uint8_t *record
     while low < high:
@@ -32,14 +32,14 @@ cdef const uint8_t *find_seal(
         return NULL
     record = block.records + block.ends[low]
     size = block.ends[low + 1] - block.ends[low]
-    if size < apex_octets + sealed.seal_octets or memcmp(record, apex, apex_octets):
+    if size < apex_octets + presigned.presignature_octets or memcmp(record, apex, apex_octets):
         return NULL
     record += apex_octets
-    return record if memcmp(record, sealed.layout, LAYOUT) == 0 else NULL
+    return record if memcmp(record, presigned.layout, LAYOUT) == 0 else NULL
 
 
-cdef void write_sealed(
-    uint8_t *to, const sealed_t *sealed, const uint8_t *seal, const asked_t *asked, uint32_t apex_at,
+cdef void write_presigned(
+    uint8_t *to, const presigned_t *presigned, const uint8_t *presignature, const asked_t *asked, uint32_t apex_at,
 ) noexcept nogil:
     """Write the body of an answer; it has `sealed.size` octets, and more for each apex in it."""
     cdef const uint8_t *apex = asked.name + apex_at
@@ -48,13 +48,13 @@ cdef void write_sealed(
     while asked.labels[depth] != apex_at:
         depth += 1
     depth = asked.label_count - depth
-    for index in range(sealed.step_count):
-        step = &sealed.steps[index]
+    for index in range(presigned.step_count):
+        step = &presigned.steps[index]
         memcpy(to, step.octets, step.size)
         to += step.size
-        if step.kind == STEP_SEAL:
+        if step.kind == STEP_PRESIGNATURE:
             size = step.value >> 16
-            memcpy(to, seal + (step.value & 0xFFFF), size)
+            memcpy(to, presignature + (step.value & 0xFFFF), size)
             to += size
         elif step.kind == STEP_APEX:
             memcpy(to, apex, apex_octets)

@@ -8,10 +8,10 @@ cdef struct step_t:
     uint8_t kind
     uint8_t apexes
 
-cdef struct sealed_t:
+cdef struct presigned_t:
     # The records of an answer that has each domain's signatures, as `sealed.Sealed`.
     uint8_t layout[8]
-    uint32_t seal_octets     # what a seal of this layout has at least
+    uint32_t presignature_octets     # what a seal of this layout has at least
     uint32_t size            # of the body, with apexes of no length
     uint32_t apexes
     uint32_t step_count
@@ -24,6 +24,6 @@ cdef struct block_t:
     const uint8_t *records
     uint32_t count
 
-cdef struct seals_t:
+cdef struct presignatures_t:
     const block_t *blocks
     uint64_t mask
