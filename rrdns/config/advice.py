@@ -15,11 +15,10 @@ from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem
 from rrdns.model.example_addresses import is_example
 from rrdns.model.hosts import Host, Node
-from rrdns.model.patterns import pattern
 
-_DURATIONS = pattern(r"(?:fast_)?interval|[a-z]+_timeout")
+_DURATIONS = re.compile(r"(?:fast_)?interval|[a-z]+_timeout")
 _LONG_SECONDS = 100
-_SPF_BY_MX = pattern(r"v=spf1 (?:.* )?\+?mx(?:[:/ ].*)?", re.IGNORECASE)
+_SPF_BY_MX = re.compile(r"v=spf1 (?:.* )?\+?mx(?:[:/ ].*)?", re.IGNORECASE)
 _SHOWN = 3
 
 

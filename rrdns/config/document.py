@@ -6,11 +6,12 @@ schema decides what a scalar means, and keys always stay text.
 
 import re
 from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass
 from typing import Any
 
+import yaml
+
 from rrdns.config.yaml_hints import advice, odd_key, odd_value
-from rrdns.config.yamlimport import yaml
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem
 
 # PyYAML may have been built without libyaml.

@@ -18,16 +18,15 @@ from rrdns.model.names import (
     labels,
     to_text,
 )
-from rrdns.model.patterns import pattern
 
 # UTS 46 also reads these as dots: ideographic, fullwidth and halfwidth.
 _DOTS = str.maketrans("\u3002\uff0e\uff61", "...")
 # A dot-string (RFC 5321, section 4.1.2).
-_LOCAL_PART = pattern(r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+(?:\.[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+)*")
+_LOCAL_PART = re.compile(r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+(?:\.[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+)*")
 _MAX_LOCAL_PART_OCTETS = 64
-_IPV6 = pattern(r"[0-9a-fA-F]*(?::[0-9a-fA-F]*){2,7}")
+_IPV6 = re.compile(r"[0-9a-fA-F]*(?::[0-9a-fA-F]*){2,7}")
 _NAME_IT = "write the name of the host that has it"
-_LABEL = pattern(rb"[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?", re.IGNORECASE)
+_LABEL = re.compile(rb"[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?", re.IGNORECASE)
 
 
 class ForbiddenNameError(ValueError):

@@ -8,10 +8,10 @@ import ipaddress
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 
 from rrdns.config.hostnames import prefix
 from rrdns.config.scalars import checked_address
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, is_below, prefix_to_text, suffix_offsets, to_text
 from rrdns.model.rrtypes import AAAA, NS, SOA, TYPE_NUMBERS, A, type_text
 from rrdns.model.zones import RRset

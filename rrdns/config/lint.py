@@ -4,11 +4,10 @@ It checks finished contents, so records from all sources get the same checks.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from rrdns.config.report import Place, Report
 from rrdns.config.zones import Made
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Node
 from rrdns.model.names import ROOT, WILDCARD, Name, is_below, labels, suffix_offsets, to_text
 from rrdns.model.rrtypes import AAAA, CNAME, DNAME, MX, NS, A

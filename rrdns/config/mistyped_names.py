@@ -8,14 +8,13 @@ from rrdns.config.hostnames import absolute, from_key
 from rrdns.config.record_values import names_in, presentation
 from rrdns.config.report import Report
 from rrdns.model.names import ROOT, Name, to_text
-from rrdns.model.patterns import pattern
 
 # What people write around the name of a host.
-_SCHEME = pattern(r"^(?:[a-z]+:)?//+", re.IGNORECASE)
-_INCLUDE = pattern(r"^(?:.*\s)?[+?~-]?include:", re.IGNORECASE)
-_TEXT = pattern(r'"((?:[^"\\]|\\.)*)"')
-_MORE = pattern(r"[/:,;\s]")
-_ADDRESS = pattern(r"[0-9]+(?:\.[0-9]+){3}")
+_SCHEME = re.compile(r"^(?:[a-z]+:)?//+", re.IGNORECASE)
+_INCLUDE = re.compile(r"^(?:.*\s)?[+?~-]?include:", re.IGNORECASE)
+_TEXT = re.compile(r'"((?:[^"\\]|\\.)*)"')
+_MORE = re.compile(r"[/:,;\s]")
+_ADDRESS = re.compile(r"[0-9]+(?:\.[0-9]+){3}")
 # Enough words for a value of any type.
 _WORDS = "x " * 9
 _TARGETS = ("target", "targetname", "exchange", "value", "replacement")

@@ -7,21 +7,20 @@ the configuration, a name without a dot is relative to the zone and a name with 
 import ipaddress
 import re
 from collections.abc import Callable
+from dataclasses import dataclass
 
 from rrdns.config.document import Scalar, Tree
 from rrdns.config.hostnames import check_hostname, value_as_written
 from rrdns.config.scalars import any_address, shown, text, whole_number
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Name, to_text
-from rrdns.model.patterns import pattern
 
-_MX = pattern(r"(?:0|[1-9][0-9]{0,4}) \S+")
-_GENERIC = pattern(r"\\# [0-9]+( [0-9A-Fa-f]+)*")  # RFC 3597, section 5
-_TOKEN = pattern(r'"(?:[^"\\]|\\.)*"|\S+')
-_BARE = pattern(r'[^\s;()"]+')
+_MX = re.compile(r"(?:0|[1-9][0-9]{0,4}) \S+")
+_GENERIC = re.compile(r"\\# [0-9]+( [0-9A-Fa-f]+)*")  # RFC 3597, section 5
+_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|\S+')
+_BARE = re.compile(r'[^\s;()"]+')
 # SPF, DKIM, DMARC and the like: receivers read only ASCII (RFC 7208, section 4.5). Word processors
 # and web pages put other blanks, dashes and quotes into them, and characters that nobody sees.
-_MACHINE_READ = pattern(r"\W*v=(?:spf1|dkim1|dmarc1|stsv1|tlsrptv1|bimi1)\b", re.IGNORECASE)
+_MACHINE_READ = re.compile(r"\W*v=(?:spf1|dkim1|dmarc1|stsv1|tlsrptv1|bimi1)\b", re.IGNORECASE)
 _TYPED = str.maketrans(
     {
         **dict.fromkeys("\n\r\t\xa0\u2002\u2003\u2007\u2009\u202f\u3000", " "),

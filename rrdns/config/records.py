@@ -1,14 +1,13 @@
 """Collects the RRsets of a zone or profile from several sources; each set has one source."""
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from rrdns.config.document import Broken, Tree
 from rrdns.config.hostnames import from_key, prefix
 from rrdns.config.record_values import Apex, presentation, same_key
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import RecordModel
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, Prefix, prefix_to_text, suffix_offsets
 from rrdns.model.rrtypes import (

@@ -1,9 +1,9 @@
 """Collects the problems of a configuration, each with its place."""
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 from rrdns.config.document import Document, path_text
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity
 
 

@@ -3,7 +3,7 @@
 import ipaddress
 import posixpath
 from collections.abc import Collection, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from rrdns.config.advice import advise
 from rrdns.config.cookie_secrets import read_secrets
@@ -35,7 +35,6 @@ from rrdns.features.primaries.config import given_names, read_intake, waiting_zo
 from rrdns.features.secondaries.config import lint_transfers, read_keys, read_transfers
 from rrdns.features.whole_zones.config import read_whole_zones
 from rrdns.features.whole_zones.readings import Earlier, FindFiles
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host

@@ -1,10 +1,11 @@
 """Sizes in the configuration, such as 256MiB."""
 
+import re
+
 from rrdns.config.document import Scalar, Tree
 from rrdns.config.scalars import Reader, shown
-from rrdns.model.patterns import pattern
 
-_SIZE = pattern(r"(0|[1-9][0-9]{0,14})(KiB|MiB|GiB)?")
+_SIZE = re.compile(r"(0|[1-9][0-9]{0,14})(KiB|MiB|GiB)?")
 _SHIFTS = {None: 0, "KiB": 10, "MiB": 20, "GiB": 30}
 
 

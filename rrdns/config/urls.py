@@ -1,21 +1,21 @@
 """The addresses of databases and pages, and their parts that are not secret."""
 
+import re
 from itertools import chain
 
 from rrdns.config.document import Tree
 from rrdns.config.scalars import text
-from rrdns.model.patterns import pattern
 
 DATABASES = ("postgresql", "mysql", "mariadb", "sqlite")
 PAGES = ("https", "http")
 # A user and a host, perhaps with a port: an at sign after them belongs to the path.
-_USUAL = pattern(r"((?:[^/?#]*@)?)(?:\[[^]/?#@]*\]|[^:/?#@]*)(?::\d+)?(?:/|[?#]|$)")
+_USUAL = re.compile(r"((?:[^/?#]*@)?)(?:\[[^]/?#@]*\]|[^:/?#@]*)(?::\d+)?(?:/|[?#]|$)")
 # A user and a password with any characters, if possible before a query.
-_ANY_USER = pattern(r"([^:/]*(?::(?:[^?]*|.*))?)@")
+_ANY_USER = re.compile(r"([^:/]*(?::(?:[^?]*|.*))?)@")
 # What follows the user of a database: HOST:PORT/DATABASE. Then come options, such as ?charset=utf8.
 _HOST = r"(?:\[[^]/?#@]*\]|[^:/?#@,]*)(?::\d+)?"
-_DATABASE = pattern(rf"{_HOST}(?:,{_HOST})*/[^/?#@]*")
-_OPTION = pattern(r"\?\w+=")
+_DATABASE = re.compile(rf"{_HOST}(?:,{_HOST})*/[^/?#@]*")
+_OPTION = re.compile(r"\?\w+=")
 
 
 def database(value: Tree) -> str:

@@ -4,6 +4,7 @@ A part with an error is left out and the checks continue with the rest, so that 
 errors of the schema together with those of `resolve`.
 """
 
+from dataclasses import dataclass
 from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
@@ -11,7 +12,6 @@ from rrdns.config.document import Broken, Document, Path, Scalar, path_text, rea
 from rrdns.config.schema import DomainsModel, NodeModel, RootModel, root_model
 from rrdns.config.schema_reader import Finding, Model, ValidationError
 from rrdns.config.yaml_hints import odd_dash, unseen
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem
 from rrdns.model.similar_names import near_names
 

@@ -4,19 +4,18 @@ import re
 from contextlib import suppress
 from ipaddress import ip_address
 
-from rrdns.config.yamlimport import yaml
-from rrdns.model.patterns import pattern
+import yaml
 
 # A key and its value with nothing between them, at the beginning of a line.
-_NO_BLANK = pattern(r"\s*(?:- +)?[\w.-]+:[^\s:/]")
-_IPV6_OR_PORT = pattern(r"::|\]:[0-9]")
-_CONFLICT = pattern(r"^(?:<<<<<<<|=======|>>>>>>>)(?: |$)", re.MULTILINE)
+_NO_BLANK = re.compile(r"\s*(?:- +)?[\w.-]+:[^\s:/]")
+_IPV6_OR_PORT = re.compile(r"::|\]:[0-9]")
+_CONFLICT = re.compile(r"^(?:<<<<<<<|=======|>>>>>>>)(?: |$)", re.MULTILINE)
 # What word processors and web pages make of the signs that YAML knows.
 _QUOTES = tuple("\u201c\u201d\u201e\u2018\u2019\u201a\u00ab\u00bb")
 _DASHES = ("\u2013 ", "\u2014 ", "\u2212 ", "\u2022 ", "\u00b7 ")
-_UNSEEN = pattern("[\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060\ufeff]")
-_ODD_BLANK = pattern("[\u00a0\u2000-\u200a\u202f\u205f\u3000]")
-_LEADING_ZEROS = pattern(r"(?<![0-9a-fA-F])0+(?=[0-9])")
+_UNSEEN = re.compile("[\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060\ufeff]")
+_ODD_BLANK = re.compile("[\u00a0\u2000-\u200a\u202f\u205f\u3000]")
+_LEADING_ZEROS = re.compile(r"(?<![0-9a-fA-F])0+(?=[0-9])")
 _PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a blank"
 _STRAIGHT = 'these are typographic quotes: write straight ones (")'
 # What libyaml misses -> what a person most often left out.

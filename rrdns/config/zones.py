@@ -2,6 +2,7 @@
 
 import ipaddress
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 from rrdns.config.document import Broken
@@ -12,7 +13,6 @@ from rrdns.config.records import RdataParser, RecordReader, Rrsets, refuse_signi
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import ProfileModel, SoaModel, ZoneModel
 from rrdns.features.dane.config import PREFIX
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, as_written, is_below, prefix_to_text, to_text

@@ -1,13 +1,13 @@
 """Explains the answer to a query: the outcome of the lookup in words, for operators."""
 
 import ipaddress
+from dataclasses import dataclass
 from typing import Any
 
 from rrdns.dns.lookup import Kind, Outcome, lookup
 from rrdns.dns.message import Record
 from rrdns.dns.places import find_place
 from rrdns.dns.responder import RCODE_BY_QTYPE
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Choice, Policy, Selection
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import RCODE_MNEMONICS, type_text

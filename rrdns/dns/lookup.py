@@ -5,7 +5,7 @@ position of each host's rotation.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from rrdns.dns.message import Record
@@ -20,7 +20,6 @@ from rrdns.dns.places import (
 )
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.rrsets import nsec_of, signature_of
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix, is_below
 from rrdns.model.rrtypes import (

@@ -5,13 +5,13 @@ would set RA and add a question. Compression also follows rules of its own, see 
 """
 
 import struct
+from dataclasses import dataclass
 from typing import Any
 
 import dnslib
 
 from rrdns.dns.query import FLAG_DO, FLAG_RD, HEADER_OCTETS, MAX_POINTER, Query, opt_of
 from rrdns.model import names
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, CNAME, MX, NS, OPT, PTR, SOA
 

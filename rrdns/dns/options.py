@@ -1,11 +1,11 @@
 """The EDNS options of a reply: NSID, server cookie, keepalive, extended error (RFC 6891, 6.1.2)."""
 
 import struct
+from dataclasses import dataclass
 from enum import StrEnum
 
 from rrdns.dns import cookie
 from rrdns.dns.query import OPTION_COOKIE, OPTION_EXPIRE, OPTION_KEEPALIVE, OPTION_NSID, Edns
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.snapshot import Snapshot
 
 EDE_NOT_AUTHORITATIVE = 20

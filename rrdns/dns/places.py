@@ -1,9 +1,9 @@
 """Finds the zone or filtered domain of a name, and the owner of the records that it gets there."""
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 
 from rrdns.features.dnssec.model import Signed
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import DS
 from rrdns.model.snapshot import Snapshot

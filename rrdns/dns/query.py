@@ -6,9 +6,9 @@ parser raises, and accepts packets that a server must refuse.
 
 import struct
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 from rrdns.model import names
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, Name
 from rrdns.model.rrtypes import BADVERS, FORMERR, OPT, TSIG
 

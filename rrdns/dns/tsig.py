@@ -6,12 +6,11 @@ A `Chain` is one conversation, from either side: each answer is signed over the 
 import hmac
 import struct
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from rrdns.dns.query import HEADER_OCTETS, find_tsig, read_name
 from rrdns.features.secondaries.model import TSIG_HASHES, TsigKey
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import TSIG
 

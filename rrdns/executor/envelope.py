@@ -5,6 +5,7 @@ options are kept for each client, as long as its cookie does not change. Making 
 a miss, so their number is limited, and other queries with options are misses.
 """
 
+from dataclasses import dataclass
 from typing import TypeVar
 
 from rrdns.dns.message import MAX_MESSAGE_OCTETS, opt_record
@@ -17,7 +18,6 @@ from rrdns.dns.options import (
     reply_options,
 )
 from rrdns.dns.query import HEADER_OCTETS, Edns, limit_octets, scan
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.snapshot import Snapshot
 
 _MAX_PLANS = 8192

@@ -3,10 +3,10 @@
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from itertools import compress, count
 from operator import is_not
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.selection.policies import ROUND
 from rrdns.table.table import Rotor

@@ -3,9 +3,9 @@
 Times are arguments, in seconds of one monotonic clock.
 """
 
+from dataclasses import dataclass
 from typing import Final
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import ProbeResult, Reason
 
 # Intervals grow up to this, and longer ones double once. A dead node must still be noticed.

@@ -5,10 +5,9 @@ Pure functions over a frozen value. Times are arguments, in seconds of one monot
 """
 
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
 from rrdns.health.slowdown import Slowdown, next_slowdown, slowed_seconds
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import (
     Caution,
     Check,

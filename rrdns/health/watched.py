@@ -3,14 +3,13 @@
 Times are arguments, in seconds of one monotonic clock.
 """
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from rrdns.health.combined import configured
 from rrdns.health.events import describe_target
 from rrdns.health.slowdown import slowed_seconds
 from rrdns.health.state import TargetState, lapse, lapse_seconds, unprobed_state
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import Check, ProbeResult, Reason, Target, Verdict
 
 # So long after a verdict has lapsed, all deadlines of a probe have passed, also that of QUIT.

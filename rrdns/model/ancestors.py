@@ -6,9 +6,9 @@ non-terminals: an NXDOMAIN for one of them would also deny the apex below (RFC 8
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from itertools import chain
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap, have_same_blocks
 from rrdns.model.names import ROOT, Name, suffix_offsets

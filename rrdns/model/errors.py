@@ -4,9 +4,9 @@ Malformed packets are values, not exceptions: answering a query raises nothing f
 """
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 from enum import StrEnum
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.texts import escaped
 
 

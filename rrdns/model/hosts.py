@@ -4,10 +4,10 @@ Frozen data only. Durations are seconds.
 """
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA
 from rrdns.model.targets import Family, Health, Override, Target

@@ -1,10 +1,9 @@
 """Lookup tables for a configuration, so that a changed verdict need not visit all hosts."""
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from rrdns.model.ancestors import Ancestors
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import DomainMap
 from rrdns.model.hosts import Host
 from rrdns.model.names import Name

@@ -6,7 +6,7 @@ paths are absolute.
 
 import ipaddress
 from collections.abc import Iterator, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import NamedTuple
 
@@ -14,7 +14,6 @@ from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Network, Transfers
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host, Node
 from rrdns.model.names import Name
 from rrdns.model.sources import Source

@@ -1,7 +1,7 @@
 """The snapshot: one immutable state of everything that determines the answers."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from rrdns.features.dnssec.model import Signed
@@ -9,7 +9,6 @@ from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.secondaries.model import Journal, Listing, Transfers
 from rrdns.model.conditions import Conditions
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Selection
 from rrdns.model.names import Name
 from rrdns.model.settings import Limits

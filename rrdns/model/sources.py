@@ -1,9 +1,7 @@
 """Where lists of filtered domains come from, and how they are."""
 
 from collections.abc import Mapping
-from dataclasses import field
-
-from rrdns.model.dataclasses import dataclass
+from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True)

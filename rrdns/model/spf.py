@@ -6,7 +6,6 @@ from ipaddress import ip_network
 from typing import Final, NamedTuple
 
 from rrdns.model.names import Name, from_text
-from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import MX, TXT, A
 
 # RFC 7208, section 4.6.4: a receiver gives up after so many questions, or after more than two to
@@ -16,14 +15,14 @@ MOST_VOID_LOOKUPS: Final = 2
 # What each mechanism asks for; that of `ptr` depends on the message.
 _ASKED = {"include": TXT, "a": A, "mx": MX, "exists": A}
 # A record as web forms make it of one that was pasted, with quotes or without its blank.
-_MEANT = pattern(r"\W*v\s*=\s*spf", re.IGNORECASE)
+_MEANT = re.compile(r"\W*v\s*=\s*spf", re.IGNORECASE)
 # The grammar (section 12), in lowercase. A domain ends with a name that is no number, or with a
 # macro that stands for one.
 _EXPANDED = r"%\{[slodiphcrtv]\d*r?[-.+,/_=]*\}"
 _TEXT = rf"(?:[!-$&-~]|{_EXPANDED}|%[%_-])*"
 _DOMAIN = rf"{_TEXT}(?:{_EXPANDED}|\.[a-z\d-]*[a-z][a-z\d-]*\.?)"
 _LENGTHS = r"(?:/(?:3[0-2]|[12]?\d))?(?://(?:12[0-8]|1[01]\d|[1-9]?\d))?"
-_TERM = pattern(
+_TERM = re.compile(
     rf"""(?P<sign>[-+~?]?)(?:
         (?P<all>all) | ip(?P<version>[46]):(?P<network>[\da-f.:]+(?:/\d+)?)
         | (?P<asking>(?P<sized>a|mx)|ptr|(?:include|exists)(?=:))

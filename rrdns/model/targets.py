@@ -5,12 +5,11 @@ Frozen data only. Durations are seconds.
 
 import ipaddress
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.rrtypes import AAAA, A
 
 

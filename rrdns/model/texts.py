@@ -1,13 +1,13 @@
 """Text files as editors save them, and texts of others in messages."""
 
-from rrdns.model.patterns import pattern
+import re
 
 _UTF_8_MARK = b"\xef\xbb\xbf"
 _UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
 _UTF_32_MARKS = (b"\xff\xfe\0\0", b"\0\0\xfe\xff")
 _FIRST_OCTETS = 8
 # What spreadsheets have in a cell whose formula found nothing, in English, German and French.
-_FAILED_CELL = pattern(
+_FAILED_CELL = re.compile(
     rb"#(?:N/?A|NV|NAME\?|NOM\?|REF!|BEZUG!|VALUE!|WERT!|VALEUR!|NULL!|DIV/0!)\s*(?:[,;|]|$)"
 )
 _SHOWN_CHARACTERS = 60

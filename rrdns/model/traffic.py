@@ -1,9 +1,7 @@
 """Totals of the queries and replies, as the metrics show them."""
 
 from collections.abc import Mapping
-from dataclasses import field
-
-from rrdns.model.dataclasses import dataclass
+from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,10 +7,9 @@ uncompressed wire format.
 import struct
 from abc import abstractmethod
 from collections.abc import Mapping, Set
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import SOA

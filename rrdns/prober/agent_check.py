@@ -8,10 +8,10 @@ import asyncio
 import os
 import re
 import socket
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.texts import printable
 
 _MAX_REPLY_BYTES: Final = 4096

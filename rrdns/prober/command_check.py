@@ -11,10 +11,10 @@ import re
 import signal
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.texts import printable
 from rrdns.prober.spawn import prepare_handshakes
 

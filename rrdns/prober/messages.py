@@ -10,7 +10,7 @@ import pickle
 import struct
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import field, fields
+from dataclasses import dataclass, field, fields
 from enum import Enum
 from operator import attrgetter
 from typing import Any, Final
@@ -18,7 +18,6 @@ from typing import Any, Final
 from rrdns.health import slowdown, state
 from rrdns.health.state import CheckState, TargetState
 from rrdns.model import targets
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
 
 _LENGTH: Final = struct.Struct("!I")

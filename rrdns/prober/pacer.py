@@ -6,11 +6,11 @@ is an entry of the agenda, and that is what makes thousands cheap.
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
 from rrdns.health.schedule import Agenda
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import TargetKey
 
 # After this number of starts the loop does its other work; they take some milliseconds.

@@ -9,9 +9,9 @@ import sys
 import traceback
 from collections.abc import MutableMapping
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.process.signals import SERVER_SIGNALS, blocking_signals
 
 _CHANNEL = 3

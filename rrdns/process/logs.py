@@ -13,7 +13,6 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, TextIO
 
-from rrdns.model.patterns import pattern
 from rrdns.model.texts import escaped
 from rrdns.process.log_writer import LogWriter
 
@@ -22,8 +21,8 @@ _STANDARD = frozenset(logging.makeLogRecord({}).__dict__) | {"message", "asctime
 _LEADING_FIELDS = 3
 # syslog(3); sd-daemon(3) describes the number before the line
 _PRIORITIES = {"debug": 7, "info": 6, "warning": 4, "error": 3, "critical": 2}
-_PAIR = pattern(r'(\w+)=("(?:[^"\\]|\\.)*"|[^\s"]*)')
-_PAIRS = pattern(rf"{_PAIR.pattern}(?: {_PAIR.pattern})*")
+_PAIR = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|[^\s"]*)')
+_PAIRS = re.compile(rf"{_PAIR.pattern}(?: {_PAIR.pattern})*")
 
 
 def set_up(level: str, form: str, stream: TextIO | None = None) -> None:

@@ -5,11 +5,11 @@ overrides to the answers.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from rrdns.features.peers.model import OtherServer
 from rrdns.model.abridged import abridged
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Selection
 from rrdns.model.names import to_text

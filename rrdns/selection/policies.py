@@ -10,9 +10,8 @@ All policies cost an executor the same: it steps through at most 256 variants.
 
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from hashlib import blake2b
-
-from rrdns.model.dataclasses import dataclass
 
 MAX_VARIANTS = 256
 # The lower bits of a mark are a place within a round of the sequence, the upper bits the round.

@@ -11,8 +11,8 @@ import logging
 import os
 import socket
 from collections.abc import Sequence
+from dataclasses import dataclass
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import StartError
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Family

@@ -17,7 +17,6 @@ from rrdns.config.lists.shrinking import Counts, lost
 from rrdns.features.whole_zones.files import Known
 from rrdns.features.whole_zones.service import kept_zones
 from rrdns.model.errors import Problem, RrdnsError, Severity
-from rrdns.model.patterns import pattern
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.texts import in_utf_8
 from rrdns.service.accepted_zones import KeptFiles, with_kept_zones
@@ -27,7 +26,7 @@ from rrdns.store.lists import kept_list
 _log = logging.getLogger("rrdns")
 
 # In all the ways in which YAML and JSON may have it, because the rest of the file may be broken.
-_STATE_DIRECTORY = pattern(
+_STATE_DIRECTORY = re.compile(
     r"""^[^#\n]*?(?<![\w-])["']?state_directory["']?\s*:\s*"""
     r"""(?:[&!]\S*\s+)*(?:[>|][-+0-9]*[ \t]*\n\s*)?"""
     r"""(?:"([^"\n]*)"|'([^'\n]*)'|([^\s#"',}](?:[^#,}\n]|(?<=\S)\#)*))""",

@@ -5,7 +5,7 @@ Requests that arrive while others are carried out are combined: one write, one p
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from weakref import ref
 
 from rrdns.config.lists.claims import Lists
@@ -15,7 +15,6 @@ from rrdns.config.lists.reserved_names import taken_by
 from rrdns.features.domain_sources.config import API
 from rrdns.features.primaries.model import WholeState
 from rrdns.features.primaries.service import Primaries
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError

@@ -11,14 +11,13 @@ import os
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol, TypeVar
 
 from rrdns.dns.cookie import SECRET_OCTETS
 from rrdns.health.history import History
 from rrdns.model.conditions import NO_CONDITIONS, Conditions
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import NOTHING_UNFIT, Snapshot, Unfit
@@ -87,7 +86,7 @@ class Publisher:
     def __init__(
         self,
         config: Config,
-        inputs: Inputs = Inputs(),  # noqa: B008 - nobody can change it
+        inputs: Inputs = Inputs(),
         adopt: Callable[[Config], None] = lambda _: None,
     ) -> None:
         self.config = config

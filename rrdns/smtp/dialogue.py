@@ -9,9 +9,9 @@ replies and next steps.
 
 import re
 from collections.abc import Iterable
+from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import Check, ProbeResult, Reason
 from rrdns.smtp.refusals import is_rate_limit
 from rrdns.smtp.steps import COMMANDS, LEAVING, PHASES, TABLES, Step

@@ -6,9 +6,7 @@ SMTP has no reply code for them, so they are recognized by the texts of common s
 import re
 from typing import Final
 
-from rrdns.model.patterns import pattern
-
-_RATE_LIMIT: Final = pattern(
+_RATE_LIMIT: Final = re.compile(
     # Postfix's anvil and Exim's smtp_accept_max_per_host name the client. A full server does not.
     r"\btoo (?:many|much) [a-z ]+ from\b"
     # postscreen_client_connection_count_limit
@@ -19,7 +17,7 @@ _RATE_LIMIT: Final = pattern(
     re.IGNORECASE,
 )
 # postgrey and its relatives (4.2.0 also with a custom text), and greylistd.
-_GREYLISTING: Final = pattern(r"gr[ae]y.?list|^4\.2\.0 |not yet authorized", re.IGNORECASE)
+_GREYLISTING: Final = re.compile(r"gr[ae]y.?list|^4\.2\.0 |not yet authorized", re.IGNORECASE)
 
 
 def is_rate_limit(code: int, text: str) -> bool:

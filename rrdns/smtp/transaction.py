@@ -6,7 +6,6 @@ It reports what the node replied. `rrdns.health.transaction` decides what that m
 import re
 from typing import Final
 
-from rrdns.model.patterns import pattern
 from rrdns.model.targets import Check, Reason
 from rrdns.smtp.dialogue import Dialogue, Event, Send
 from rrdns.smtp.refusals import is_greylisting
@@ -14,7 +13,7 @@ from rrdns.smtp.steps import TO_MAIL, TO_MESSAGE, TO_RCPT, Step
 
 # Postfix demands TLS with 530 (RFC 3207, section 4). Exim's ACLs send 550 with a text.
 _TLS_REQUIRED_CODE: Final = 530
-_TLS_REQUIRED_TEXT: Final = pattern(r"TLS\b|encrypt", re.IGNORECASE)
+_TLS_REQUIRED_TEXT: Final = re.compile(r"TLS\b|encrypt", re.IGNORECASE)
 _BAD_ADDRESS: Final = "5.1."
 _TRANSACTION_STEPS: Final = frozenset({Step.MAIL, Step.RCPT, Step.DATA, Step.MESSAGE})
 

@@ -4,12 +4,11 @@ import json
 import os
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import asdict, fields
+from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from rrdns.config.lists.shrinking import Counts
-from rrdns.model.dataclasses import dataclass
 from rrdns.store.guard import guard
 from rrdns.store.json_files import read_json, restored, write_json
 from rrdns.store.lists import ListFiles

@@ -8,11 +8,10 @@ import json
 import os
 import time
 from collections.abc import Collection, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard

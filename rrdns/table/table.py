@@ -2,10 +2,9 @@
 
 from bisect import bisect_right
 from collections.abc import Mapping, Set
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from rrdns.features.dnssec.presigned_answers import PresignedAnswer
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, sort_key
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, TYPE_MNEMONICS, type_label
 from rrdns.model.shards import Shards

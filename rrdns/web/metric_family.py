@@ -1,9 +1,9 @@
 """What a metric family is: a row of a table, whose samples are read when somebody asks."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.web.view import Use, View
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ Frozen data and pure functions. The View has the present time of both clocks.
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -15,7 +15,6 @@ from rrdns.features.secondaries.model import SecondaryState
 from rrdns.health.damping import Flaps
 from rrdns.health.history import History
 from rrdns.health.state import TargetState, health
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host, Selection
 from rrdns.model.names import Name
 from rrdns.model.settings import Config

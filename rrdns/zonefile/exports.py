@@ -10,7 +10,6 @@ from contextlib import suppress
 from typing import Final
 
 from rrdns.model.names import Name
-from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import AAAA, CNAME, A
 from rrdns.zonefile.rdata import name_from_text
 
@@ -19,13 +18,13 @@ LEAD_ON: Final = (A, AAAA, CNAME)
 
 # What stands between an owner and a type, and says nothing: the class where Route 53 has an ALIAS,
 # and the age of a record in the files and lists of Windows' DNS server.
-_ASIDE = pattern(r"AWS|\[(?:AGE|Aging):[0-9]+\]", re.IGNORECASE)
+_ASIDE = re.compile(r"AWS|\[(?:AGE|Aging):[0-9]+\]", re.IGNORECASE)
 # GoDaddy shows its own pages so, such as "Parked" and "WebsiteBuilder Site".
-_PAGE = pattern(r"A\s+(?:parked|[a-z]+(?:\s+[a-z]+)+)\s*", re.IGNORECASE)
+_PAGE = re.compile(r"A\s+(?:parked|[a-z]+(?:\s+[a-z]+)+)\s*", re.IGNORECASE)
 # `knotc zone-read` writes the zone before each record.
-_ZONE = pattern(r"\[[^\s\[\]]+\.\]\s+(?=\S)")
+_ZONE = re.compile(r"\[[^\s\[\]]+\.\]\s+(?=\S)")
 # DNSimple and dnscontrol write a record of no DNS type as a comment; `plainzones` knows that, too.
-_IN_COMMENT = pattern(
+_IN_COMMENT = re.compile(
     r"^;+[ \t]*([^\s;]\S*)[ \t]+(?:[0-9]+[ \t]+)?IN[ \t]+(ALIAS|URL(?:301)?)[ \t]+\S", re.MULTILINE
 )
 # In octal, as in Route 53 and djbdns. In zone files it would be the digit 4.

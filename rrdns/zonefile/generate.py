@@ -4,14 +4,12 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from rrdns.model.patterns import pattern
-
 MAX_LINES: Final = 65_536
-_RANGE = pattern(r"([0-9]{1,9})-([0-9]{1,9})(?:/([0-9]{1,9}))?")
-_PLACE = pattern(r"\\.|\$\$|\$(?:\{([^}]*)\}?)?")
-_FORM = pattern(r"([+-]?[0-9]{1,9})(?:,([0-9]{1,3})(?:,([doxXnN]))?)?")
+_RANGE = re.compile(r"([0-9]{1,9})-([0-9]{1,9})(?:/([0-9]{1,9}))?")
+_PLACE = re.compile(r"\\.|\$\$|\$(?:\{([^}]*)\}?)?")
+_FORM = re.compile(r"([+-]?[0-9]{1,9})(?:,([0-9]{1,3})(?:,([doxXnN]))?)?")
 # The data as one text in quotes, behind the owner, the TTL, the class and the type.
-_QUOTED = pattern(
+_QUOTED = re.compile(
     r'(\S+(?:\s+(?:[0-9]\w*|IN))*\s+[A-Z][\w-]*\s+)"((?:[^"\\]|\\.)*)"\s*', re.IGNORECASE
 )
 _BITS = 32

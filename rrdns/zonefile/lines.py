@@ -7,12 +7,11 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from rrdns.model.patterns import pattern
 from rrdns.model.texts import in_utf_8
 
 # How named.conf, shells and databases begin a comment. Hardly any name begins so.
 OTHER_COMMENTS: Final = ("#", "//", "--", "/*")
-_OTHER_COMMENT = pattern(r"(?:^|\s)(?:#|//|--|/\*).*", re.DOTALL)
+_OTHER_COMMENT = re.compile(r"(?:^|\s)(?:#|//|--|/\*).*", re.DOTALL)
 # The first octets of files that are no text, each with what it is and what helps.
 _BINARY: Final = {
     b"\0\0\0\2": "this is BIND's raw format: set masterfile-format text in named.conf, or convert"
@@ -36,10 +35,10 @@ _OTHER_TEXTS: Final = {
     "a table": r"\"?\w+\"?([,;])\"?\w+\"?\1.*\b(?:type|typ|ttl|value|data|content)\b",
 }
 _START_OCTETS: Final = 1024
-_FOREIGN = pattern("[\udc80-\udcff]")
-_WORD = pattern(r'\s*((?:"(?:[^"\\]|\\.)*"|\\.|[^\s\\])+)')
-_GROUPING = pattern("[();]")
-_PARTS = pattern(r'"(?:[^"\\]|\\.)*"|(?:[^"();\\]|\\.)+|.')
+_FOREIGN = re.compile("[\udc80-\udcff]")
+_WORD = re.compile(r'\s*((?:"(?:[^"\\]|\\.)*"|\\.|[^\s\\])+)')
+_GROUPING = re.compile("[();]")
+_PARTS = re.compile(r'"(?:[^"\\]|\\.)*"|(?:[^"();\\]|\\.)+|.')
 
 
 class Entry(NamedTuple):

@@ -1,6 +1,7 @@
 """What the names of a zone file are relative to, also in exports without the dots at their ends."""
 
-from rrdns.model.dataclasses import dataclass
+from dataclasses import dataclass
+
 from rrdns.model.names import ROOT, Name
 from rrdns.model.rrtypes import SOA
 

@@ -4,16 +4,17 @@ Text comes in as an argument, and names in it may be internationalised (IDNA 200
 are read here. All others need `anyrdata`, which is imported with the first of them.
 """
 
+import re
+
 from rrdns.model import names
 from rrdns.model.names import Name
-from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import AAAA, META_TYPES, A, type_text
 from rrdns.zonefile.common_rdata import plain_rdata
 from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
 
 _MAX_OCTETS = 0xFFFF
 _ADDRESSES = {A: "IPv4", AAAA: "IPv6"}
-_DOTS = pattern("(?<!\\\\)[.\u3002\uff0e\uff61]")
+_DOTS = re.compile("(?<!\\\\)[.\u3002\uff0e\uff61]")
 
 
 def name_from_text(text: str, origin: Name | None) -> Name:

@@ -5,11 +5,10 @@ syntax is that of RFC 1035, section 5, and RFC 2308, section 4, as BIND reads it
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from rrdns.model.canonical import canonical_rdata
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import ROOT, Name, to_text
 from rrdns.model.rrtypes import (

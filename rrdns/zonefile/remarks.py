@@ -2,14 +2,13 @@
 
 import re
 
-from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import CNAME, NS, TXT, TYPE_NUMBERS
 
 # What is left of SPF, DKIM and DMARC records that stand without quotes.
-_CUT_TEXT = pattern(r'v=(?:dkim1|dmarc1|stsv1|tlsrptv1|bimi1|spf1\s[^"]*)', re.IGNORECASE)
-_MACHINE_READ = pattern(r'"?\W*v=(?:spf1|dkim1|dmarc1)\b', re.IGNORECASE)
+_CUT_TEXT = re.compile(r'v=(?:dkim1|dmarc1|stsv1|tlsrptv1|bimi1|spf1\s[^"]*)', re.IGNORECASE)
+_MACHINE_READ = re.compile(r'"?\W*v=(?:spf1|dkim1|dmarc1)\b', re.IGNORECASE)
 # A web address, a port, an address.
-_NO_HOST = pattern(r"(?:.*\s)?(?:\S*//.*|\S+:[0-9]+|[0-9]+(?:\.[0-9]+){3}\.?)")
+_NO_HOST = re.compile(r"(?:.*\s)?(?:\S*//.*|\S+:[0-9]+|[0-9]+(?:\.[0-9]+){3}\.?)")
 # The names of MX have checks of their own.
 _OF_HOSTS = (CNAME, NS, TYPE_NUMBERS["SRV"])
 

@@ -1,13 +1,12 @@
 """The TTLs of a zone file: stated at a record, by `$TTL`, or taken from what stands before."""
 
 import re
+from dataclasses import dataclass
 
-from rrdns.model.dataclasses import dataclass
-from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import SOA
 
-_TTL = pattern(r"(?:[0-9]{1,12}[wdhms]?)+", re.IGNORECASE)
-_PART = pattern(r"([0-9]+)([a-z]?)")
+_TTL = re.compile(r"(?:[0-9]{1,12}[wdhms]?)+", re.IGNORECASE)
+_PART = re.compile(r"([0-9]+)([a-z]?)")
 _UNIT_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 
 

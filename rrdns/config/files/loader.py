@@ -3,7 +3,7 @@
 import os
 from collections.abc import Callable, Mapping
 from contextlib import closing
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from hashlib import sha256
 from pathlib import Path
 from typing import TypeAlias
@@ -16,7 +16,6 @@ from rrdns.config.validation import Checked, check
 from rrdns.features.dnssec import signed_zone_list as memory
 from rrdns.features.domain_sources.kinds import Item
 from rrdns.features.whole_zones.files import Known, ZoneFiles
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config

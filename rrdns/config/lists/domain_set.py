@@ -1,7 +1,7 @@
 """Collects all filtered domains of a configuration with their profiles, and the bad lines."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import partial
 from operator import itemgetter
 from typing import NamedTuple, Protocol, TypeAlias
@@ -12,7 +12,6 @@ from rrdns.config.lists.websites import about_websites, websites
 from rrdns.config.lists.wrong_file import what_else
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import DomainsModel
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domain_revision import FarError, Revision
 from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
 from rrdns.model.errors import Problem, Severity

@@ -9,15 +9,14 @@ which knows IDN and what to say about errors.
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
 from rrdns.config.document import Tree
 from rrdns.config.hostnames import ForbiddenNameError, absolute, check_hostname
 from rrdns.config.scalars import text
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, ROOT, Name, labels
-from rrdns.model.patterns import pattern
 from rrdns.model.texts import printable, shortened, without_comment
 
 MAX_TOLD = 100
@@ -40,33 +39,33 @@ _QUOTES = tuple("\"'`\u201c\u201d\u201e\u2018\u2019\u00ab\u00bb")
 # What a database, a page or a program has instead of a name.
 _NULL = "(null)"
 _NULLS = frozenset({_NULL, "null", "none", "nil", "undefined", "\\n"})
-_HEADING = pattern(r"(?:domain|host|zone)?[ _-]?names?|(?:domain|host|zone)s?", re.IGNORECASE)
+_HEADING = re.compile(r"(?:domain|host|zone)?[ _-]?names?|(?:domain|host|zone)s?", re.IGNORECASE)
 # What people and other programs write where a domain should be.
 _ALONE = "write the domain alone"
 _NO_NAMES = {
-    pattern("://"): f"is a web address: {_ALONE}",
-    pattern("@"): f"is a mail address: {_ALONE}",
-    pattern(r"^\*?\.."): f"stands for the names below a domain: {_ALONE}",
-    pattern("[,;|]"): "has more than a name: write a domain a line",
-    pattern(
+    re.compile("://"): f"is a web address: {_ALONE}",
+    re.compile("@"): f"is a mail address: {_ALONE}",
+    re.compile(r"^\*?\.."): f"stands for the names below a domain: {_ALONE}",
+    re.compile("[,;|]"): "has more than a name: write a domain a line",
+    re.compile(
         r"^[\da-fA-F]*:[\da-fA-F]*:[\da-fA-F:.]*$|^[\d.]+/\d+$"
     ): "is an address: write a domain name",
-    pattern("^#"): "is what a spreadsheet has where a formula found nothing",
-    pattern("[:/=]"): f"has more than a name: {_ALONE}",
+    re.compile("^#"): "is what a spreadsheet has where a formula found nothing",
+    re.compile("[:/=]"): f"has more than a name: {_ALONE}",
 }
 _BOM = b"\xef\xbb\xbf"
-_PLAIN = pattern(
+_PLAIN = re.compile(
     rb"(?=.{1,253}\Z)"
     rb"(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)+[a-z_](?:[a-z0-9_-]{0,61}[a-z0-9_])?",
 )
 # Many such lines, without a check of lengths. Possessive, because a line matches in one way only;
 # but not the groups within a line, with which Python 3.11.2 finds no match.
-_PLAIN_LINES = pattern(
+_PLAIN_LINES = re.compile(
     rb"(?:(?:[a-z0-9_]++(?:-++[a-z0-9_]++)*\.)+[a-z_][a-z0-9_]*+(?:-++[a-z0-9_]++)*\n)*+"
 )
 # Some programs write CR CR LF. Where CR alone were no end, a comment would hide all after it.
-_LINE_END = pattern(rb"\r*\n|\r")
-_NAMES = pattern(rb"[^\0]+\0")
+_LINE_END = re.compile(rb"\r*\n|\r")
+_NAMES = re.compile(rb"[^\0]+\0")
 _ESCAPED = {ord(character): f"\\{ord(character):03}" for character in "\n\r#"}
 _OCTET = [bytes([n]) for n in range(MAX_LABEL_OCTETS + 1)]
 

@@ -1,13 +1,12 @@
 """Checks names of domains from other systems, and reports the invalid ones."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from rrdns.config.lists.claims import Lists, claim, contested
 from rrdns.config.lists.domains import MAX_TOLD, count_lines, parse_domain_file, parse_texts
 from rrdns.config.lists.reserved_names import refused_names
 from rrdns.config.lists.websites import about_websites, websites
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domain_revision import FarError, Revision
 from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
 from rrdns.model.names import Name, to_text

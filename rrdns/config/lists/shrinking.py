@@ -4,10 +4,10 @@ Such a list is held back: the last good one stays in force until an operator acc
 """
 
 from collections.abc import Container
+from dataclasses import dataclass
 from typing import TypeAlias
 
 from rrdns.config.lists.domains import as_lines, count_lines, parse_domain_file
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap, DomainMapBuilder
 from rrdns.model.errors import Problem

@@ -3,8 +3,6 @@
 import re
 from itertools import zip_longest
 
-from rrdns.model.patterns import pattern
-
 _BEGINNINGS = (
     (b"\x1f\x8b", "compressed with gzip: unpack it first"),
     (b"BZh", "compressed with bzip2: unpack it first"),
@@ -19,11 +17,11 @@ _BEGINNINGS = (
     (b"SQLite format 3\0", "an SQLite database: read it with sql"),
 )
 _ARCHIVE_AT, _ARCHIVE = 257, b"ustar"
-_JSON = pattern(rb"\s*(?:\[\s*[\[{\"]|\{\s*[\"}])")
-_MARKUP = pattern(rb"\s*<[!?a-zA-Z]")
-_FORM = pattern(rb"\s*[\w.-]+(?:\[\])?=[^&\s]*(?:&[\w.-]+(?:\[\])?=\S*)?\s*")
+_JSON = re.compile(rb"\s*(?:\[\s*[\[{\"]|\{\s*[\"}])")
+_MARKUP = re.compile(rb"\s*<[!?a-zA-Z]")
+_FORM = re.compile(rb"\s*[\w.-]+(?:\[\])?=[^&\s]*(?:&[\w.-]+(?:\[\])?=\S*)?\s*")
 # What psql, mysql, sqlite3 and PowerShell draw around the rows of a table.
-_RULE = pattern(
+_RULE = re.compile(
     rb"[-+|][-+| ]{2,}[-+|]|\*{4,} \d+\. row \*{4,}|-\[ RECORD \d+ \][-+]*"
     rb"|(?:\xe2[\x94\x95][\x80-\xbf]){4,}"
 )
@@ -40,7 +38,7 @@ _OF_TABLES = frozenset({b";", b"\t", b",", b"|"})
 _COLUMN = "a list has a domain a line; to read a column of a table, use command with awk"
 _QUOTES = b"\"'"
 _AROUND = b" \t.:" + _QUOTES
-_NAME = pattern(rb"(?:[\w\x80-\xff-]+\.)+[a-zA-Z\x80-\xff][\w\x80-\xff-]+\.?")
+_NAME = re.compile(rb"(?:[\w\x80-\xff-]+\.)+[a-zA-Z\x80-\xff][\w\x80-\xff-]+\.?")
 _LOOK_OCTETS = 1 << 14
 
 

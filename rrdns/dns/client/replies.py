@@ -2,11 +2,11 @@
 
 import struct
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from rrdns.dns.query import HEADER_OCTETS, read_name
 from rrdns.dns.unpacking import unpacked
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, CNAME, DNSKEY, DS, MX, NS, RRSIG, SOA, TXT, A
 

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any, Protocol
 from rrdns.features.alerts.messages import chat, mail, one_line
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.prober.hostname import full_host_name
-from rrdns.process.authorities import unread_authorities
 from rrdns.process.programs import how_ended, why_not_started
 from rrdns.process.threads import run_in_thread
 
@@ -287,8 +286,7 @@ class Page:
 
     async def send(self, message: Document) -> None:
         """Post the message; a redirect is not followed."""
-        with unread_authorities():
-            import aiohttp
+        import aiohttp
 
         from rrdns.features.domain_sources.fetcher import FetchError
         from rrdns.features.domain_sources.http_headers import read_headers

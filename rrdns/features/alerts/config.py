@@ -12,14 +12,13 @@ from rrdns.config.report import Report
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.model.names import suffix_offsets
-from rrdns.model.patterns import pattern
 from rrdns.model.rrtypes import MX
 
 if TYPE_CHECKING:
     from rrdns.config.lint import World
 
 # A program gets it as an argument: nothing in it may look like an option, or like a program.
-_MAILBOX = pattern(r"[A-Za-z0-9_][A-Za-z0-9._+=~-]*(@.+)?")
+_MAILBOX = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._+=~-]*(@.+)?")
 
 
 def mailbox(value: Tree) -> str:

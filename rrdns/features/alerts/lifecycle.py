@@ -6,11 +6,10 @@ is set, and no time in which the server was down, begins or ends an alert.
 """
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
 from rrdns.features.alerts.model import Key
-from rrdns.model.dataclasses import dataclass
 
 # An alert that comes back within this time has not ended.
 CALM_SECONDS: Final = 60.0

@@ -1,8 +1,7 @@
 """Values of alerts: what one is about, and whom to tell."""
 
+from dataclasses import dataclass
 from hashlib import sha256
-
-from rrdns.model.dataclasses import dataclass
 
 Labels = frozenset[tuple[str, str]]
 # The name of the rule, and the labels of what it holds for.

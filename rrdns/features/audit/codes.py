@@ -1,10 +1,10 @@
 """The kinds of findings, how much each matters, and the words for records in their texts."""
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from enum import StrEnum
 
 from rrdns.features.audit.expected import Exchange
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Severity
 from rrdns.model.names import Name, to_text
 

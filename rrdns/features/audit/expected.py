@@ -1,11 +1,10 @@
 """The records that a domain should have in the public DNS: the MX and NS of its profile."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, to_text
 from rrdns.model.rrtypes import MX, NS

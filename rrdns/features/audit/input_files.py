@@ -6,12 +6,12 @@ wrong is told with its line, and the good lines count.
 
 import re
 from collections.abc import Collection, Mapping
+from dataclasses import dataclass
 
 from rrdns.config.lists.domains import parse_domain_file
 from rrdns.config.lists.wrong_file import what_else
 from rrdns.config.scalars import is_word, shown
 from rrdns.features.audit.codes import RANKS
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 from rrdns.model.texts import in_utf_8, without_comment

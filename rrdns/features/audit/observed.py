@@ -1,11 +1,10 @@
 """The records of a domain in the public DNS, as plain values that `survey/` collects."""
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from rrdns.features.audit.expected import Exchange
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 
 

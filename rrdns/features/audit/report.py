@@ -2,11 +2,11 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 from rrdns.features.audit.codes import RANKS, Finding
 from rrdns.features.audit.input_files import Exceptions
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.texts import printable
 

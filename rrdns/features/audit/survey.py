@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from rrdns.dns.client.resolver import Asker
@@ -10,7 +11,6 @@ from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.findings import judge
 from rrdns.features.audit.queries import Looker
 from rrdns.features.audit.report import confirmed
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
 

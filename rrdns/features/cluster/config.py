@@ -1,6 +1,7 @@
 """The configuration's `cluster`: where the other servers are met, and how many decide."""
 
 import posixpath
+import re
 from typing import Annotated
 
 from rrdns.config import scalars
@@ -8,12 +9,11 @@ from rrdns.config.document import Tree
 from rrdns.config.fields import FilePath, Word, listed, some
 from rrdns.config.report import Report
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
-from rrdns.model.patterns import pattern
 from rrdns.model.settings import ClusterSettings, EtcdSettings
 
 _CLUSTER = ClusterSettings(EtcdSettings(()))
-_KEY_PREFIX = pattern(r"(?:/[A-Za-z0-9._-]+)+")
-_ETCD_URL = pattern(r"https?://(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})/?")
+_KEY_PREFIX = re.compile(r"(?:/[A-Za-z0-9._-]+)+")
+_ETCD_URL = re.compile(r"https?://(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})/?")
 
 
 def key_prefix(value: Tree) -> str:

@@ -4,9 +4,9 @@ Others may write below the prefix, so every value is checked and what makes no s
 """
 
 import json
+from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import ALL, ANY, MAJORITY, Check, Quorum, TargetKey, Verdict
 
 FORMAT: Final = "1"

@@ -6,10 +6,9 @@ because the clocks of two machines differ.
 
 import json
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.overrides import Place, place_text
 from rrdns.selection.select import Overrides

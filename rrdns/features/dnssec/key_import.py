@@ -5,24 +5,22 @@ import binascii
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import fields
+from dataclasses import dataclass, fields
 
 from rrdns.features.dnssec.algorithms import PRIVATE_OCTETS, check_algorithm
 from rrdns.features.dnssec.keys import TAGS, Key, Timing
 from rrdns.features.dnssec.timestamps import from_stamp
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, from_text
-from rrdns.model.patterns import pattern
 from rrdns.model.texts import in_utf_8
 
 KSK, ZSK = 257, 256
 _PROTOCOL = 3
 _REVOKED = 0x0080
-_FILE_NAME = pattern(r"K(.*\.)\+(\d{3})\+(\d{5})\.(key|private)")
+_FILE_NAME = re.compile(r"K(.*\.)\+(\d{3})\+(\d{5})\.(key|private)")
 # From this number on, BIND has the secrets of TSIG in such files.
 _FIRST_HMAC = 157
-_ALGORITHM = pattern(rb"^Algorithm: *(\d{1,3})\b", re.MULTILINE)
-_DELETE = pattern(rb"^(?:; *)?Delete: *(\d{14})\b", re.MULTILINE)
+_ALGORITHM = re.compile(rb"^Algorithm: *(\d{1,3})\b", re.MULTILINE)
+_DELETE = re.compile(rb"^(?:; *)?Delete: *(\d{14})\b", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,13 +7,12 @@ all that is known of a zone's keys, and a copy of them makes a second server sig
 
 import base64
 from collections.abc import Iterable, Iterator
-from dataclasses import field, fields
+from dataclasses import dataclass, field, fields
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 from rrdns.features.dnssec.algorithms import MNEMONICS
 from rrdns.features.dnssec.timestamps import stamp
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, labels, to_text
 
 if TYPE_CHECKING:

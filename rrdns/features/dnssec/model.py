@@ -2,12 +2,11 @@
 
 from bisect import bisect_right
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 from hashlib import sha256
 from typing import Final, Protocol
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, canonical
 from rrdns.model.zones import RRset
 

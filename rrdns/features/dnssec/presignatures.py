@@ -11,9 +11,9 @@ costs 12 octets beyond its name and its seal, and the garbage collector has noth
 from array import array
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Final
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 
 LAYOUT_OCTETS: Final = 8

@@ -6,12 +6,12 @@ behind them. The responder is asked for a sample, and more samples show that the
 """
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from enum import IntEnum
 
 from rrdns.dns.message import Encoded
 from rrdns.dns.query import HEADER_OCTETS, MAX_POINTER, POINTER, pointer_to
 from rrdns.features.dnssec.presignatures import FIRST_SIGNATURE, LAYOUT_OCTETS, SIGNATURE_OCTETS
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import MAX_NAME_OCTETS, Name, labels
 from rrdns.model.rrtypes import NSEC, RRSIG
 

@@ -4,7 +4,7 @@ They are added to the result of `lookup`, for each step in a signed zone.
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import groupby
 
 from rrdns.dns.lookup import Kind, Outcome, Rotation, Step, follow, join, records_of
@@ -12,7 +12,6 @@ from rrdns.dns.message import Record
 from rrdns.dns.places import Place, cut_above, rrsets_at, source_of, wildcard_of
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.rrsets import nsec_of, signature_of
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Name, Prefix, is_below
 from rrdns.model.rrtypes import DS, NSEC, RRSIG, A
 from rrdns.model.snapshot import Snapshot

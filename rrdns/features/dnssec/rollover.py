@@ -7,12 +7,11 @@ them has it too.
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from rrdns.features.dnssec.keys import Key, Timing
 from rrdns.features.dnssec.records import SHA256, SHA384, ds_rdata, wanted_at_parent
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import NS

@@ -10,7 +10,7 @@ import math
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import AsyncExitStack, suppress
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from itertools import chain
 from pathlib import Path
@@ -30,7 +30,6 @@ from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.signer import Signer, Windows
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.dnssec.zones import Holder, World, sign_all
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.index import Index
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot

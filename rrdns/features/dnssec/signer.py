@@ -5,13 +5,13 @@ ECDSA is deterministic (RFC 6979), and the times of validity come from windows o
 
 import struct
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from hashlib import blake2b
 
 from rrdns.features.dnssec.keys import Key, last_change
 from rrdns.features.dnssec.model import APEX, INCEPTION_SECONDS, MOST_ASKED
 from rrdns.features.dnssec.records import key_rrsets
 from rrdns.model.canonical import canonical_rdata
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, labels
 from rrdns.model.rrtypes import CDNSKEY, CDS, CLASS_IN, DNSKEY
 from rrdns.model.zones import RRset

@@ -1,7 +1,7 @@
 """All signed zones of a server at once: who signs them, their chains, the zones below them."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import chain
 
 from rrdns.features.dnssec.keys import Key, last_change
@@ -9,7 +9,6 @@ from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.nsec_chain import make_links
 from rrdns.features.dnssec.records import ds_rrset
 from rrdns.features.dnssec.signer import Signer, Terms, Windows
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Name, Prefix, from_text, suffix_offsets
 from rrdns.model.settings import Config
 from rrdns.model.zones import Contents, Profile, RRset, Zone

@@ -1,12 +1,13 @@
 """The file with the headers of requests: a header a line, as people write or copy it."""
 
+import re
+
 from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
-from rrdns.model.patterns import pattern
 
 # As curl's manual has it: -H "Authorization: Bearer ...", perhaps with a backslash at the end.
-_OPTION = pattern(r"""(?:-H|--header)[\s=]*(["']?)(.*)\1""")
+_OPTION = re.compile(r"""(?:-H|--header)[\s=]*(["']?)(.*)\1""")
 # RFC 9110, section 5.6.2.
-_NAME = pattern(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")
+_NAME = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")
 
 
 def read_headers(path: str | None) -> dict[str, str]:

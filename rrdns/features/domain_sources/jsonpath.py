@@ -4,20 +4,20 @@
 (RFC 9535, section 2.3.2), and ``*~`` at the end for its keys, as other implementations have it.
 """
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, TypeAlias
 
 from rrdns.config.document import Tree
 from rrdns.config.scalars import shown, text
-from rrdns.model.patterns import pattern
 
 # A key, the number of an item, None for all items, or KEYS.
 Step: TypeAlias = str | int | None
 
 KEYS = -1
-_KEY = pattern(r"[^\s.\[\]*]+")
-_STEP = pattern(rf"""(\.?)(?:({_KEY.pattern})|\[(\*|[0-9]{{1,9}})\]|(\*~)$|\[(['"])(.+?)\5\])""")
-_NAME = pattern(r"[^\s.@/:]+(?:\.[^\s.@/:]+)*\.[^\W\d][^\s.@/:]+\.?")
+_KEY = re.compile(r"[^\s.\[\]*]+")
+_STEP = re.compile(rf"""(\.?)(?:({_KEY.pattern})|\[(\*|[0-9]{{1,9}})\]|(\*~)$|\[(['"])(.+?)\5\])""")
+_NAME = re.compile(r"[^\s.@/:]+(?:\.[^\s.@/:]+)*\.[^\W\d][^\s.@/:]+\.?")
 _DEPTH = 4
 
 

@@ -12,7 +12,6 @@ from urllib.parse import quote, unquote
 
 from rrdns.config import urls
 from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
-from rrdns.model.patterns import pattern
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection
@@ -42,8 +41,8 @@ _SQLITE_STEPS = 100_000
 # Where the header of an SQLite database tells the mode, and what it says there for WAL.
 _MODE_AT, _WAL = 18, 2
 # How databases refuse a password, and what people write around one.
-_REFUSED = pattern("denied|authentication failed")
-_NOT_ALONE = pattern(r"""\s|.*(?:\s$|\n)|(["']).*\1$|\[|pass\w*\s*[=:]""", re.IGNORECASE)
+_REFUSED = re.compile("denied|authentication failed")
+_NOT_ALONE = re.compile(r"""\s|.*(?:\s$|\n)|(["']).*\1$|\[|pass\w*\s*[=:]""", re.IGNORECASE)
 # How other programs ask for TLS.
 _TLS = frozenset({"ssl", "sslmode", "ssl-mode", "ssl_mode", "useSSL", "tls"})
 _making = threading.Lock()

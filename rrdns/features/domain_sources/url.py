@@ -37,7 +37,6 @@ from rrdns.features.domain_sources.http_response import (
     validators,
 )
 from rrdns.features.domain_sources.pagination import Next, following, next_link, on_same_host
-from rrdns.process.authorities import unread_authorities
 
 if TYPE_CHECKING:
     from ssl import SSLContext
@@ -119,8 +118,7 @@ class WebFetcher(Fetcher):
 
     async def fetch(self) -> Texts | None:
         """Return the domains of the page, None if it has not changed."""
-        with unread_authorities():
-            import aiohttp
+        import aiohttp
 
         with _troubles():
             async with (

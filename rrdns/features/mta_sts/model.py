@@ -2,9 +2,9 @@
 
 import hashlib
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, to_text
 
 PATH: Final = "/.well-known/mta-sts.txt"

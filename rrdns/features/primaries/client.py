@@ -6,6 +6,7 @@ import random
 import socket
 import time
 from collections.abc import Awaitable, Callable, MutableMapping, Sequence
+from dataclasses import dataclass
 from functools import partial
 from typing import TypeVar
 
@@ -14,7 +15,6 @@ from rrdns.features.primaries.model import Primary, PrimarySettings
 from rrdns.features.primaries.queries import request
 from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
 from rrdns.features.primaries.versions import Version
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import AXFR, IXFR, NOTAUTH
 

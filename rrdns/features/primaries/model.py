@@ -3,8 +3,9 @@
 Frozen data only. Names are lowercase wire-format bytes, durations are seconds.
 """
 
+from dataclasses import dataclass
+
 from rrdns.features.secondaries.model import TsigKey
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.targets import endpoint_text
 

@@ -5,7 +5,7 @@ second SOA is its only end: nobody can tell if a primary wanted to say more in a
 """
 
 import struct
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto
 
 from rrdns.dns.query import HEADER_OCTETS, POINTER, read_name
@@ -15,7 +15,6 @@ from rrdns.features.primaries.queries import expires_in
 from rrdns.features.primaries.versions import Version
 from rrdns.features.secondaries.differences import Owned, Rrsets, apply, serial_of
 from rrdns.model.canonical import canonical_rdata
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix, is_below, to_text
 from rrdns.model.rrtypes import CLASS_IN, IXFR, META_TYPES, RCODE_MNEMONICS, SOA, type_text
 from rrdns.model.serials import is_newer

@@ -2,9 +2,9 @@
 
 import struct
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from rrdns.features.secondaries.differences import Rrsets, serial_of
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Prefix
 from rrdns.model.rrtypes import SOA
 from rrdns.model.zones import RRset

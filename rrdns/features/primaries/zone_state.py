@@ -3,11 +3,10 @@
 Times are arguments, in seconds of one clock that does not go back.
 """
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from rrdns.features.primaries.versions import Timers, Version, pack, unpack
-from rrdns.model.dataclasses import dataclass
 
 _LONGEST_SECONDS = 60
 # All primaries have an older serial for so long before it is taken for what their owner wants.

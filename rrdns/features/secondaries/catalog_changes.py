@@ -5,12 +5,11 @@ a secondary knows a name, not whose it is here, and takes only what is newer.
 """
 
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
 from rrdns.features.secondaries import catalog
 from rrdns.features.secondaries.differences import followed
 from rrdns.features.secondaries.model import NO_CHANGES, Catalog, Change, Journal, Listing
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name

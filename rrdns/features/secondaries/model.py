@@ -5,10 +5,9 @@ Frozen data only. Names are lowercase wire-format bytes.
 
 import ipaddress
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name, Prefix
 from rrdns.model.zones import RRset
 

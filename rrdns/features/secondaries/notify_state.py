@@ -5,11 +5,11 @@ import contextlib
 import ipaddress
 import socket
 from collections.abc import Iterable
+from dataclasses import dataclass
 from enum import Enum, auto
 
 from rrdns.dns.tsig import Chain
 from rrdns.features.secondaries.differences import serial_of
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.settings import Endpoint
 from rrdns.model.zones import RRset
 

@@ -6,6 +6,7 @@ Everything else is answered by the responder; its reply is signed where the quer
 import ipaddress
 import struct
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from functools import partial
 
 from rrdns.dns.lookup import Rotation
@@ -28,7 +29,6 @@ from rrdns.features.secondaries import catalog, streams
 from rrdns.features.secondaries.contents import records, soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of, since
 from rrdns.features.secondaries.model import NO_CHANGES, Journal, Transfers, TsigKey
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import (
     AXFR,

@@ -9,13 +9,12 @@ import binascii
 import re
 from typing import NamedTuple
 
-from rrdns.model.patterns import pattern
 from rrdns.model.texts import in_utf_8
 
 _FEWEST_OCTETS = 16
-_COMMENT = pattern(rb"/\*.*?\*/|^\s*(?:#|//|;).*?$", re.DOTALL | re.MULTILINE)
-_WORD = pattern(rb"[^\s\"';:{},()]+")
-_HASH = pattern(r"hmac[-_](md5|sha\d+)\b.*")
+_COMMENT = re.compile(rb"/\*.*?\*/|^\s*(?:#|//|;).*?$", re.DOTALL | re.MULTILINE)
+_WORD = re.compile(rb"[^\s\"';:{},()]+")
+_HASH = re.compile(r"hmac[-_](md5|sha\d+)\b.*")
 # Words of these files that name no key.
 _SYNTAX = frozenset(
     [

@@ -5,7 +5,7 @@ zone. A server that has no earlier version answers with what can be read of the 
 """
 
 from collections.abc import Collection, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from hashlib import blake2b
 from typing import Final
 
@@ -22,7 +22,6 @@ from rrdns.features.whole_zones.overlay import REVISION, overlaid
 from rrdns.features.whole_zones.owner_records import read_records
 from rrdns.features.whole_zones.readings import Earlier, FindFiles, WholeFile
 from rrdns.model.abridged import abridged
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name, to_text
 from rrdns.model.packed_zones import origin_of, pack, whole_of

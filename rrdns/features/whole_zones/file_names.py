@@ -7,7 +7,6 @@ import re
 
 from rrdns.config.hostnames import absolute
 from rrdns.model.names import Name, to_text
-from rrdns.model.patterns import pattern
 
 # Behind the domain: `.zone` and `.db` are usual, the others are those of Webmin, of Windows, of
 # providers' downloads and of BIND's signed zones.
@@ -18,19 +17,21 @@ _ENDINGS = (
     *(".external", ".extern", ".public"),
 )
 # Very many files are called so.
-_USUAL = pattern(
+_USUAL = re.compile(
     r"(?:.*/)?((?!db|pri|zone|named|master|fwd|forward|copy|kopie|copie)(?:[a-z0-9-]{1,63}\.){1,3}[a-z]{2,9})\.(?:db|zone)"
 )
 # Before the domain: Debian, ISPConfig, the guides to CentOS and others.
-_BEGINNING = pattern(r"(?:db|pri|zone|master|named|fwd|forward)[._](?=[^.]+\.[^.])", re.IGNORECASE)
+_BEGINNING = re.compile(
+    r"(?:db|pri|zone|master|named|fwd|forward)[._](?=[^.]+\.[^.])", re.IGNORECASE
+)
 # No domain has an underscore within a label. So this is what a download was called beside it.
-_WORDS = pattern(r"[^._][^.]*_(?=[^._]+\.[^.])|(?<=[^._])_[A-Za-z][^.]*$")
-_LIKE_BEGINNING = pattern(r"(?:db|pri|zone|master|named|fwd|forward)[._-]")
+_WORDS = re.compile(r"[^._][^.]*_(?=[^._]+\.[^.])|(?<=[^._])_[A-Za-z][^.]*$")
+_LIKE_BEGINNING = re.compile(r"(?:db|pri|zone|master|named|fwd|forward)[._-]")
 # What editors, packages, file managers and people make of a name when they keep an old version, and
 # servers for one that is not for everybody: ISPConfig for a broken zone, BIND for its other views.
-_COPY_BEFORE = pattern(r"(?:copy[ _-]+of|kopie[ _-]+von|copie[ _-]+de)[ _-]+|#", re.IGNORECASE)
+_COPY_BEFORE = re.compile(r"(?:copy[ _-]+of|kopie[ _-]+von|copie[ _-]+de)[ _-]+|#", re.IGNORECASE)
 _COPY_WORDS = "bak backup old orig save saved copy tmp swp err disabled internal intern private"
-_COPY_BEHIND = pattern(
+_COPY_BEHIND = re.compile(
     r"(.+?\.[^.]+?)(?:[~#]|[ _]?\([0-9]+\)|[ _]*-[ _]*(?:copy|kopie|copie)"
     rf"|(?:(?<=\.db)|(?<=\.zone))\.[0-9]{{1,3}}|[._-](?:{_COPY_WORDS.replace(' ', '|')}"
     r"|rpm(?:save|new|orig)|(?:dpkg|ucf)-(?:bak|old|new|dist|tmp)"
@@ -40,12 +41,14 @@ _COPY_BEHIND = pattern(
 # The ends of all of these: a hundred thousand files have none of them.
 _COPY_ENDS = (*"~#)0123456789", *_COPY_WORDS.split(), "kopie", "copie", "new", "dist")
 # Whatever else somebody writes behind the usual endings.
-_MORE_BEHIND = pattern(r"(.+\.[^.]+\.(?:db|zone|hosts|dns))\.[^.]+", re.IGNORECASE)
+_MORE_BEHIND = re.compile(r"(.+\.[^.]+\.(?:db|zone|hosts|dns))\.[^.]+", re.IGNORECASE)
 # The directories of old versions, and of the zones that BIND has for some clients only.
-_ASIDE = pattern(rf"(?:{_COPY_WORDS.replace(' ', '|')}|archive|inside|lan|local)s?", re.IGNORECASE)
-_DATE = pattern(r"[0-9]{4}-?[0-9]{2}-?[0-9]{2}[0-9T:_-]*")
+_ASIDE = re.compile(
+    rf"(?:{_COPY_WORDS.replace(' ', '|')}|archive|inside|lan|local)s?", re.IGNORECASE
+)
+_DATE = re.compile(r"[0-9]{4}-?[0-9]{2}-?[0-9]{2}[0-9T:_-]*")
 # Domains may begin so, too.
-_OLD = pattern(r"(?:old|backup|bak)[ _-]", re.IGNORECASE)
+_OLD = re.compile(r"(?:old|backup|bak)[ _-]", re.IGNORECASE)
 # Files that name servers have beside the zones of customers.
 _OF_SERVERS = frozenset(
     (
@@ -62,9 +65,9 @@ _ENDS_OF_SERVERS = (
     *(".log", ".pid", ".lock"),
 )
 # The octets of a network, in its order, as Debian and Webmin call the files of reverse zones.
-_NETWORK = pattern(r"(?:db\.)?([0-9]{1,3}(?:\.[0-9]{1,3}){0,2})(?:\.rev)?")
+_NETWORK = re.compile(r"(?:db\.)?([0-9]{1,3}(?:\.[0-9]{1,3}){0,2})(?:\.rev)?")
 # A top-level domain in wire format. Some endings of files look like one.
-_TOP_LEVEL = pattern(
+_TOP_LEVEL = re.compile(
     rb"(?!.(?:cfg|csv|gz|html?|inc|include|ini|json|log|md|rev|tar|tgz|xml|ya?ml)\0)"
     rb".(?:[a-z]{2,}|xn--.+)\0",
     re.DOTALL,

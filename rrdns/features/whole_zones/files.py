@@ -5,7 +5,7 @@ import hashlib
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -15,7 +15,6 @@ from rrdns.config.resolve import Resolved
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.file_names import doubt, named_after
 from rrdns.features.whole_zones.readings import Earlier, WholeFile
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
 

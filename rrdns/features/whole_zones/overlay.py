@@ -1,11 +1,10 @@
 """Puts a profile's records over a zone that its owner wrote."""
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from rrdns.features.mta_sts import model as mtasts
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Prefix, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, SOA
 from rrdns.model.zones import Contents, RRset, Soa

@@ -5,11 +5,11 @@ A hundred thousand zones are done so in about a second. What is not plain is lef
 
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import TypeAlias
 
 from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.features.whole_zones.fast_reader import Cover
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import Name
 from rrdns.model.packed_serials import say_the_same, serial_of
 from rrdns.model.packed_zones import HEAD, origin_of, packed_origin, with_serial

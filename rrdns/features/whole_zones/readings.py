@@ -1,13 +1,12 @@
 """What the reading of whole zones goes by: their files, and the result of an earlier reading."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
 from rrdns.config.lists.domain_set import NOTHING_READ, ReadDomains
 from rrdns.config.zones import FileRecords
 from rrdns.features.whole_zones.fast_reader import Cover
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
 from rrdns.model.packed_zones import HEAD, origin_of, packed_origin

@@ -5,11 +5,10 @@ answers with: BIND, or PowerDNS where BIND refuses the whole zone.
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Final, TypeAlias
 
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, NS, SOA, type_text
 from rrdns.model.zones import RRset

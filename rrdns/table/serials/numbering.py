@@ -6,14 +6,13 @@ that compares zones by identity sees what a reload changed and nothing else.
 
 import json
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from hashlib import blake2b
 
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.whole_zones.packed_overlay import renewed as renewed_whole
 from rrdns.model import packed_zones as packedzones
-from rrdns.model.dataclasses import dataclass
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
 from rrdns.model.packed_zones import PackedSets
