@@ -1,4 +1,4 @@
-"""Somebody else's catalog zones (RFC 9432): their members, and which of two catalogs has one."""
+"""Parses catalog zones from primaries (RFC 9432) and assigns each member to one catalog."""
 
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
@@ -8,15 +8,16 @@ from rrdns.features.secondaries.catalog import VERSION, ZONES
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import PTR, TXT
 
-# Version 1 is that of BIND before the RFC. Its members stand in the same place.
+# Version 1 is BIND's format from before the RFC. It lists its members under the same names.
 _VERSIONS: Final = ((b"\x012",), (b"\x011",))
 _HANDED_OVER: Final = b"\x03coo"
 
 
 class Listing(NamedTuple):
-    """The members of a catalog, each with the label that is its own there.
+    """The parsed contents of a catalog zone.
 
-    `heirs` has those that it hands over, each with the catalog that is to have it (section 4.3.1).
+    `labels` maps each member zone to its unique label in the catalog. `heirs` maps each member with
+    a change-of-ownership property to the catalog that may take it over (RFC 9432, section 4.3.1).
     """
 
     labels: Mapping[Name, bytes]
@@ -27,9 +28,10 @@ NOTHING_LISTED: Final = Listing({}, {})
 
 
 def listing_of(catalog: Version) -> Listing:
-    """Return what a catalog lists; properties that are not known here change nothing.
+    """Parse a catalog zone, ignoring unknown properties.
 
-    Raises ValueError for a catalog that is broken: it must change nothing (sections 4.2.1 and 4.3).
+    Raises ValueError for a broken catalog, which must not be applied (RFC 9432, sections 4.2.1 and
+    4.3).
     """
     version = catalog.rrsets.get((VERSION, TXT))
     if version is None or version.rdatas not in _VERSIONS:
@@ -59,9 +61,10 @@ def listing_of(catalog: Version) -> Listing:
 def divided(
     listings: Mapping[Name, Listing], members: Mapping[Name, Collection[Name]]
 ) -> Mapping[Name, Collection[Name]]:
-    """Return the members of each catalog, so that one that several list belongs to one of them.
+    """Return the members of each catalog, with every zone assigned to exactly one catalog.
 
-    That is the one that has it in `members`, until it drops it or hands it over; else the first.
+    A zone that several catalogs list stays with its current catalog (see `members`) until that
+    catalog drops it or hands it over. A new zone goes to the first catalog that lists it.
     """
     found = {catalog: set(listing.labels) for catalog, listing in listings.items()}
     known: set[Name] = set()
@@ -80,9 +83,9 @@ def divided(
 def moved(
     lists: Mapping[Name, Collection[Name]], members: Mapping[Name, Collection[Name]]
 ) -> Mapping[Name, tuple[Name, Name]]:
-    """Return the members that go from one catalog to another, each with these two.
+    """Return the zones that move between catalogs, each with its old and its new catalog.
 
-    `lists` is what `divided` returned, `members` what the catalogs had before.
+    `lists` is the new assignment from `divided`, and `members` is the previous one.
     """
     return {
         name: (old, new)
@@ -98,7 +101,8 @@ def _keeper(
 ) -> Name:
     having = [catalog for catalog, listing in listings.items() if name in listing.labels]
     keeper = next((each for each in having if name in members.get(each, ())), having[0])
-    # An heir may hand it on, and mistakes go round in a circle.
+    # Follow the chain of ownership changes. The loop is bounded, because misconfigured catalogs can
+    # hand a zone to each other in a cycle.
     for _ in having:
         heir = listings[keeper].heirs.get(name)
         if heir not in having:

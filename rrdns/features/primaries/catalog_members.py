@@ -1,4 +1,4 @@
-"""The members of primaries' catalogs that can be answered here."""
+"""Decides which member zones of a primary's catalog this server can serve."""
 
 import logging
 from collections.abc import Collection, Iterable, Mapping
@@ -18,7 +18,7 @@ _MAX_TOLD = 10
 
 
 def catalogs_of(config: Config) -> Mapping[Name, PrimarySource]:
-    """Return the feeds that have a catalog, by its name."""
+    """Return the configured primary sources that use a catalog zone, by catalog name."""
     return {each.catalog: each for each in config.intake.feeds if each.catalog is not None}
 
 
@@ -29,7 +29,10 @@ def fitting(
     put: Mapping[Name, Zone],
     drop: Collection[Name] = (),
 ) -> frozenset[Name]:
-    """Return the members of a catalog that can be answered here."""
+    """Return the catalog members that this server can serve, and log the rejected ones.
+
+    `put` and `drop` are the zones about to be added to and removed from `config`.
+    """
     objects = own_zones(config.zones)
     own = {apex: zone.contents for apex, zone in objects.items() if zone.whole is None}
     refused = refused_names(list(members), taken_names(own))
@@ -46,7 +49,10 @@ def fitting(
 def tell_of_kept(
     feed: PrimarySource, listing: Listing, lists: Mapping[Name, Collection[Name]]
 ) -> None:
-    """Tell of members that stay with another catalog; `lists` has those that each one gives."""
+    """Log the listed zones that are ignored because another catalog owns them.
+
+    `lists` maps each catalog to the zones assigned to it.
+    """
     own = lists[feed.catalog or b""]
     kept = (name for name in listing.labels if name not in own and name not in listing.heirs)
     keepers = ((name, next(each for each in lists if name in lists[each])) for name in kept)

@@ -1,4 +1,4 @@
-"""Transfers a zone from its primaries: over TCP, with TSIG, only the changes where that works."""
+"""Transfers a zone from its primaries over TCP with TSIG, by IXFR where possible."""
 
 import asyncio
 import os
@@ -21,22 +21,24 @@ from rrdns.model.rrtypes import AXFR, IXFR, NOTAUTH
 T = TypeVar("T")
 
 _CONNECT_SECONDS = 5.0
-# A primary that says nothing for this long is stuck.
+# A primary that sends nothing for this long is considered stuck.
 _SILENCE_SECONDS = 10.0
-# A primary may be ahead of what is read by twice as much: by a zone of a million records.
+# Limit of the stream reader. asyncio buffers up to twice this much unprocessed data, enough for a
+# zone of a million records.
 _AHEAD_OCTETS = 16 << 20
-# What a whole transfer after a failed IXFR cannot mend.
+# IXFR failures that an AXFR would run into as well, so no fallback is attempted.
 _LASTING = frozenset({Fault.UNREACHABLE, Fault.KEY, Fault.SERIAL})
-# A primary whose IXFR got no answer, but AXFR did, is asked for whole zones this long.
+# If a primary's IXFR times out but its AXFR works, use only AXFR for this long.
 _WHOLE_SECONDS = 3600.0
 
 
 @dataclass(frozen=True, slots=True)
 class Fetched:
-    """What a primary had: `version` is None if there is nothing newer. `kind` is axfr or ixfr.
+    """The result of a transfer; `version` is None if the primary has nothing newer.
 
-    `left_out` tells of records that the zone cannot have. `expires_in` has the seconds that the
-    zone may be answered for (RFC 7314), None if the primary does not tell.
+    `kind` is "axfr" or "ixfr". `left_out` describes records that were ignored because they do not
+    belong in the zone. `expires_in` is the number of seconds until the zone expires (RFC 7314), or
+    None if the primary did not send it.
     """
 
     version: Version | None
@@ -53,11 +55,10 @@ async def fetch(
     bounds: PrimarySettings,
     mute: MutableMapping[Primary, float] | None = None,
 ) -> Fetched:
-    """Return the newest version from the first primary that answers well.
+    """Transfer a zone from the first primary that gives a valid response.
 
-    `known` is the version that is here. `mute` remembers primaries that do not answer IXFR, each
-    with the monotonic time until which it is not asked. Raises TransferError if no primary answers
-    well.
+    `known` is the local version. `mute` records the primaries that ignore IXFR, each with the
+    monotonic time until which only AXFR is used. Raises TransferError if all primaries fail.
     """
     errors: list[TransferError] = []
     for primary in primaries:
@@ -65,8 +66,8 @@ async def fetch(
             return await _fetch(zone, primary, known, bounds, {} if mute is None else mute)
         except TransferError as error:
             errors.append(TransferError(error.fault, f"{primary}: {error}", error.serial))
-    # One that answers with an old serial is better than one that is away. But only if all say the
-    # same may it be on purpose: another one may have the newest version.
+    # Prefer reporting an old serial to reporting an unreachable primary. Pass the serial on only if
+    # all primaries agree on it: otherwise another primary may still have the newest version.
     serials = {each.serial for each in errors}
     old = next((each for each in errors if each.fault is Fault.SERIAL), None)
     if old is not None:
@@ -105,7 +106,7 @@ def _fetched(found: PrimaryTransfer, primary: Primary) -> Fetched:
 async def _ask(
     zone: Name, primary: Primary, rrtype: int, known: Version | None, bounds: PrimarySettings
 ) -> PrimaryTransfer:
-    """Return the complete answer to one question; raises TransferError."""
+    """Send one AXFR or IXFR query and read the complete response; raises TransferError."""
     ident = random.getrandbits(16)
     message = request(zone, rrtype, ident, known)
     chain = None if primary.key is None else Chain(primary.key)
@@ -122,7 +123,8 @@ async def _ask(
                 await asyncio.get_running_loop().sock_sendall(
                     connection, len(message).to_bytes(2, "big") + message
                 )
-                # One changed record comes in one message, sooner than a stream could be made.
+                # Read the first message straight from the socket. A small change fits in one
+                # message, and setting up an asyncio stream would take longer.
                 first = await _next(partial(_read, connection), "it does not answer the question")
                 if not incoming.take(_checked(first, chain)):
                     await _take_rest(connection, incoming, chain)
@@ -134,9 +136,10 @@ async def _ask(
         text = "the connection ended before the last SOA"
         raise TransferError(Fault.INVALID, text) from None
     except OSError as error:
-        # asyncio's own words repeat the address.
+        # asyncio's error text includes the address, which the caller adds anyway.
         text = str(error) if error.errno is None else os.strerror(error.errno)
-        # Some firewalls reset the connection at a question that they do not know.
+        # Some firewalls reset the connection on a query type that they do not know, so an error
+        # after connecting does not mean that the primary is unreachable.
         fault = Fault.INVALID if is_connected else Fault.UNREACHABLE
         raise TransferError(fault, text) from None
     if chain is not None and not chain.is_complete:
@@ -147,13 +150,14 @@ async def _ask(
 async def _take_rest(
     connection: socket.socket, incoming: PrimaryTransfer, chain: Chain | None
 ) -> None:
-    """Take the messages that follow the first one."""
+    """Read the remaining messages of a transfer into `incoming`."""
     reader, writer = await asyncio.open_connection(sock=connection, limit=_AHEAD_OCTETS)
     try:
         is_over = False
         while not is_over:
             more = await _next(reader.readexactly, "it stopped in the middle of the transfer")
-            # Knot ends a connection from which nobody reads for half a second.
+            # Parse in a thread so that the event loop keeps reading: Knot closes a connection that
+            # is not read for half a second.
             is_over = await asyncio.to_thread(incoming.take, _checked(more, chain))
     finally:
         writer.close()
@@ -167,7 +171,10 @@ async def _connect(connection: socket.socket, primary: Primary) -> None:
 
 
 async def _next(read: Callable[[int], Awaitable[bytes]], text: str) -> bytes:
-    """Return the next message; `read` returns exactly this number of octets."""
+    """Read one length-prefixed DNS message; `read(n)` must return exactly n bytes.
+
+    `text` is the message of the TransferError raised on a timeout.
+    """
     head = await _within(_SILENCE_SECONDS, read(2), Fault.TIMEOUT, text)
     rest = read(int.from_bytes(head, "big"))
     return await _within(_SILENCE_SECONDS, rest, Fault.TIMEOUT, text)
@@ -192,7 +199,7 @@ async def _within(seconds: float, work: Awaitable[T], fault: Fault, text: str) -
 
 
 def _checked(message: bytes, chain: Chain | None) -> bytes:
-    """Return a message without its TSIG; raises TransferError if that does not hold."""
+    """Verify and strip the TSIG of a message; raises TransferError if it is invalid."""
     if chain is None:
         return message
     plain = chain.verify(message, int(time.time()))

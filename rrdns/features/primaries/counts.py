@@ -1,4 +1,4 @@
-"""How the zones from primaries are, counted as they change: nothing looks at all of them."""
+"""Incremental counts of transferred zones by state, so that reporting needs no full scan."""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -11,17 +11,17 @@ from rrdns.model.sources import SourceState
 
 
 class PrimaryCounts:
-    """Counts the zones of each feed by their standing, and has those with a trouble."""
+    """Counts each primary source's zones by state, and tracks the zones with errors."""
 
     def __init__(self) -> None:
-        # Catalogs are not counted, and have no standing here.
+        # Zone name -> (source name, state). Catalogs are not counted, so their state is None.
         self._known: dict[Name, tuple[str, Standing | None]] = {}
         self._counts: dict[str, Counter[Standing]] = {}
         self._troubled: dict[str, dict[Name, PrimaryZone]] = {}
         self._failures: dict[str, Counter[str]] = {}
 
     def note(self, name: Name, feed: PrimarySource, held: PrimaryZone, now: float) -> None:
-        """Take note of how a zone or catalog is now."""
+        """Update the counts with the current state of a zone or catalog."""
         source, before = self._known.get(name, (feed.name, None))
         if source != feed.name:
             self.forget(name)
@@ -37,11 +37,11 @@ class PrimaryCounts:
         if held.trouble is None:
             troubled.pop(name, None)
         else:
-            # A trouble that lasts keeps its place.
+            # Updating a key keeps its position, so the oldest error stays first.
             troubled[name] = held
 
     def forget(self, name: Name) -> None:
-        """Count a zone no more."""
+        """Remove a zone from the counts."""
         source, standing = self._known.pop(name, (None, None))
         if source is not None:
             self._troubled[source].pop(name, None)
@@ -53,7 +53,7 @@ class PrimaryCounts:
         self._failures.setdefault(feed.name, Counter())[str(fault)] += 1
 
     def states(self, feeds: tuple[PrimarySource, ...], offset: float) -> Mapping[str, SourceState]:
-        """Return the state of each feed; `offset` makes unix seconds of our clock's."""
+        """Return the state of each source; `offset` converts monotonic time to Unix time."""
         return {feed.name: self._state(feed.name, offset) for feed in feeds}
 
     def _state(self, source: str, offset: float) -> SourceState:
@@ -64,7 +64,7 @@ class PrimaryCounts:
         troubled = self._troubled.get(source)
         if not troubled:
             return SourceState(sum(zones.values()), failures=failures, zones=zones)
-        # The zone that has had its trouble for longest.
+        # Report the zone that has been failing longest.
         name, held = next(iter(troubled.items()))
         trouble = f"{to_text(name)} {held.trouble}"
         if len(troubled) > 1:

@@ -1,4 +1,4 @@
-"""Asks primaries for zones, a few at a time; large ones on an event loop of its own."""
+"""Limits concurrent zone transfers, and runs large ones on a separate event loop."""
 
 import asyncio
 import time
@@ -12,41 +12,44 @@ from rrdns.model.names import Name
 from rrdns.process.loop_thread import EventLoopThread
 
 _AT_ONCE = 10
-# One zone of this size is asked for sooner than the other event loop wakes up, and its answer read.
+# A single zone up to this size is transferred on the main event loop, because that is faster than
+# waking the transfer thread.
 _SMALL_OCTETS = 8192
-# While a primary is away, its zones are not asked for one by one.
+# After the primaries were unreachable, fail their transfers at once for this long instead of
+# letting each zone time out.
 _AWAY_SECONDS = 10.0
 
 
 class AwayError(Exception):
-    """The primaries of a source did not answer a moment ago; the text has the reason."""
+    """A transfer was skipped because the primaries were unreachable a moment ago."""
 
 
 class PrimaryFetches:
-    """Transfers zones, and knows which primaries are away; `on_end` is called after each one."""
+    """Runs zone transfers and remembers unreachable primaries; calls `on_end` after each."""
 
     def __init__(self, on_end: Callable[[], None]) -> None:
         self._on_end = on_end
         self._loop_thread: EventLoopThread | None = None
         self._under_way = 0
         self._slots = asyncio.Semaphore(_AT_ONCE)
-        # Until when the primaries of a source are away, and why. A reload may name others.
+        # Primaries -> (time until which they count as unreachable, error). The key is not the
+        # source's name, because a reload may give a source different primaries.
         self._away: dict[tuple[Primary, ...], tuple[float, str]] = {}
-        # Primaries that do not answer IXFR.
+        # Primaries that ignore IXFR, each with the time until which only AXFR is used.
         self._mute: dict[Primary, float] = {}
 
     @property
     def is_free(self) -> bool:
-        """Whether another transfer can begin at once."""
+        """Whether another transfer can start without waiting."""
         return self._under_way < _AT_ONCE
 
     async def stop(self) -> None:
-        """End the event loop of the transfers."""
+        """Stop the transfer thread and its event loop."""
         if self._loop_thread is not None:
             await self._loop_thread.stop()
 
     def is_back(self, source: PrimarySource) -> None:
-        """Ask the primaries of a source again: one of them was heard."""
+        """Mark the primaries of a source as reachable again."""
         self._away.pop(source.primaries, None)
 
     async def fetch(
@@ -57,15 +60,16 @@ class PrimaryFetches:
         told_by: str | None,
         bounds: PrimarySettings,
     ) -> Fetched:
-        """Return what the primaries have; raises TransferError, or AwayError without asking.
+        """Transfer a zone from the primaries of its source.
 
-        `told_by` is the address that told of a change.
+        `told_by` is the address that sent a NOTIFY for the zone, if any. Raises TransferError, or
+        AwayError without connecting if the primaries were just found unreachable.
         """
-        # The one that tells of a change has it.
+        # Try the sender of the NOTIFY first: it certainly has the new version.
         primaries = sorted(source.primaries, key=lambda primary: primary.address != told_by)
         self._under_way += 1
         try:
-            # Zones that expired together come here together.
+            # Many zones can expire at the same time, so limit the concurrent transfers.
             async with self._slots:
                 until, text = self._away.get(source.primaries, (0.0, ""))
                 if time.monotonic() < until:

@@ -1,4 +1,4 @@
-"""Who may tell us that a zone has changed (RFC 1996): its own primaries."""
+"""Authorizes incoming NOTIFY messages (RFC 1996): only a zone's primaries may send them."""
 
 import ipaddress
 
@@ -10,10 +10,10 @@ from rrdns.model.snapshot import Snapshot
 
 
 def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) -> int:
-    """Return the RCODE for a NOTIFY from a packed address; NOERROR if it counts.
+    """Return the RCODE for a NOTIFY from `client` (a packed address); NOERROR accepts it.
 
-    A primary is known by its address, or by its key: it may have several addresses, and many do not
-    sign this. It makes us look, and nothing else.
+    Either the address or the TSIG key identifies a primary, because a primary may have several
+    addresses and many do not sign NOTIFY. That is safe: a NOTIFY only triggers a refresh.
     """
     address = str(ipaddress.ip_address(client))
     known = [
@@ -34,7 +34,7 @@ def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) 
 
 
 def why_ignored(name: Name, snapshot: Snapshot) -> str:
-    """Return why a NOTIFY does not come from a primary of the zone, and what helps."""
+    """Return the log text that explains a rejected NOTIFY and how to fix the cause."""
     zone = snapshot.zones.get(name)
     source = None if zone is None or zone.whole is None else zone.whole.file
     for feed in snapshot.feeds:

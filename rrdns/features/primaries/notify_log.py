@@ -1,4 +1,4 @@
-"""Tells of servers whose NOTIFY is not heard, as often as an operator can use it."""
+"""Rate-limited logging of rejected NOTIFY messages."""
 
 import asyncio
 import logging
@@ -10,16 +10,17 @@ from rrdns.model.names import Name, to_text
 _log = logging.getLogger("rrdns.sources")
 
 _AGAIN_SECONDS = 600.0
-# A primary tells of a new zone a moment before its catalog lists it.
+# Delay before logging a NOTIFY for an unknown zone: a primary announces a new zone shortly before
+# its catalog lists it.
 _CATALOG_SECONDS = 10.0
-# Anybody can send such messages, under any address.
+# Bounds the tracked entries, because anyone can send NOTIFY from a spoofed address.
 _MOST = 100
 
 
 class Ignored:
-    """Logs the first message of each client and reason, and again after a while.
+    """Logs rejected NOTIFY messages, once per client and reason every ten minutes.
 
-    `is_given` tells whether a primary gives us a zone.
+    `is_given` returns whether a zone is transferred from a primary.
     """
 
     def __init__(self, is_given: Callable[[Name], bool]) -> None:
@@ -28,7 +29,7 @@ class Ignored:
         self._new: set[Name] = set()
 
     def hear(self, zone: Name, client: str, why: str) -> None:
-        """Tell of a message; of one for a new zone only if no catalog lists that soon."""
+        """Log a rejected NOTIFY; for an unknown zone, first wait for a catalog to list it."""
         if self._is_given(zone):
             self.tell(zone, client, why)
         elif zone not in self._new and len(self._new) < _MOST:
@@ -42,7 +43,7 @@ class Ignored:
             self.tell(zone, client, why)
 
     def tell(self, zone: Name, client: str, why: str) -> None:
-        """Log why the NOTIFY of a client for a zone counts for nothing."""
+        """Log why a NOTIFY was ignored, unless this client and reason were logged recently."""
         now = time.monotonic()
         if self._told.get((client, why), now) > now:
             return

@@ -1,4 +1,4 @@
-"""A version of a zone from a primary, to the zone that is answered under a profile's records."""
+"""Builds the served zone by overlaying a profile's records on a transferred zone."""
 
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.primaries.versions import Version
@@ -9,23 +9,23 @@ from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.rrtypes import NS, type_text
 from rrdns.model.zones import Profile, RRset, Whole, Zone
 
-# Names that are told for one zone.
+# Maximum number of omitted RRsets that are reported individually for one zone.
 _MAX_TOLD = 10
 
 
 def fed_zone(
     apex: Name, feed: PrimarySource, profile: Profile, version: Version, *, is_signed: bool
 ) -> tuple[Zone, tuple[str, ...]]:
-    """Return the zone that is answered, and a sentence for each thing that is left out of it.
+    """Return the zone to serve, and remarks for the operator about omitted records.
 
-    `is_signed`: the profile signs.
+    `is_signed` says whether the profile uses DNSSEC.
     """
     sets, left = answerable(apex, _by_owner(version))
     made = overlaid(sets, soa_of(version.soa), profile.contents, feed.overlay)
     told = [str(each) for each in left[:_MAX_TOLD]]
     if len(left) > _MAX_TOLD:
         told.append(f"{len(left)} sets of records are left out in all")
-    # There may be a hundred thousand zones, and most have neither signatures nor aliases.
+    # Keep this check cheap: there may be 100,000 zones, most of them without signatures.
     if not is_signed and any(rrtype in OF_SIGNING for _, rrtype in version.rrsets):
         told.append(UNSIGNED)
     if NS not in sets.get(b"", {}):
@@ -42,9 +42,9 @@ def fed_zone(
 def expired_zone(
     apex: Name, feed: PrimarySource, profile: Profile, version: Version | None
 ) -> Zone:
-    """Return what is answered of a zone after its EXPIRE: mail still arrives.
+    """Return the reduced zone to serve after EXPIRE, so that mail is still delivered.
 
-    `version` is the last one, None if there was none.
+    `version` is the last transferred version, or None if no transfer has succeeded yet.
     """
     sets = {} if version is None else _by_owner(version)
     contents = remaining(sets, profile.contents, feed.overlay)

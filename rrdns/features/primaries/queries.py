@@ -1,4 +1,4 @@
-"""The question for a zone of a primary, and what the answer says beside the zone."""
+"""Builds AXFR and IXFR queries, and reads the EDNS EXPIRE option of the response."""
 
 import struct
 
@@ -8,16 +8,16 @@ from rrdns.features.primaries.versions import Version
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, IXFR, SOA
 
-# The EDNS option EXPIRE (RFC 7314), empty in a question.
+# The code of the EDNS option EXPIRE (RFC 7314). In a query the option has no data.
 _EXPIRE_CODE = b"\x00\x09"
 _UDP_PAYLOAD = 1232
 
 
 def request(zone: Name, rrtype: int, ident: int, known: Version | None = None) -> bytes:
-    """Return the question for a zone; for IXFR it tells the version that is here.
+    """Return an AXFR or IXFR query; an IXFR carries the SOA of the local version `known`.
 
-    It also asks when the primary's own version expires. An AXFR does not: it is for servers that do
-    not know IXFR, and some of these do not know EDNS either.
+    An IXFR also requests the EDNS EXPIRE option. An AXFR does not, because it is the fallback for
+    servers without IXFR, and some of those lack EDNS too.
     """
     question = zone + struct.pack("!2H", rrtype, CLASS_IN)
     if rrtype != IXFR or known is None:
@@ -29,9 +29,9 @@ def request(zone: Name, rrtype: int, ident: int, known: Version | None = None) -
 
 
 def expires_in(message: bytes, position: int) -> int | None:
-    """Return in how many seconds the primary's own version expires, None if it does not tell.
+    """Return the seconds in a response's EDNS EXPIRE option, or None if it has none.
 
-    `position` is the offset of the first record of its answer.
+    `position` is the offset of the first record of the answer section.
     """
     options = opt_of(message, position)[11:]
     while len(options) >= 4:

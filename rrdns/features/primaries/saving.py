@@ -1,4 +1,4 @@
-"""Keeps the zones from primaries on the disk, so that a restart answers without these."""
+"""Saves transferred zones to disk, so that a restart can serve them without the primaries."""
 
 import asyncio
 import time
@@ -15,17 +15,17 @@ _SAVE_SECONDS = 1.0
 
 
 class PrimarySaves:
-    """Writes down the zones that changed: `held` has all of them, with monotonic times."""
+    """Saves changed zones periodically; `held` has all zones, with monotonic times."""
 
     def __init__(self, file: PrimariesFile | None, held: Mapping[Name, PrimaryZone]) -> None:
         self._file = file
         self._held = held
-        # Of each zone, whether its version is new.
+        # Zone name -> True if its contents need saving, False if only its timestamp does.
         self._unsaved: dict[Name, bool] = {}
         self._writing = asyncio.Lock()
 
     def start(self, stack: AsyncExitStack) -> None:
-        """Write from now on."""
+        """Start the task that saves changes; closing `stack` cancels it."""
         if self._file is not None:
             saving = asyncio.create_task(self._keep_saving(), name="save-transferred")
             stack.callback(saving.cancel)
@@ -35,12 +35,12 @@ class PrimarySaves:
         self._unsaved.update(dict.fromkeys(self._held, True))
 
     def note(self, name: Name, *, is_new: bool) -> None:
-        """Have a zone written soon: its version, or only that it was confirmed."""
+        """Schedule a zone for saving: its contents if `is_new`, otherwise only its timestamp."""
         self._unsaved[name] = is_new or self._unsaved.get(name, False)
 
     async def save(self) -> None:
-        """Write what changed; what fails is tried again."""
-        # At the end, an older version that is being written must not come last.
+        """Write the pending changes; after a failure they stay pending for the next call."""
+        # Serialize writes, or at shutdown a slower, older write could overwrite the final one.
         async with self._writing:
             await self._save()
 
@@ -52,7 +52,7 @@ class PrimarySaves:
         try:
             await asyncio.to_thread(self._file.save, *_rows(self._held, unsaved))
         except Exception as error:
-            # Also what nobody expects must not end the task that saves.
+            # Catch everything: an unexpected exception must not end the saving task.
             write_error = getattr(error, "strerror", None) or repr(error)
             self._unsaved = {**unsaved, **self._unsaved}
         if write_error != guard(self._file.path).write_error:
@@ -68,7 +68,7 @@ class PrimarySaves:
 def _rows(
     held: Mapping[Name, PrimaryZone], changed: Mapping[Name, bool]
 ) -> tuple[dict[Name, tuple[float, bytes]], dict[Name, float], list[Name]]:
-    """Return what `PrimariesFile.save` takes."""
+    """Return the arguments of `PrimariesFile.save`: new, confirmed and removed zones."""
     new: dict[Name, tuple[float, bytes]] = {}
     confirmed: dict[Name, float] = {}
     offset = time.time() - time.monotonic()
@@ -84,7 +84,7 @@ def _rows(
 
 
 def restored(file: PrimariesFile) -> dict[Name, PrimaryZone]:
-    """Return the zones that were kept over a restart; damaged ones are left out."""
+    """Load the zones saved before a restart, skipping damaged ones."""
     found: dict[Name, PrimaryZone] = {}
     offset = time.monotonic() - time.time()
     for name, (good_at, octets) in file.load().items():

@@ -1,7 +1,7 @@
-"""The zones from primaries, so that a restart answers without these.
+"""Stores transferred zones, so that a restart can serve them without the primaries.
 
-A database of SQLite: one changed zone costs its own octets, and a crash loses nothing older than
-the last seconds.
+The file is an SQLite database: a change rewrites only the affected zone, and a crash loses only the
+last few seconds.
 """
 
 from collections.abc import Collection, Mapping
@@ -23,7 +23,7 @@ class PrimariesFile:
         self.path = directory / _FILE_NAME
 
     def load(self) -> dict[Name, tuple[float, bytes]]:
-        """Return when each zone was last known to be good, and its bytes."""
+        """Return for each zone the time of its last successful refresh and its packed data."""
         return guard(self.path).load(self._read) or {}
 
     def _read(self) -> dict[Name, tuple[float, bytes]]:
@@ -39,7 +39,7 @@ class PrimariesFile:
         confirmed: Mapping[Name, float],
         gone: Collection[Name],
     ) -> None:
-        """Write down new versions, confirmed ones, and zones that are gone. Raises OSError."""
+        """Store new versions, update refresh times and delete removed zones. Raises OSError."""
         with transaction(self.path, [_TABLE], _FORMAT) as database:
             rows = ((name, good_at, octets) for name, (good_at, octets) in new.items())
             database.executemany("INSERT OR REPLACE INTO zones VALUES (?, ?, ?)", rows)

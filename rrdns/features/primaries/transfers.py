@@ -1,7 +1,7 @@
-"""The answer of a primary to AXFR or IXFR, message by message: a new version, or what is wrong.
+"""Parses an AXFR or IXFR response, message by message, into a new version of the zone.
 
-The whole answer is checked before anything of it counts (RFC 5936, section 2.2; RFC 1995, 4). The
-second SOA is its only end: nobody can tell if a primary wanted to say more in another message.
+The whole response is validated before any of it is used (RFC 5936, section 2.2; RFC 1995, section
+4). Only the closing SOA marks the end; nothing else shows whether more messages follow.
 """
 
 import struct
@@ -26,7 +26,7 @@ _NO_SOA = "the answer does not begin with the SOA"
 
 
 class Fault(StrEnum):
-    """Why a transfer failed; a label of a metric."""
+    """Why a transfer failed; the values are used as a metric label."""
 
     UNREACHABLE = "unreachable"
     TIMEOUT = "timeout"
@@ -38,9 +38,9 @@ class Fault(StrEnum):
 
 
 class TransferError(Exception):
-    """A transfer that changes nothing; the text has the reason for an operator.
+    """A failed transfer; the message is written for the operator.
 
-    `serial` is that of the primaries if it is older than ours.
+    `serial` is the primaries' serial if the cause is that it is older than the local one.
     """
 
     def __init__(self, fault: Fault, text: str, serial: int | None = None) -> None:
@@ -50,7 +50,7 @@ class TransferError(Exception):
 
 
 class _Phase(Enum):
-    """Where in an answer the next record is."""
+    """The part of a transfer response that the parser expects next."""
 
     FIRST = auto()
     SECOND = auto()
@@ -70,12 +70,12 @@ class _Step:
 
 
 class PrimaryTransfer:
-    """Reads one answer; `take` gets its messages in turn, without their TSIG.
+    """Parses one transfer response; pass each message to `take`, with its TSIG removed.
 
-    `known` is the version that is there. Once `take` has returned True, `version` is the newer one,
-    or None if there is none. `is_incremental`: only the changes came. `left_out` names records that
-    no zone can have where they are: servers send them, and take a zone without them. `expires_in`
-    has the seconds until the primary's own version expires, None if it does not tell.
+    `known` is the local version. Once `take` returns True, `version` is the new version, or None if
+    the primary has nothing newer. `is_incremental` says that the response held only changes.
+    `left_out` describes records that were ignored because they do not belong in the zone.
+    `expires_in` is the number of seconds until the primary's copy expires, or None if not sent.
     """
 
     def __init__(
@@ -104,14 +104,14 @@ class PrimaryTransfer:
 
     @property
     def left_out(self) -> tuple[str, ...]:
-        """Return a sentence for each record that is left out, or for the first ones."""
+        """One sentence for each ignored record, up to a limit."""
         return tuple(self._left_out)
 
     def take(self, message: bytes) -> bool:
         """Read the next message; return whether it was the last one. Raises TransferError."""
         position, answers = self._start(message)
         if self._phase is _Phase.FIRST and not answers:
-            # So says a server that does not know IXFR, and it sends nothing more.
+            # A server without IXFR support may send one empty answer and nothing after it.
             raise _invalid("the answer is empty")
         self._octets += len(message)
         self._records += answers
@@ -137,7 +137,7 @@ class PrimaryTransfer:
         return self._phase is _Phase.END
 
     def _start(self, message: bytes) -> tuple[int, int]:
-        """Check the header and question; return where the answer begins, and its records."""
+        """Validate header and question; return the answer section's offset and record count."""
         if len(message) < HEADER_OCTETS:
             raise _invalid("a message is shorter than a header")
         ident, flags, questions, answers = struct.unpack_from("!4H", message)
@@ -182,7 +182,7 @@ class PrimaryTransfer:
         return end
 
     def _leave_out(self, message: bytes, position: int, rrtype: int) -> None:
-        """Take note of a record outside of the zone, or a second SOA; BIND ignores them, too."""
+        """Ignore a record outside the zone or an SOA below the apex, as BIND does."""
         if self._phase is _Phase.FIRST:
             raise _invalid(_NO_SOA)
         found = read_name(message, position)
@@ -198,7 +198,7 @@ class PrimaryTransfer:
 
         The owner is None outside of the zone.
         """
-        # Most owners are pointers, and many the same one.
+        # Most owner names are compression pointers, often the same one, so cache them.
         pointer = message[position : position + 2]
         if pointer in owners:
             return owners[pointer], position + 2
@@ -216,7 +216,7 @@ class PrimaryTransfer:
         return f"{to_text(owner + self._zone)} {type_text(rrtype)}"
 
     def _add(self, owner: Prefix, rrtype: int, ttl_seconds: int, rdata: bytes) -> None:
-        """Take note of a record that is no SOA."""
+        """Add a non-SOA record to the full zone or to the current IXFR step."""
         if self._phase is _Phase.FIRST:
             raise _invalid(_NO_SOA)
         if self._phase in (_Phase.REMOVED, _Phase.ADDED):
@@ -232,7 +232,7 @@ class PrimaryTransfer:
             self._sets[owner, rrtype] = ttl_seconds, rdatas
 
     def _bound(self, soa: RRset) -> None:
-        """Take note of a SOA, which begins or ends something."""
+        """Advance the parser on an SOA, which delimits the transfer and each IXFR step."""
         serial, phase = serial_of(soa.rdatas[0]), self._phase
         if phase is _Phase.FIRST:
             self._begin(soa, serial)

@@ -1,4 +1,4 @@
-"""One version of a zone that came from a primary, and the octets that it is kept in."""
+"""One version of a transferred zone, and its compact serialization."""
 
 import struct
 from collections.abc import Iterator
@@ -14,7 +14,7 @@ _HEAD = struct.Struct("!BHIH")
 
 @dataclass(frozen=True, slots=True)
 class Timers:
-    """The times in a SOA that concern secondaries, in seconds; one at least (RFC 1035, 3.3.13)."""
+    """The SOA timers for secondaries, each at least one second (RFC 1035, section 3.3.13)."""
 
     refresh_seconds: int
     retry_seconds: int
@@ -35,9 +35,10 @@ class Version:
 
     @property
     def timers(self) -> Timers:
-        """When to look for the next version.
+        """The REFRESH, RETRY and EXPIRE timers of the SOA.
 
-        A zone does not expire before it is asked for twice, whatever its owner wrote.
+        EXPIRE is raised to at least REFRESH + RETRY, so that a zone gets two refresh attempts
+        before it expires.
         """
         numbers = struct.unpack_from("!3I", self.soa.rdatas[0][-16:])
         refresh, retry, expire = (max(1, number) for number in numbers)
@@ -45,7 +46,7 @@ class Version:
 
 
 def pack(version: Version) -> bytes:
-    """Return a version as octets: about as many as its records have in a message."""
+    """Serialize a version; the result is about as large as its records in wire format."""
     return b"".join(_packed(b"", version.soa)) + b"".join(
         part for (owner, _), rrset in version.rrsets.items() for part in _packed(owner, rrset)
     )
@@ -60,7 +61,7 @@ def _packed(owner: Prefix, rrset: RRset) -> Iterator[bytes]:
 
 
 def unpack(octets: bytes) -> Version:
-    """Return the version that `pack` was given; raises ValueError for anything else."""
+    """Deserialize the output of `pack`; raises ValueError for invalid data."""
     found: dict[tuple[Prefix, int], RRset] = {}
     position = 0
     try:

@@ -1,6 +1,6 @@
-"""The state of one zone from a primary: its last good version, and when to ask for the next.
+"""The state of one transferred zone: its last good version and its refresh schedule.
 
-Times are arguments, in seconds of one clock that does not go back.
+Callers pass all times, in seconds of a monotonic clock.
 """
 
 from dataclasses import dataclass, replace
@@ -9,13 +9,13 @@ from enum import StrEnum
 from rrdns.features.primaries.versions import Timers, Version, pack, unpack
 
 _LONGEST_SECONDS = 60
-# All primaries have an older serial for so long before it is taken for what their owner wants.
+# A lower serial is accepted as intentional once all primaries have reported it for this long.
 RESTART_SECONDS = 10.0
 _NO_TIMERS = Timers(1, 1, 1)
 
 
 class Standing(StrEnum):
-    """How a zone is: `WAITING` for its first transfer, or `LATE` after a failed refresh."""
+    """A zone's state: `WAITING` before its first transfer, `LATE` after a failed refresh."""
 
     CURRENT = "current"
     LATE = "late"
@@ -25,14 +25,14 @@ class Standing(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PrimaryZone:
-    """One zone: `octets` are its last good version, None before the first transfer.
+    """The state of one transferred zone.
 
-    `good_at` is when a primary last said that this is its version, or had it from its owner, if it
-    tells that. `trouble` is what was wrong with the last refresh, and `failures` counts those in a
-    row that had no answer. `left_out` names records of the last transfer that no zone can have,
-    and `remarks` tell what else of its version is not answered.
-    `restart` has an older serial that all primaries have, and since when: the zone may have begun
-    anew.
+    `octets` is the last good version, packed; None before the first transfer. `good_at` is when a
+    primary last confirmed that version, moved back if the primary's own copy expires sooner.
+    `trouble` is the error of the last refresh, and `failures` counts consecutive failed refreshes.
+    `left_out` describes the invalid records of the last transfer, and `remarks` describe other
+    records that are not served. `restart` is set while all primaries report the same lower serial:
+    it holds that serial and the time when it was first seen.
     """
 
     octets: bytes | None = None
@@ -47,7 +47,7 @@ class PrimaryZone:
 
     @classmethod
     def of(cls, octets: bytes, good_at: float) -> "PrimaryZone":
-        """Return the state of a zone that was kept; raises ValueError where it is damaged."""
+        """Restore a zone from its saved data; raises ValueError if that is damaged."""
         version = unpack(octets)
         return cls(octets, version.serial, version.timers, good_at)
 
@@ -57,11 +57,11 @@ class PrimaryZone:
         return None if self.octets is None else unpack(self.octets)
 
     def is_expired(self, now: float) -> bool:
-        """Return whether the version may not be answered any more (RFC 1035, section 3.3.13)."""
+        """Return whether the zone is missing or past EXPIRE (RFC 1035, section 3.3.13)."""
         return self.octets is None or now >= self.good_at + self.timers.expire_seconds
 
     def standing(self, now: float) -> Standing:
-        """Return how the zone is, in one word."""
+        """Return whether the zone is waiting, expired, late or current."""
         if self.octets is None:
             return Standing.WAITING
         if self.is_expired(now):
@@ -77,15 +77,19 @@ class PrimaryZone:
         return replace(self, good_at=now, trouble=None, failures=0, restart=None)
 
     def expiring(self, now: float, seconds: int | None) -> "PrimaryZone":
-        """Return the state with the time at which the primary's own version expires, if known."""
+        """Return the state adjusted to expire no later than the primary's own copy.
+
+        `seconds` is the primary's EDNS EXPIRE value (RFC 7314), or None if it sent none.
+        """
         if seconds is None or seconds >= self.timers.expire_seconds:
             return self
         return replace(self, good_at=now + seconds - self.timers.expire_seconds)
 
     def failed(self, trouble: str, now: float, older: int | None = None) -> "PrimaryZone":
-        """Return the state after a refresh that failed.
+        """Return the state after a failed refresh.
 
-        `older` is the serial of the primaries if that is why.
+        `older` is the primaries' serial if the refresh failed because it is lower than the local
+        one.
         """
         restart = None
         if older is not None:
@@ -94,18 +98,18 @@ class PrimaryZone:
         return replace(self, trouble=trouble, failures=self.failures + 1, restart=restart)
 
     def begins_anew(self, now: float) -> bool:
-        """Return whether any serial of a primary counts.
+        """Return whether the next transfer should accept any serial, even a lower one.
 
-        That is so after EXPIRE, and after all primaries had the same older serial for a while: then
-        the owner has made the zone anew, or went back to a copy of it.
+        This applies after EXPIRE, and after all primaries have reported the same lower serial for a
+        while, which means that the owner recreated the zone or restored a backup.
         """
         since = None if self.restart is None else self.restart[1]
         return self.is_expired(now) or (since is not None and now >= since + RESTART_SECONDS)
 
     def due_at(self, now: float, *, is_owed: bool = False) -> float:
-        """Return when to ask next, after a refresh that ended now; EXPIRE is not slept through.
+        """Return the time of the next refresh; a retry is never scheduled past EXPIRE.
 
-        `is_owed`: a primary has told of a version that did not come yet.
+        `is_owed` means that a NOTIFY announced a version that has not arrived, so retry sooner.
         """
         if not self.failures:
             return now + self.timers.refresh_seconds

@@ -1,7 +1,7 @@
-"""What is known of the whole zones from primaries, and how a configuration gets them.
+"""Tracks the zones transferred from primaries and merges them into the configuration.
 
-The answers to a zone follow from its last good version, its profile and the time. Configurations
-are made in a thread, one at a time.
+The served records of a zone depend on its last good version, its profile and the time.
+Configurations are built in a worker thread, one at a time.
 """
 
 import logging
@@ -31,16 +31,16 @@ from rrdns.model.zones import Profile, Zone
 _log = logging.getLogger("rrdns.sources")
 
 NOTHING = PrimaryZone()
-# This many zones of a loaded configuration are made before they become octets.
+# Zones are built and packed in batches of this size, to limit memory use.
 _AT_ONCE = 1000
 
 
 class PrimaryZones:
-    """The state of each zone and catalog from primaries, by name; times are monotonic seconds.
+    """The state of each transferred zone and catalog, by name; times are monotonic.
 
-    `members` has the zones of each catalog that are answered. A catalog that lost many of them is
-    `held_back`, with the reason, until it is `accepted`. `anew` has members to ask for at
-    once: they are other zones now, though their names are the same, or have other primaries.
+    `members` has the served zones of each catalog. A catalog update that removes too many of them
+    waits in `held_back`, with the reason, until the operator has `accepted` it. `anew` has the
+    members to transfer immediately, because the catalog reset them or their primaries changed.
     """
 
     def __init__(self) -> None:
@@ -54,7 +54,7 @@ class PrimaryZones:
         self._feeds: tuple[object, object, Mapping[Name, PrimarySource]] = (None, None, {})
 
     def left_seconds(self, name: Name) -> int | None:
-        """Return how long a zone may still be answered; None for one that no primary gives."""
+        """Return the seconds until a zone expires, or None if it was not transferred."""
         found = self.held.get(name)
         if found is None or found.octets is None:
             return None
@@ -62,9 +62,9 @@ class PrimaryZones:
         return max(int(expires_at - time.monotonic()), 0)
 
     def feeds(self, config: Config) -> Mapping[Name, PrimarySource]:
-        """Return the feeds of all names that are to be transferred, catalogs included.
+        """Return the primary source of each zone to transfer, catalogs included.
 
-        It is the same object as long as nothing changed.
+        The result is cached: callers get the same object until the sources or the members change.
         """
         intake, members, found = self._feeds
         if intake is not config.intake or members is not self.members:
@@ -83,7 +83,7 @@ class PrimaryZones:
         return feed.zones if feed.catalog is None else self.members.get(feed.catalog, ())
 
     def completed(self, config: Config) -> Config:
-        """Return a configuration that was loaded with the zones that are known."""
+        """Return a freshly loaded configuration with the transferred zones added."""
         lists = divided({each: self._listing(each) for each in catalogs_of(config)}, self.members)
         for feed in config.intake.feeds:
             if feed.catalog is not None:
@@ -91,14 +91,17 @@ class PrimaryZones:
                 self.members = {**self.members, feed.catalog: members}
             same = self._same(config, feed)
             config = with_packed(config, same)
-            # As objects, zones take many times the memory that their octets do.
+            # Work in batches: zone objects take many times the memory of packed zones.
             names = iter([name for name in self._zones(feed) if name not in same])
             while some := list(islice(names, _AT_ONCE)):
                 config = with_zones(config, {apex: self._zone(config, feed, apex) for apex in some})
         return config
 
     def _same(self, config: Config, feed: PrimarySource) -> Mapping[Name, bytes]:
-        """Return the octets of zones that a new configuration makes like the one in force."""
+        """Return the packed zones of the active configuration that `config` can reuse.
+
+        If the profile changed, zones are patched where possible instead of being rebuilt.
+        """
         before, name = self.in_force, feed.profile
         if before is None or name in before.signed or name in config.signed:
             return {}
@@ -125,25 +128,26 @@ class PrimaryZones:
         return made.changed({}, left)
 
     def adopt(self, config: Config) -> None:
-        """Take note of the configuration that is in force."""
+        """Record `config` as the active configuration."""
         self.in_force, self._in_force_members = config, self.members
 
     def _listing(self, catalog: Name) -> Listing:
-        """Return what is known of a catalog."""
+        """Return the parsed members of a catalog; empty if it has no valid version yet."""
         version = self.held.get(catalog, NOTHING).version
         try:
             return NOTHING_LISTED if version is None else listing_of(version)
         except ValueError:
-            # It was a zone like others in the configuration before, and comes anew.
+            # The previous configuration used this name for an ordinary zone. Discard that version,
+            # so that the catalog is transferred from scratch.
             del self.held[catalog]
             return NOTHING_LISTED
 
     def changed(
         self, config: Config, batch: Mapping[Name, Version | None], refused: dict[Name, str]
     ) -> Config:
-        """Return a configuration with other versions of some zones; None for one that is expired.
+        """Return the configuration with the zone versions in `batch`; None expires a zone.
 
-        What cannot be answered is not taken, and `refused` gets the reason.
+        A version that cannot be served is skipped, and the reason is added to `refused`.
         """
         feeds, catalogs = self.feeds(config), catalogs_of(config)
         put: dict[Name, Zone] = {}
@@ -152,7 +156,7 @@ class PrimaryZones:
             version = batch[name]
             feed, held = feeds.get(name), self.held.get(name, NOTHING)
             if feed is None or name in drop or name in self.anew:
-                continue  # A reload came between, or its catalog.
+                continue  # A reload or a catalog update removed or reset the zone meanwhile.
             new = held if version is None else held.taken(version, time.monotonic())
             try:
                 if name == feed.catalog and version is not None:
@@ -164,14 +168,14 @@ class PrimaryZones:
                     put[name], told = _made(config, feed, name, version)
                     new = replace(new, remarks=told)
             except Exception as error:
-                # One zone must not keep those from their answers that came with it.
+                # One bad zone must not block the other zones of the batch.
                 refused[name] = str(error) if isinstance(error, ValueError) else repr(error)
             else:
                 self.held[name] = new
         return with_zones(config, put, drop) if put or drop else config
 
     def state(self, config: Config, name: Name) -> WholeState | None:
-        """Return how one whole zone is, from a primary or a file; None if it is none."""
+        """Return the status of a hosted zone (transferred or from a file); None if unknown."""
         zone = config.zones.get(name)
         if zone is None or zone.whole is None:
             return None
@@ -191,9 +195,9 @@ class PrimaryZones:
         put: dict[Name, Zone],
         drop: set[Name],
     ) -> None:
-        """Put the new members of a catalog, and drop those that are gone.
+        """Apply a catalog update: add new members to `put` and removed ones to `drop`.
 
-        Raises ValueError for a catalog that is broken, or held back.
+        Raises ValueError if the catalog is broken or is held back for losing too many members.
         """
         feeds = catalogs_of(config)
         feed, listings = feeds[catalog], {each: self._listing(each) for each in feeds}
@@ -206,7 +210,7 @@ class PrimaryZones:
             members[old].discard(apex)
             members[new].add(apex)
         before, listed = members[catalog], frozenset(lists[catalog])
-        # Those that are here already fit.
+        # Only new members need validating; the existing ones already passed.
         now = before & listed | fitting(config, feed, listed - before, put, drop)
         self._hold_back(config, feed, version, before, now)
         for apex, (old, new) in moves.items():
@@ -249,7 +253,7 @@ class PrimaryZones:
         self.accepted.discard(catalog)
 
     def _forget(self, apex: Name, feed: PrimarySource) -> None:
-        """Keep nothing of a member that is another zone now (RFC 9432, section 5.4)."""
+        """Discard the data of a member zone that its catalog reset (RFC 9432, section 5.4)."""
         _log.info("event=zone_anew zone=%s catalog=%s", to_text(apex), feed.name)
         self.held.pop(apex, None)
         self.anew.add(apex)
@@ -273,18 +277,18 @@ def _made(
 
 
 def _terms(profile: Profile, overlay: Collection[str]) -> object:
-    """Return what zones under a profile depend on; its serial is none of that."""
+    """Return the parts of a profile that affect its zones, for comparison (no serial)."""
     soa = replace(profile.contents.soa, serial=0, floor=0, is_serial_given=False)
     return soa, profile.contents.rrsets, overlay
 
 
 def asks_others(old: PrimarySource | None, new: PrimarySource) -> bool:
-    """Return whether a zone that moves from one feed to another has other primaries now."""
-    # The feeds' zones are not compared: this is asked for each of them.
+    """Return whether a zone's source changed its name or its primaries."""
+    # Do not compare the sources' zone lists: this runs once per zone and would be quadratic.
     return old is None or (old.name, old.primaries) != (new.name, new.primaries)
 
 
 def is_answered(config: Config, name: Name) -> bool:
-    """Return whether there is a whole zone that is not waiting for its records, nor expired."""
+    """Return whether a zone is served in full: it has been transferred and has not expired."""
     zone = config.zones.get(name)
     return zone is not None and not zone.contents.is_partial
