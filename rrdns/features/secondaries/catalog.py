@@ -1,7 +1,6 @@
-"""The catalog zone (RFC 9432): a list of all zones and filtered domains, as a zone of its own.
+"""Builds the catalog zone (RFC 9432) that lists all zones and filtered domains.
 
-The label of a member is a hash of its name: it stays the same for as long as the member is there,
-and after a restart.
+A member's label is a hash of its name, so it is stable across changes and restarts.
 """
 
 import struct
@@ -24,7 +23,7 @@ _TTL_SECONDS = 0
 
 
 def soa(serial: int) -> RRset:
-    """Return the SOA of a catalog; its names are invalid, because nobody resolves them."""
+    """Return the SOA of a catalog; MNAME and RNAME are "invalid.", as they are never used."""
     # Refresh, retry, expire and minimum: RFC 9432's example, but refreshed more often.
     timers = struct.pack("!5I", serial, 600, 60, 2147483646, 0)
     return RRset(SOA, _TTL_SECONDS, (_INVALID + _INVALID + timers,))
@@ -36,20 +35,20 @@ def digest(name: Name) -> bytes:
 
 
 def weight(names: Iterable[Name]) -> int:
-    """Return what members add to the fingerprint of a catalog."""
+    """Return the sum of the names' hashes: their contribution to the catalog fingerprint."""
     return sum(int.from_bytes(digest(name), "big") for name in names)
 
 
 def fingerprint(catalog: Catalog, names: Iterable[Name]) -> int:
-    """Return a number for the contents of a catalog, in whatever order its members come."""
+    """Return a hash of a catalog's contents that does not depend on the members' order."""
     own = digest(catalog.name + (catalog.group or "").encode())
     return int.from_bytes(own, "big") + weight(names)
 
 
 def listed(zones: Collection[Name], domains: Collection[Name]) -> Iterator[Name]:
-    """Yield all members: the zones, and the domains without one.
+    """Yield each catalog member once: all zones, then the domains that are not also zones.
 
-    Somebody else's catalog may have a zone for a domain that is on a list, too.
+    A name can be both if a primary's catalog supplies a zone for a listed domain.
     """
     covered = {name for name in zones if name in domains}
     yield from zones
@@ -65,7 +64,7 @@ def member(name: Name, group: str | None) -> Iterator[tuple[Prefix, RRset]]:
 
 
 def encoded(names: Iterable[Name], group: str | None, apex: bytes) -> Iterator[bytes]:
-    """Yield all records of a catalog but its SOA as `streams.encode` does, only much quicker."""
+    """Yield a catalog's records except the SOA in wire format, faster than `streams.encode`."""
     yield from encode(b"", RRset(NS, _TTL_SECONDS, (_INVALID,)), apex)
     yield from encode(VERSION, RRset(TXT, _TTL_SECONDS, (b"\x012",)), apex)
     if group is not None:

@@ -1,7 +1,8 @@
-"""How a new configuration's zones and domains differ from those that are served, as lists of names.
+"""Finds the zones and domains that a new configuration adds, removes or reassigns.
 
-From that follow the catalog's next serial, and the serials of names that somebody else answers now:
-a secondary knows a name, not whose it is here, and takes only what is newer.
+The result determines the catalog's next serial, and the serials of names that move between a zone
+and a profile or between profiles. A secondary knows only the name and transfers only a higher
+serial, so the serial must increase across such a move.
 """
 
 from collections.abc import Mapping
@@ -20,19 +21,19 @@ from rrdns.model.zone_map import other_names, packed_zones
 from rrdns.model.zones import Contents, Profile
 from rrdns.table.serials.numbering import changed, floor_of
 
-# Of names that are gone, the serials of this many are known one by one.
+# The last serial is remembered individually for at most this many removed names.
 MOST_GONE = 20_000
 
-# A name -> the serial that was served of it last; ROOT has that of all names that are not known.
+# Name -> the last serial served for it. The entry for ROOT covers all forgotten names.
 Lasts = Mapping[Name, int]
 
 
 @dataclass(frozen=True, slots=True)
 class Membership:
-    """Zones and domains that came and went.
+    """The names that a configuration adds and removes, and the serials that must be exceeded.
 
-    `zones` and `profiles` (by their names) have the newest serial that was served before of a name
-    that they answer now. `gone` has those of names that nobody answers any more.
+    `zones` and `profiles` map each zone or profile to the highest serial previously served for any
+    name that it now serves. `gone` has the last serials of names that are no longer served.
     """
 
     added: tuple[Name, ...] = ()
@@ -43,9 +44,9 @@ class Membership:
 
 
 def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
-    """Return what a configuration changes; with the same domains it costs nothing.
+    """Compare `config` with the served snapshot; this is cheap if no domain changed.
 
-    `gone` has the names that were served some time.
+    `gone` has the last serials of names that were removed earlier.
     """
     old, new = DomainMap.of(served.domains), DomainMap.of(config.domains)
     added, lasts = [], {}
@@ -73,7 +74,7 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
             found = gone.get(name, others)
             if found is not None:
                 lasts[name] = found
-    # Only a catalog of others can have a zone for a domain that is on a list, too.
+    # A name can be both a zone and a listed domain only if a primary's catalog supplies the zone.
     may_be_both = any(feed.catalog is not None for feed in config.intake.feeds)
     for name, before, now in differences(old, new):
         if name in zones or (may_be_both and name in config.zones):
@@ -83,7 +84,7 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
         elif before is not None:
             step_over(now, _last(served, name, before.contents))
         else:
-            # Of a million new domains, each costs only this.
+            # Keep this branch cheap: it may run for a million new domains.
             added.append(name)
             found = gone.get(name, others)
             if found is not None:
@@ -96,10 +97,11 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
 
 
 def since_start(config: Config, known: Lasts, gone: Lasts, listed: int | None) -> Membership:
-    """Return what a configuration changes after a start.
+    """Compare the configuration at startup with the serials saved by the previous run.
 
-    `known` has the serials of the zones from before it. `listed` is the newest serial that domains
-    had: a zone that is not known may have been one of them. None if nobody could transfer any.
+    `known` has the saved serials of zones, and `gone` those of removed names. `listed` is the
+    highest serial that filtered domains had, since an unknown zone may have been one of them; it is
+    None if transfers were not enabled.
     """
     had = {**gone, **{name: last for name, last in known.items() if name not in config.zones}}
     zones: dict[Name, int] = {}
@@ -118,9 +120,9 @@ def since_start(config: Config, known: Lasts, gone: Lasts, listed: int | None) -
 def with_held(
     change: Membership, config: Config, held: Lasts, stale: Mapping[str, int]
 ) -> Membership:
-    """Return a change that also steps over the serials that secondaries have.
+    """Return `change` extended so that new serials exceed those that secondaries hold.
 
-    `stale` has those of profiles that need newer ones.
+    `held` has the serials to exceed by zone or domain, and `stale` has them by profile.
     """
     if not held and not stale:
         return change
@@ -141,7 +143,7 @@ def _is_answered(config: Config, name: Name) -> bool:
 
 
 def _last(served: Snapshot, apex: Name, contents: Contents) -> int:
-    """Return the serial that secondaries were given of a name."""
+    """Return the serial that secondaries were last given for a zone or domain."""
     serial = contents.soa.serial
     holder = apex if apex in served.zones else served.domains[apex].name
     signed = served.signed.get(holder)
@@ -150,7 +152,7 @@ def _last(served: Snapshot, apex: Name, contents: Contents) -> int:
 
 
 def _bounded(gone: dict[Name, int]) -> Lasts:
-    """Forget the oldest names, but not the newest serial of them."""
+    """Trim `gone` to its limit; the highest serial of the dropped names is kept under ROOT."""
     for name in list(gone)[: max(len(gone) - MOST_GONE, 0)]:
         last = gone.pop(name)
         if ROOT not in gone or is_newer(last, gone[ROOT]):
@@ -161,10 +163,10 @@ def _bounded(gone: dict[Name, int]) -> Lasts:
 def overtaken(
     profiles: Mapping[str, Profile], lasts: Mapping[str, int], unix_now: int
 ) -> Mapping[str, Profile]:
-    """Return profiles with serials that are newer than those that their new domains had before.
+    """Return the profiles, with each serial raised above its entry in `lasts` if needed.
 
-    All domains of a profile share its serial. So one that comes from elsewhere moves the serial of
-    all, where it would go back otherwise.
+    All domains of a profile share its serial. When a domain with a higher serial joins the profile,
+    the shared serial must rise, or that domain's serial would go backwards.
     """
     found = dict(profiles)
     for name, last in lasts.items():
@@ -186,7 +188,10 @@ def first_listing(
     journal: Journal = NO_CHANGES,
     in_doubt: bool,
 ) -> Listing:
-    """Return the catalog at a start; `known` are its serial and fingerprint from before."""
+    """Return the catalog at startup; `known` is its saved serial and fingerprint.
+
+    The serial is increased if the contents changed or the saved state is `in_doubt`.
+    """
     fingerprint = catalog.fingerprint(wanted, catalog.listed(config.zones, config.domains))
     serial = 0 if known is None else known[0]
     if known is None or known[1] != fingerprint or in_doubt:
@@ -197,9 +202,9 @@ def first_listing(
 def next_listing(
     old: Listing, change: Membership, unix_now: int, held: int | None = None
 ) -> Listing:
-    """Return the catalog after a change of its members; the same one without any.
+    """Return the catalog with a new serial and journal entry, or `old` if nothing changed.
 
-    `held` is a serial that a secondary has, and that is to be stepped over.
+    `held` is a serial that a secondary already has; the new serial will exceed it.
     """
     if not change.added and not change.removed and held is None:
         return old

@@ -1,7 +1,7 @@
-"""The records in a transfer of a zone, with the present addresses of its hosts.
+"""Produces the records of an outgoing zone transfer, with the hosts' current addresses.
 
-A signed zone also has its keys, its NSEC chain and all signatures. Where another zone of this
-server begins below it, it has the delegation that the chain proves.
+A signed zone also includes its keys, its NSEC chain and all signatures. If this server also serves
+a child zone, the transfer includes the delegation that the NSEC chain refers to.
 """
 
 from collections.abc import Iterator
@@ -21,15 +21,16 @@ Owned = tuple[Prefix, RRset]
 
 
 def zone_at(snapshot: Snapshot, apex: Name) -> Place | None:
-    """Return our zone or filtered domain of this name; None: it is neither."""
+    """Return the zone or filtered domain with this apex, or None if there is none."""
     place = find_place(snapshot, apex, A)
     return place if place is not None and place.apex == apex else None
 
 
 def soa_of(place: Place) -> RRset:
-    """Return the SOA of a zone as secondaries get it.
+    """Return the SOA of a zone as sent to secondaries.
 
-    Its serial also follows new signatures; each domain of a profile has its own.
+    In a signed zone the serial also rises when signatures are renewed, so the domains of one
+    profile can have different serials.
     """
     soa = place.contents.soa
     if place.signed is not None:
@@ -39,9 +40,9 @@ def soa_of(place: Place) -> RRset:
 
 
 def records(snapshot: Snapshot, place: Place) -> Iterator[Owned]:
-    """Yield each RRset of a zone with its owner below the apex, but not the SOA.
+    """Yield each RRset of a zone except the SOA, with its owner relative to the apex.
 
-    A host has all addresses that are selected now, whatever its `max_answers`.
+    Hosts get all currently selected addresses, regardless of `max_answers`.
     """
     if place.signed is not None:
         yield from _signed(snapshot, place, place.signed)
@@ -65,7 +66,8 @@ def _signed(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]
     yield b"", signature_of(place, signed, b"", soa_of(place))
     for owner, rrset in (*_static(snapshot, place, signed), *_addresses(snapshot, place)):
         yield owner, rrset
-        # The NS records of a delegation and its glue are the child's (RFC 4035, section 2.2).
+        # Delegation NS records and glue belong to the child zone and are not signed (RFC 4035,
+        # section 2.2).
         is_delegation = owner in signed.delegations and rrset.rrtype == NS
         if not is_delegation and cut_above(place.contents, owner, rrset.rrtype) is None:
             yield owner, signature_of(place, signed, owner, rrset)
@@ -76,7 +78,7 @@ def _signed(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]
 
 
 def _static(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]:
-    """Yield the static records of a zone, but for those that another zone of ours hides."""
+    """Yield a zone's static records, with delegations in place of our own child zones."""
     for owner in place.contents.rrsets:
         if not any(owner[at:] in signed.delegations for at in suffix_offsets(owner + ROOT)):
             for rrset in rrsets_at(place, owner).values():

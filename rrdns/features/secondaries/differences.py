@@ -6,7 +6,7 @@ from rrdns.features.secondaries.model import Change, Journal
 from rrdns.model.names import Prefix
 from rrdns.model.zones import RRset
 
-# A journal is for what a secondary missed in minutes; after more than this the whole is quicker.
+# A journal covers what a secondary misses in minutes. Beyond these limits AXFR is faster.
 MAX_RECORDS = 20_000
 MAX_CHANGES = 1000
 _SERIAL = slice(-20, -16)
@@ -21,9 +21,9 @@ def serial_of(soa: bytes) -> int:
 
 
 def difference(old: Rrsets, new: Rrsets) -> tuple[tuple[Owned, ...], tuple[Owned, ...]]:
-    """Return the removed and the added records of a zone, by owner and type.
+    """Return the records removed and the records added between two versions of a zone.
 
-    A set with another TTL is lost whole and gained anew (RFC 2181, section 5.2).
+    An RRset whose TTL changed is removed and added as a whole (RFC 2181, section 5.2).
     """
     return _without(old, new), _without(new, old)
 
@@ -44,7 +44,7 @@ def _without(one: Rrsets, other: Rrsets) -> tuple[Owned, ...]:
 
 
 def apply(old: Rrsets, removed: Iterable[Owned], added: Iterable[Owned]) -> Rrsets | None:
-    """Return a zone after a change; None where that removes what is not there, or adds it twice."""
+    """Apply a change to a zone; None if it removes a missing record or adds a duplicate."""
     new = dict(old)
     for owner, gone in removed:
         key = owner, gone.rrtype
@@ -65,10 +65,10 @@ def apply(old: Rrsets, removed: Iterable[Owned], added: Iterable[Owned]) -> Rrse
 
 
 def followed(journal: Journal, change: Change) -> Journal:
-    """Return a journal with one more change; the oldest ones are left out where it is too long."""
+    """Return the journal with `change` appended and the oldest changes trimmed to fit."""
     changes, records = journal.changes, journal.records
     if changes and changes[-1].after != change.before:
-        # It does not know what came between.
+        # The change does not continue from the journal's last SOA, so start a new journal.
         changes, records = (), 0
     changes, records = (*changes, change), records + _records(change)
     while records > MAX_RECORDS or len(changes) > MAX_CHANGES:
@@ -82,9 +82,9 @@ def _records(change: Change) -> int:
 
 
 def since(journal: Journal, serial: int, soa: bytes) -> Sequence[Change] | None:
-    """Return the changes that lead from a serial to the present SOA (RDATA).
+    """Return the changes from `serial` up to the current SOA, given as RDATA.
 
-    None if the journal does not know them.
+    Returns None if the journal does not cover that range.
     """
     changes = journal.changes
     if not changes or changes[-1].after != soa:

@@ -1,4 +1,4 @@
-"""The journals of whole zones, from which secondaries get what they missed (RFC 1995)."""
+"""The change journals of hosted zones, used to answer IXFR queries (RFC 1995)."""
 
 from collections.abc import Mapping
 from itertools import islice
@@ -11,7 +11,8 @@ from rrdns.model.shards import each_differing
 from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
-# Of all zones together. A journal is for a few changes; another profile changes all zones at once.
+# Limits for all journals together. Journals are meant for small changes, but editing a profile
+# changes every zone at once.
 MAX_RECORDS = 50_000
 MAX_ZONES = 1000
 
@@ -19,9 +20,9 @@ Journals = Mapping[Name, Journal]
 
 
 def noted(journals: Journals, old: Mapping[Name, Zone], new: Mapping[Name, Zone]) -> Journals:
-    """Return the journals after whole zones changed; the same object where they do not.
+    """Return the journals updated with the zones' changes; the same object if unchanged.
 
-    Those that changed last are kept, and stand last.
+    The result is ordered by last change, and the oldest journals are dropped to fit the limits.
     """
     before, now = packed_zones(old), packed_zones(new)
     others = (apex for apex in each_differing(before, now) if apex in before and apex in now)
@@ -37,7 +38,7 @@ def noted(journals: Journals, old: Mapping[Name, Zone], new: Mapping[Name, Zone]
 
 
 def _change(apex: Name, old: bytes, new: bytes) -> Change | None:
-    """Return what a zone lost and gained, None where it has the same serial, or is expired."""
+    """Return the difference of two packed zones; None if the SOA is equal or one expired."""
     before, now = contents_of(old), contents_of(new)
     soas = before.soa.rdata(apex), now.soa.rdata(apex)
     if soas[0] == soas[1] or before.is_partial or now.is_partial:

@@ -1,8 +1,8 @@
-"""Telling one secondary of changes (RFC 1996), each zone until the secondary has its version.
+"""Sends NOTIFY (RFC 1996) to one secondary, and repeats it until each zone is up to date.
 
-A zone that changed is told at once. Long lists go out no faster than the secondary fetches what it
-was told of, so that news never waits behind them. After a start it is asked what it has, and told
-of what it lacks.
+A single changed zone is notified at once. Bulk changes are paced to the speed at which the
+secondary transfers them, so that an urgent change never waits behind them. After startup the
+secondary is queried for its serials and notified only of outdated zones.
 """
 
 import asyncio
@@ -29,29 +29,30 @@ _log = logging.getLogger("rrdns.server")
 
 FIRST_SECONDS = 1.0
 LONGEST_SECONDS = 60.0
-# Who is told fetches the zone at once. After this time it is asked which version it has.
+# A notified secondary transfers the zone at once. After this delay, query its serial to confirm.
 _FETCH_SECONDS = 0.3
-# Of a long list this many go out at a time; overrides and verdicts get most of the event loop.
+# Bulk notifications go out in batches with pauses, so that overrides and health state changes get
+# most of the event loop's time.
 _BATCH = 25
 _BATCH_SECONDS = 0.05
 _REST_FACTOR = 5.0
 _MOST_OPEN = 1000
 _REPLY_OCTETS = 4096
 _SILENT_SECONDS = 10.0
-# A signature is good for five minutes; after this a message is signed anew.
+# A TSIG signature is valid for five minutes, so a message older than this is signed again.
 _OLD_SECONDS = 120.0
 
-# A zone's name -> its SOA; None where it is no zone any more.
+# Returns the current SOA of a zone, or None if the zone is no longer served.
 Soas = Callable[[Name], RRset | None]
 
 
 class Notifier:
-    """Tells one secondary of changes; to be used on one event loop.
+    """Notifies one secondary of zone changes; use it from a single event loop.
 
-    `results` counts how its messages ended, and `is_open` tells whether the secondary has ever said
-    what it has: some answer no queries of ours. `source` is the address that they leave from, None
-    for any. `on_other` is called with a zone and the serial of the secondary if that is newer than
-    ours, or if it has our newest one without a transfer from here.
+    `results` counts NOTIFY outcomes. `is_open` says whether the secondary has ever reported a
+    serial; some refuse our SOA queries. `source` is the local address to send from, or None for
+    any. `on_other` is called with a zone and the secondary's serial if that is newer than ours, or
+    if the secondary reached our serial without a transfer from this server.
     """
 
     def __init__(
@@ -81,7 +82,7 @@ class Notifier:
         asyncio.get_running_loop().add_reader(self._socket, self._receive)
 
     def close(self) -> None:
-        """Tell nothing more."""
+        """Close the socket and cancel all pending notifications."""
         asyncio.get_running_loop().remove_reader(self._socket)
         self._socket.close()
         self._changed.clear()
@@ -94,36 +95,37 @@ class Notifier:
     @property
     def behind(self) -> int:
         """The number of zones that the secondary may have an older version of."""
-        # One that answers will be asked of the unsure ones in time, and has most of them.
+        # Unchecked zones count only if the secondary is not responding. A responsive one will be
+        # queried for them soon, and most of them are up to date.
         told = sum(entry.is_told for entry in self._open.values())
         return told + len(self._changed) + (len(self._unsure) if self._is_silent else 0)
 
     @property
     def late(self) -> int:
-        """The number of zones that the secondary has not taken for more than a minute."""
+        """The number of notified zones that have been outstanding for more than a minute."""
         return sum(entry.is_told and entry.is_late for entry in self._open.values())
 
     def tell(self, zone: Name) -> None:
-        """Tell of a zone now, and again until the secondary has it."""
+        """Send a NOTIFY now, and repeat it until the secondary has the zone's serial."""
         self._tell(zone, FIRST_SECONDS)
 
     def tell_slowly(self, zones: Sequence[Name]) -> None:
-        """Tell of zones that changed, as the secondary fetches them; the newest list goes first."""
+        """Queue paced notifications for many changed zones, ahead of those queued earlier."""
         self._changed.extendleft(reversed(zones))
         self._start_pump()
 
     def tell_unsure(self, zones: Sequence[Name]) -> None:
-        """Tell of those zones whose changes the secondary has missed, when there is time."""
+        """Queue zones for a low-priority serial query; outdated ones then get a NOTIFY."""
         self._unsure.extend(zones)
         self._start_pump()
 
     def note_transfer(self, zone: Name, serial: int) -> None:
-        """Take note that the secondary has a version of a zone."""
+        """Record a transfer to the secondary, and stop notifying if `serial` is current."""
         entry = self._open.get(zone)
         if entry is not None and not is_newer(entry.serial, serial):
             self._finish(zone)
 
-    # --- long lists ---------------------------------------------------------------------------
+    # --- bulk notifications -------------------------------------------------------------------
 
     def _start_pump(self) -> None:
         if self._pump is None:
@@ -136,7 +138,7 @@ class Notifier:
         under_way = sum(not entry.is_late for entry in self._open.values())
         room = min(_BATCH, self._width.zones - under_way, _MOST_OPEN - len(self._open))
         if self._is_silent:
-            # It may be back: some zones find that out, and the others go out then.
+            # Probe an unresponsive secondary with one batch; the rest follows once it replies.
             room = _BATCH - len(self._open)
             if room <= 0:
                 return
@@ -158,25 +160,26 @@ class Notifier:
             self._send(entry.message)
 
     def _ask_first(self, zone: Name) -> None:
-        """Ask which version the secondary has, unless it is told of the zone anyway."""
+        """Query the secondary's serial of a zone, unless the zone is already in progress."""
         if zone not in self._open and self._begin(zone, Stage.ASKED, FIRST_SECONDS) is not None:
             self._send(question(zone, self._open[zone].ident))
 
     def _send(self, message: bytes) -> None:
-        # What does not leave now, without a route or a buffer, is repeated as if it had been lost.
+        # A send error (no route, no buffer) is treated as a lost packet: the retry timer covers it.
         with contextlib.suppress(OSError):
             self._socket.connect(self.endpoint[:2])
             self._socket.send(message)
 
     def _begin(self, zone: Name, stage: Stage, delay_seconds: float) -> OpenZone | None:
-        """Open a zone, or open it again; return None if it is no zone any more."""
+        """Start or restart tracking a zone; return None if it is no longer served."""
         soa, now = self._soas(zone), asyncio.get_running_loop().time()
         entry = self._open.get(zone)
         self._close(zone)
         if soa is None:
             return None
         is_told = stage is Stage.TOLD
-        # The same message, so that an answer to the first one still counts.
+        # Reuse the message where possible, so that a late reply to an earlier attempt still
+        # matches.
         is_new = entry is None or entry.soa != soa or entry.is_told < is_told
         if entry is None or is_new or now - entry.made_at >= _OLD_SECONDS:
             ident = random.getrandbits(16)
@@ -194,13 +197,13 @@ class Notifier:
         return made
 
     def _go_on(self, zone: Name) -> None:
-        """Take the next step, because nothing came for some time."""
+        """Handle a zone's timer: repeat the NOTIFY, query the serial or stop, by its stage."""
         entry = self._open[zone]
         delay_seconds = min(2 * entry.delay_seconds, LONGEST_SECONDS)
         if entry.stage is Stage.TOLD:
             self._note_silence(zone)
             self._tell(zone, delay_seconds)
-            # NSD says nothing to a NOTIFY for a zone that it lacks, but it answers this.
+            # NSD ignores a NOTIFY for a zone that it lacks, but it does answer an SOA query.
             if zone in self._open:
                 self._send(question(zone, self._open[zone].ident))
         elif entry.stage is Stage.ANSWERED:
@@ -209,7 +212,7 @@ class Notifier:
         elif entry.stage is Stage.BEHIND:
             self._tell(zone, delay_seconds)
         elif entry.is_told:
-            # It knows of the change, and does not answer questions.
+            # The secondary acknowledged the NOTIFY but ignores SOA queries, so stop here.
             self._close(zone)
         else:
             self._tell(zone, FIRST_SECONDS)
@@ -233,7 +236,7 @@ class Notifier:
             )
 
     def _finish(self, zone: Name) -> None:
-        """Tell no more of a zone, because the secondary has it, and see how long that took."""
+        """Stop tracking a zone that is now up to date, and adapt the pace to the time taken."""
         entry = self._open[zone]
         if entry.is_told:
             now = asyncio.get_running_loop().time()
@@ -250,7 +253,7 @@ class Notifier:
         self.results[result] += 1
         self.last = Notified(time.time(), result)
 
-    # --- what comes back ----------------------------------------------------------------------
+    # --- replies ------------------------------------------------------------------------------
 
     def _receive(self) -> None:
         while True:
@@ -259,7 +262,7 @@ class Notifier:
             except BlockingIOError:
                 return
             except OSError:
-                # The machine is there, and nobody listens: that is as good as no answer.
+                # ICMP port unreachable: treat it like a missing reply.
                 continue
             zone = self._zones.get(int.from_bytes(message[:2], "big"))
             if zone is None:
@@ -272,7 +275,8 @@ class Notifier:
 
     def _take_reply(self, zone: Name, message: bytes, rcode: int) -> None:
         entry = self._open[zone]
-        # Each answer is a first one: the secondary may answer every repetition.
+        # Verify against a copy of the TSIG state: the secondary may reply to every retransmission,
+        # and each reply is signed as the first.
         result, is_heard = judged(message, rcode, copy(entry.chain), int(time.time()))
         self._note(result)
         if not is_heard:
@@ -282,14 +286,15 @@ class Notifier:
         self._hear()
 
     def _take_held(self, zone: Name, rcode: int, serial: int | None) -> None:
-        """Go on by what the secondary has; None if it does not serve the zone, or does not say."""
+        """Handle the reply to an SOA query; `serial` is None if the reply contains no SOA."""
         entry = self._open[zone]
         if rcode == SERVFAIL:
-            # It is to serve the zone, and could not fetch it yet, or for too long.
+            # The secondary has the zone configured but not loaded, or expired: treat it as
+            # outdated.
             serial = entry.serial - 1
         self.is_open |= serial is not None
         if serial is None and not self.is_open:
-            # It may be one that answers no queries of ours: then only a NOTIFY helps.
+            # This secondary may refuse all our SOA queries, so rely on NOTIFY alone.
             if not entry.is_told:
                 self._tell(zone, FIRST_SECONDS)
             elif entry.stage is Stage.ASKED:
@@ -301,14 +306,14 @@ class Notifier:
         elif not entry.is_told:
             self._tell(zone, FIRST_SECONDS)
         elif entry.stage is Stage.ASKED:
-            # For some time it may be fetching it.
+            # The transfer may still be running: poll for a while before notifying again.
             if asyncio.get_running_loop().time() - entry.made_at < entry.delay_seconds:
                 self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
             else:
                 self._move(zone, Stage.BEHIND, entry.delay_seconds)
 
     def _hear(self) -> None:
-        """Tell at once what waits for its turn, if the secondary was silent and is back."""
+        """Record a reply, and resume notifications if the secondary had been unresponsive."""
         self._heard_at = asyncio.get_running_loop().time()
         if self._is_silent:
             self._is_silent = False

@@ -1,4 +1,4 @@
-"""What a secondary is told and asked: NOTIFY (RFC 1996), which serial it has, and its replies."""
+"""Builds NOTIFY messages (RFC 1996) and SOA queries for secondaries, and parses the replies."""
 
 import struct
 
@@ -15,7 +15,7 @@ _NUMBERS_OCTETS = 20
 
 
 def notify(zone: Name, soa: RRset, ident: int) -> bytes:
-    """Return the message that tells of a zone's SOA, which it also has as a hint (section 3.7)."""
+    """Return a NOTIFY for a zone, with its SOA as a hint (RFC 1996, section 3.7)."""
     header = struct.pack("!6H", ident, OPCODE_NOTIFY << 11 | _AA, 1, 1, 0, 0)
     question = zone + struct.pack("!2H", SOA, CLASS_IN)
     return b"".join((header, question, *encode(b"", soa, TO_QUESTION)))
@@ -27,9 +27,9 @@ def question(zone: Name, ident: int) -> bytes:
 
 
 def held(message: bytes, zone: Name) -> tuple[int, int | None] | None:
-    """Return the RCODE of a reply to `question`, and the serial in it; None for anything else.
+    """Parse the reply to an SOA query into (RCODE, serial); None if it is no such reply.
 
-    The serial is None if the secondary has none of the zone, or does not want to say.
+    The serial is None if the secondary does not have the zone or refuses the query.
     """
     if len(message) < HEADER_OCTETS or message[2] >> 3 != _QR >> 3:
         return None
@@ -37,7 +37,7 @@ def held(message: bytes, zone: Name) -> tuple[int, int | None] | None:
     serial = None
     found = read_name(message, HEADER_OCTETS)
     if questions == 1 and answers and found is not None and found[0] == zone:
-        # The first record is the SOA: its names, and five numbers.
+        # The first record should be the SOA, whose RDATA ends in five 32-bit numbers, serial first.
         owner = read_name(message, found[1] + 4)
         if owner is not None and owner[0] == zone and len(message) >= owner[1] + 10:
             rrtype, _, _, octets = struct.unpack_from("!2HIH", message, owner[1])
@@ -57,12 +57,13 @@ def reply_to(message: bytes) -> tuple[int, int] | None:
 
 
 def judged(message: bytes, rcode: int, chain: Chain | None, unix_now: int) -> tuple[str, bool]:
-    """Return how a NOTIFY ended by a reply to it, and whether this tells anything of the secondary.
+    """Return the result label of a NOTIFY reply, and whether the reply can be trusted.
 
-    `chain` has signed the NOTIFY, None without a key.
+    `chain` is the TSIG state that signed the NOTIFY, or None if no key is configured.
     """
     if chain is not None and chain.verify(message, unix_now) is None:
-        # NSD refuses what it does not serve without a signature. Then it is asked what it has.
+        # NSD sends an unsigned refusal for a zone that it does not serve. Accept that reply; the
+        # SOA query that follows settles the matter.
         why = fault(message)
         if why or rcode == NOERROR:
             return why or "badsig", False

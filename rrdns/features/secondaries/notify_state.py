@@ -1,4 +1,4 @@
-"""What one secondary was told and asked of a zone, and the socket for both."""
+"""The per-zone state and the pacing of NOTIFY to one secondary, and its UDP socket."""
 
 import asyncio
 import contextlib
@@ -16,16 +16,18 @@ from rrdns.model.zones import RRset
 MOST_UNDER_WAY = 100
 FEWEST_UNDER_WAY = 10
 PROMPT_SECONDS = 1.0
-# After this many prompt ones there is room for one more.
+# The window grows by one zone after this many fast transfers.
 PROMPT_FOR_MORE = 4
-# A zone that takes longer than this keeps nobody waiting, until there are very many of them.
+# A zone that is outstanding for this long no longer counts against the window, only against the
+# much higher limit on tracked zones.
 _LATE_SECONDS = 60.0
 
 
 class Width:
-    """How many `zones` of a long list a secondary is told of before it has them.
+    """An adaptive window: `zones` is how many bulk notifications may be outstanding.
 
-    News waits behind them there. So there are fewer if one takes it longer than a second.
+    Urgent changes queue behind them on the secondary, so the window is halved when a zone takes
+    longer than a second to transfer.
     """
 
     def __init__(self) -> None:
@@ -34,19 +36,19 @@ class Width:
         self._halved_at = float("-inf")
 
     def note(self, seconds: float, now: float) -> None:
-        """Take note of how long a secondary took for a zone, up to a time in seconds."""
+        """Adapt the window to a zone that took `seconds` from NOTIFY to transfer."""
         if seconds < PROMPT_SECONDS:
             self._prompt += 1
             if self._prompt % PROMPT_FOR_MORE == 0:
                 self.zones = min(self.zones + 1, MOST_UNDER_WAY)
         elif now - self._halved_at > PROMPT_SECONDS:
-            # Those that are under way already say nothing new.
+            # Halve at most once a second: zones already in flight reflect the old window.
             self._halved_at = now
             self.zones = max(self.zones // 2, FEWEST_UNDER_WAY)
 
 
 class Stage(Enum):
-    """How far it is with a zone: what was sent last, or came back."""
+    """The last step for a zone: SOA queried, NOTIFY sent, acknowledged, or still outdated."""
 
     ASKED = auto()
     TOLD = auto()
@@ -56,9 +58,10 @@ class Stage(Enum):
 
 @dataclass(frozen=True, slots=True)
 class OpenZone:
-    """A zone that the secondary is told or asked of: the message, and what its answer is signed by.
+    """A zone with an outstanding NOTIFY or SOA query to one secondary.
 
-    After `delay_seconds` more the next step follows.
+    `chain` verifies the TSIG of the reply, and `delay_seconds` is the current retry interval.
+    `is_told` says whether a NOTIFY has been sent.
     """
 
     soa: RRset
@@ -73,28 +76,32 @@ class OpenZone:
 
     @property
     def serial(self) -> int:
-        """Our serial of the zone, which the secondary is to have."""
+        """The local serial, which the secondary should reach."""
         return serial_of(self.soa.rdatas[0])
 
     @property
     def is_late(self) -> bool:
-        """Whether the secondary has not taken the zone for more than a minute."""
+        """Whether the zone has been outstanding for more than a minute."""
         return self.delay_seconds >= _LATE_SECONDS
 
 
 def socket_to(endpoint: Endpoint, source: str | None) -> socket.socket:
-    """Return a socket for messages to a secondary, from an address if there is one."""
+    """Return a non-blocking UDP socket for a secondary, bound to `source` if given."""
     family = socket.AF_INET6 if ":" in endpoint.address else socket.AF_INET
     made = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK | socket.SOCK_CLOEXEC)
     if source is not None:
-        # An address that has gone from this machine is no reason to tell nobody.
+        # If the source address no longer exists on this machine, send from the default one.
         with contextlib.suppress(OSError):
             made.bind((source, 0))
     return made
 
 
 def source_for(place: Endpoint, listen: Iterable[Endpoint]) -> str | None:
-    """Return the address that a secondary knows us by: the first single one that we listen on."""
+    """Return the source address for NOTIFY to the secondary at `place`, or None for any.
+
+    A secondary accepts NOTIFY only from its primary's address, so use the first specific listening
+    address that can reach it.
+    """
     other = ipaddress.ip_address(place.address)
     for endpoint in listen:
         address = ipaddress.ip_address(endpoint.address)

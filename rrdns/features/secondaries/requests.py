@@ -1,6 +1,6 @@
-"""What secondaries ask: transfers, signed queries, the catalog's SOA. A packet to an answer.
+"""Answers transfer requests, TSIG-signed queries and queries for the catalog's SOA.
 
-Everything else is answered by the responder; its reply is signed where the query was.
+A signed query of any other kind is passed to the ordinary responder, and the reply is signed.
 """
 
 import ipaddress
@@ -51,10 +51,11 @@ _SOA_NUMBERS_OCTETS = 20
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """How a request for a zone ended: `kind` is what was sent, or asked for where it was refused.
+    """The outcome of a transfer request, for logs and metrics.
 
-    `result` is ``ok`` or the reason; `serial` is the one that was sent. `is_question`: the client
-    only asked for it, and may still have an older version.
+    `kind` is the type of response sent, or the type requested if it was refused. `result` is ``ok``
+    or the reason for refusal, and `serial` is the serial sent. `is_question` means that the client
+    received only the SOA and may still have an older version.
     """
 
     kind: str
@@ -67,10 +68,10 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """The messages of an answer, each made when it is asked for; `chain` signs them in turn.
+    """A response as lazily generated messages; `chain` signs them in order.
 
-    `notified` is a zone that has changed, as somebody says; `ignored` is the reason why that counts
-    for nothing. An `update` gets the answer that `updated` makes, once it is carried out.
+    For a NOTIFY, `notified` is the zone and `ignored` is the reason if it was rejected. For a
+    dynamic `update` there are no messages: the caller applies it and then calls `updated`.
     """
 
     messages: Iterator[bytes]
@@ -83,9 +84,9 @@ class Answer:
 
 @dataclass(frozen=True, slots=True)
 class _Source:
-    """A zone that can be transferred: `records` makes its encoded records but for the SOA.
+    """A zone to transfer; `records` lazily yields its encoded records except the SOA.
 
-    `withheld` is the reason why it cannot be had now.
+    `withheld` is the reason why the zone cannot be transferred at present, if any.
     """
 
     soa: RRset
@@ -95,7 +96,7 @@ class _Source:
 
 
 def concerns(query: Query, snapshot: Snapshot) -> bool:
-    """Return whether a query is to be answered here, and not by the responder alone."""
+    """Return whether a query must go to `answer` instead of the ordinary responder."""
     transfers = snapshot.transfers
     if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
         return query.error is None
@@ -122,10 +123,10 @@ def answer(
     rotation: Rotation,
     is_busy: bool = False,
 ) -> Answer:
-    """Return what a query gets that `concerns` this module (RFC 5936, 1995 and 8945).
+    """Answer a query for which `concerns` returned True (RFC 5936, 1995 and 8945).
 
-    `is_busy`: the client has as many transfers under way as it may have. It still gets an answer of
-    a single message, such as a small zone.
+    `is_busy` means that the client has reached its limit of concurrent transfers. It then gets only
+    responses that fit in one message, such as a small zone.
     """
     transfers = snapshot.transfers or Transfers()
     wants_zone = _asks_for_zone(query, transfers)
@@ -136,7 +137,8 @@ def answer(
             return _refused(query, snapshot, asker, FORMERR, "formerr", wants_zone=wants_zone)
         if checked.error:
             why = ERROR_MNEMONICS[checked.error].lower()
-            # Before it transfers a zone, a secondary asks for its SOA, and gives up if that fails.
+            # Report failed SOA queries too: a secondary sends one before each transfer, and gives
+            # up if it fails.
             is_told = wants_zone or (query.opcode == OPCODE_QUERY and query.rrtype == SOA)
             found = _refused(
                 query, snapshot, asker, NOTAUTH, why, chain=checked.chain, wants_zone=is_told
@@ -161,12 +163,12 @@ def answer(
 def updated(
     query: Query, snapshot: Snapshot, asker: Asker, chain: Chain, rcode: int, unix_now: int
 ) -> bytes:
-    """Return the answer to an update that ended with this RCODE."""
+    """Return the signed response to a dynamic update that ended with `rcode`."""
     return chain.sign(say(query, Reply(rcode), snapshot, asker, chain.octets), unix_now)
 
 
 def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | None) -> Answer:
-    """Answer to a NOTIFY (RFC 1996, section 3)."""
+    """Answer a NOTIFY (RFC 1996, section 3)."""
     rcode = judge(query, snapshot, asker.client, None if chain is None else chain.key)
     reply = say(query, Reply(rcode, authoritative=rcode == NOERROR), snapshot, asker)
     if query.rrtype != SOA:
@@ -176,10 +178,10 @@ def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | Non
 
 
 def _refreshes(query: Query, snapshot: Snapshot, asker: Asker, key: TsigKey) -> bool:
-    """Return whether a secondary asks for more of an SOA than others get.
+    """Return whether this is an authorized secondary's SOA query that needs a special reply.
 
-    That is the serial of the newest signatures of a filtered domain, of which others get the one
-    that all domains of a profile share; and how long it may answer for a zone (RFC 7314).
+    That is the case for a signed filtered domain, where secondaries get the serial of the newest
+    signatures instead of the profile's shared serial, and for the EDNS EXPIRE option (RFC 7314).
     """
     if query.rrtype != SOA or query.rrclass != CLASS_IN:
         return False
@@ -208,9 +210,9 @@ def _refused(
 
 
 def may_transfer(transfers: Transfers, client: bytes, key: TsigKey | None, zone: Name) -> bool:
-    """Return whether some entry of `secondaries` lets a client with this key have a zone.
+    """Return whether an entry of `secondaries` allows this client and key to transfer a zone.
 
-    The catalog tells all customers' names, so it is for clients with a key only.
+    The catalog reveals all customers' domains, so it always requires a TSIG key.
     """
     address = ipaddress.ip_address(client)
     needs_key = transfers.catalog is not None and transfers.catalog.name == zone
@@ -256,7 +258,8 @@ def _zone(
     if known is not None:
         changes = since(source.journal, known, source.soa.rdatas[0])
         if not is_newer(serial, known) or asker.transport is Transport.UDP:
-            # Over UDP it says that there is something to be had over TCP (RFC 1995, section 2).
+            # Send only the SOA: either the client is up to date, or it used UDP and must retry over
+            # TCP (RFC 1995, section 2).
             kind, sent = "soa", streams.encode(b"", source.soa, apex)
         elif changes is not None:
             kind, sent = "ixfr", streams.incremental(source.soa, changes, apex)
@@ -301,7 +304,7 @@ def _source(query: Query, snapshot: Snapshot) -> _Source | None:
 
 
 def _known_serial(packet: bytes, query: Query) -> int | None:
-    """Return the serial that an IXFR tells in its authority section (RFC 1995, section 3)."""
+    """Return the client's serial from an IXFR's authority section (RFC 1995, section 3)."""
     found = read_name(packet, HEADER_OCTETS + len(query.question))
     answers, authorities = struct.unpack_from("!2H", packet, 6)
     if answers or not authorities or found is None:

@@ -21,15 +21,15 @@ _LENGTH = struct.Struct("!I")
 
 
 class JournalFile:
-    """The file `journals` of a state directory: for each change of a zone, what went and came."""
+    """The state file `journals`: the records removed and added by each zone change."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / _FILE_NAME
 
     def load(self) -> dict[Name, Journal]:
-        """Return the journals; none where the file is missing or damaged.
+        """Return the saved journals, or an empty dict if the file is missing or damaged.
 
-        Without them secondaries take whole zones.
+        Without journals, secondaries simply get full transfers.
         """
         return guard(self.path).load(self._read) or {}
 
@@ -46,7 +46,7 @@ class JournalFile:
         return journals
 
     def save(self, journals: Mapping[Name, Journal]) -> None:
-        """Replace the file, as a whole or not at all. Raises OSError."""
+        """Replace the file atomically. Raises OSError."""
         content = bytearray(_FORMAT)
         for name, journal in journals.items():
             for change in journal.changes:

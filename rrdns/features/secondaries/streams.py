@@ -1,7 +1,7 @@
-"""Records to the messages of a transfer: AXFR (RFC 5936) and IXFR (RFC 1995).
+"""Encodes records into the messages of an AXFR (RFC 5936) or IXFR (RFC 1995) response.
 
-Every message repeats the question, so that the apex is always at the same place: the owner
-names of a transfer point to it, and a record has the same octets in whatever message it comes.
+Every message repeats the question, so the apex is always at the same offset. Owner names point to
+it, which makes a record's encoding independent of the message that carries it.
 """
 
 import struct
@@ -13,31 +13,31 @@ from rrdns.model.names import Name, Prefix
 from rrdns.model.rrtypes import CLASS_IN
 from rrdns.model.zones import RRset
 
-# Small, because nothing else happens on the event loop while a message is put together.
+# Keep messages small, because building one blocks the event loop.
 MESSAGE_OCTETS = 16 * 1024
 MESSAGE_RECORDS = 256
 _QR_AA = 0x8400
-# The name of the question.
+# A compression pointer to the name in the question section.
 TO_QUESTION = pointer_to(HEADER_OCTETS)
 
 
 def apex_reference(question: bytes, apex: Name) -> bytes:
-    """Return how owner names end in an answer to this question: in a pointer, or in the apex.
+    """Return the suffix for owner names: a pointer to the question, or the apex in full.
 
-    A question in mixed case would lend its case to all names (RFC 5936, section 3.4).
+    A pointer to a mixed-case question would change the case of all names (RFC 5936, section 3.4).
     """
     return TO_QUESTION if question[:-4] == apex else apex
 
 
 def encode(owner: Prefix, rrset: RRset, apex: bytes) -> Iterator[bytes]:
-    """Yield the records of a set; `apex` comes from `apex_reference`."""
+    """Yield an RRset's records in wire format; `apex` comes from `apex_reference`."""
     head = owner + apex + struct.pack("!HHI", rrset.rrtype, CLASS_IN, rrset.ttl_seconds)
     for rdata in rrset.rdatas:
         yield head + len(rdata).to_bytes(2, "big") + rdata
 
 
 def whole(soa: RRset, records: Iterable[bytes], apex: bytes) -> Iterator[bytes]:
-    """Yield a zone's encoded records between its SOA and its SOA (RFC 5936, section 2.2)."""
+    """Yield the records of an AXFR: the SOA, `records`, the SOA again (RFC 5936, 2.2)."""
     (bound,) = encode(b"", soa, apex)
     yield bound
     yield from records
@@ -45,7 +45,7 @@ def whole(soa: RRset, records: Iterable[bytes], apex: bytes) -> Iterator[bytes]:
 
 
 def incremental(soa: RRset, changes: Iterable[Change], apex: bytes) -> Iterator[bytes]:
-    """Yield the changes, starting with the oldest (RFC 1995, section 4)."""
+    """Yield the records of an IXFR, oldest change first (RFC 1995, section 4)."""
     (bound,) = encode(b"", soa, apex)
     yield bound
     for change in changes:
@@ -57,9 +57,9 @@ def incremental(soa: RRset, changes: Iterable[Change], apex: bytes) -> Iterator[
 
 
 def messages(query: Query, records: Iterable[bytes], opt: bytes) -> Iterator[bytes]:
-    """Yield the messages of an answer, each made when it is asked for.
+    """Lazily pack encoded records into response messages.
 
-    `opt` is the OPT record, empty for none: each message has it (RFC 6891, section 7).
+    `opt` is the OPT record to add to every message (RFC 6891, section 7), or empty for none.
     """
     start = HEADER_OCTETS + len(query.question) + len(opt)
     batch: list[bytes] = []

@@ -1,8 +1,8 @@
-"""Runs transfers over TCP, which share the event loop's time message by message.
+"""Sends zone transfers over TCP, interleaved message by message.
 
-In a turn of the event loop one message of one transfer is made and written. So a transfer of any
-size holds up no answer for longer than that, and many of them run side by side. A transfer stands
-still while its client has not read what was written.
+Each event loop iteration builds and writes one message of one transfer. So even a huge transfer
+delays queries only briefly, and many transfers can run concurrently. A transfer pauses while its
+client is not reading.
 """
 
 import asyncio
@@ -18,14 +18,15 @@ from collections.abc import Iterator
 _log = logging.getLogger("rrdns.server")
 
 MOST = 256
-# BIND takes 50 at a time, as we advise, and may begin the next before the last one has ended here.
+# The manual advises 50 concurrent transfers for BIND. Allow a few more, because it may start the
+# next one before this server has finished the previous one.
 MOST_OF_A_CLIENT = 64
 _WAITING_OCTETS = 64 * 1024
-_SO_BUF_LOCK = 72  # Linux's number, from 5.14 on; Python has no name for it
+_SO_BUF_LOCK = 72  # Linux 5.14 and later; Python's socket module lacks this constant.
 
 
 class _Outgoing:
-    """The transfers of one connection, one after another; each makes its messages when asked."""
+    """The queued transfers of one connection, each a lazy iterator of messages."""
 
     def __init__(self, transport: asyncio.Transport, client: bytes) -> None:
         self.transport = transport
@@ -41,8 +42,8 @@ class _Outgoing:
         self.transport.write(len(message).to_bytes(2, "big") + message)
 
     def is_taking(self) -> bool:
-        """Return whether the client has taken anything since this was last asked."""
-        # What the client's machine has not acknowledged is in the socket, the rest still here.
+        """Return whether the client has received more data since the last call."""
+        # Undelivered data is either unacknowledged in the kernel or still in asyncio's buffer.
         descriptor = self.transport.get_extra_info("socket").fileno()
         unread: int
         (unread,) = struct.unpack("i", fcntl.ioctl(descriptor, termios.TIOCOUTQ, bytes(4)))
@@ -52,7 +53,7 @@ class _Outgoing:
 
 
 class Transfers:
-    """All answers with more than one message; for one event loop."""
+    """Schedules all multi-message TCP responses round-robin on one event loop."""
 
     def __init__(self) -> None:
         self._open: dict[asyncio.Transport, _Outgoing] = {}
@@ -61,13 +62,14 @@ class Transfers:
         self._is_awake = False
 
     def is_busy(self, client: bytes) -> bool:
-        """Return whether a client, or all together, have as many transfers as there may be."""
+        """Return whether the per-client or the global limit on transfers has been reached."""
         return self._clients.total() >= MOST or self._clients[client] >= MOST_OF_A_CLIENT
 
     def begin(self, transport: asyncio.Transport, client: bytes, messages: Iterator[bytes]) -> None:
-        """Write messages from the next turn of the event loop on, after those of before."""
+        """Queue a transfer behind the connection's earlier ones; nothing is written yet."""
         with contextlib.suppress(OSError):
-            # For queries the kernel's buffers are small; a long way needs some that grow.
+            # The socket buffers are fixed at a small size for queries. Let the kernel grow them
+            # again, which transfers over high-latency links need.
             transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, _SO_BUF_LOCK, 0)
         outgoing = self._open.setdefault(transport, _Outgoing(transport, client))
         outgoing.streams.append(messages)
@@ -75,7 +77,7 @@ class Transfers:
         self._stand_in_line(outgoing)
 
     def go_on(self, transport: asyncio.Transport) -> None:
-        """Write more, because the client has read the earlier data."""
+        """Resume a connection's transfer after its write buffer has drained."""
         if (outgoing := self._open.get(transport)) is not None:
             self._stand_in_line(outgoing)
 
@@ -86,14 +88,14 @@ class Transfers:
                 self._let_go(outgoing)
 
     def finish(self, transport: asyncio.Transport) -> bool:
-        """Close a connection once its transfers are written; False where there are none."""
+        """Close a connection after its transfers are written; return False if it has none."""
         if (outgoing := self._open.get(transport)) is None:
             return False
         outgoing.is_last = True
         return True
 
     def is_taking(self, transport: asyncio.Transport) -> bool:
-        """Return whether a client has read on in its transfer since this was last asked."""
+        """Return whether the client has received more of its transfer since the last call."""
         outgoing = self._open.get(transport)
         return outgoing is not None and outgoing.is_taking()
 
