@@ -1,4 +1,4 @@
-"""What one server writes into etcd about itself, as often as it changes."""
+"""The state that one cluster member publishes in etcd, written incrementally."""
 
 from collections.abc import Iterable, Mapping
 
@@ -10,10 +10,12 @@ _MOST_TOLD = _MOST_DAMPED = 10_000
 
 
 class Ballot:
-    """A server's votes, the targets that the others should check, and which overrides it has seen.
+    """One member's votes and related state, and how much of it is already in etcd.
 
-    `seen` is the revision of etcd up to which it follows all overrides, `told` has the common names
-    of the alerts that it told for all. `damped` are the targets that its flap damping wants out.
+    `wakes` are targets that the other members should check immediately. `seen` is the etcd revision
+    up to which this member has applied all overrides. `told` has the cluster-wide names of the
+    alerts that it sent for the cluster. `damped` are the targets that its flap damping would keep
+    out of DNS.
     """
 
     def __init__(self, keys: Keys, name: str) -> None:
@@ -28,12 +30,12 @@ class Ballot:
         self._written_notes: Mapping[str, bytes] = {}
 
     def begin_anew(self, known: Iterable[TargetKey] = ()) -> None:
-        """Have all of it written again; of the `known` targets etcd has an older vote."""
+        """Force a full rewrite; `known` are the targets that have a stale vote in etcd."""
         self._written = dict.fromkeys(known, Verdict.UNKNOWN)
         self._written_notes = {}
 
     async def write(self, etcd: Etcd, lease: int) -> None:
-        """Write what has changed; raises EtcdError, and then it is still to be written."""
+        """Write the changed keys; on EtcdError they stay pending for the next call."""
         votes, written, wakes = self.votes, self._written, self.wakes.copy()
         notes = {
             self._keys.seen(self._name): str(self.seen).encode(),
@@ -54,6 +56,6 @@ class Ballot:
         if changes:
             await etcd.write(changes, lease)
         self.wakes -= wakes
-        # It may have begun anew meanwhile, and then all of this is to be written again.
+        # If a full rewrite was requested during the write, do not mark anything as written.
         if self._written is written:
             self._written, self._written_notes = votes, notes

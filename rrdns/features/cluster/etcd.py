@@ -1,7 +1,7 @@
-"""One connection to one etcd endpoint: keys with leases, conditional writes, watches.
+"""A client for one etcd endpoint: leased keys, conditional writes and watches.
 
-`aetcd` has the classes that were generated from etcd's definitions. The channel is ours, so that it
-can have TLS, deadlines and a limit on how long a broken connection stays unnoticed.
+Only the generated gRPC classes come from `aetcd`. This module creates the channel itself, to
+control TLS, deadlines and how quickly a broken connection is detected.
 """
 
 import asyncio
@@ -28,19 +28,19 @@ _OPTIONS = (
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1_000),
     ("grpc.enable_http_proxy", 0),
-    # All votes come in one message, with whatever else somebody wrote below the prefix.
+    # All keys below the prefix arrive in one message, including any written by other programs.
     ("grpc.max_receive_message_length", 256 << 20),
 )
 
 
-# What etcd says without the status that belongs to it.
+# Token errors that etcd reports without the gRPC status UNAUTHENTICATED.
 _OF_TOKENS = frozenset(
     {"etcdserver: revision of auth store is old", "etcdserver: user name is empty"}
 )
 
 
 class EtcdError(Exception):
-    """A request failed, or the connection did; the text says how. `full`: etcd takes no writes."""
+    """An etcd request or connection failed; `full` means that etcd is rejecting writes."""
 
     def __init__(self, text: str, *, full: bool = False) -> None:
         super().__init__(text)
@@ -48,7 +48,7 @@ class EtcdError(Exception):
 
 
 class Item(NamedTuple):
-    """A key's value, the revision at which it was written, and whether it ends with a lease."""
+    """A key's value, the revision that last modified it, and whether it has a lease."""
 
     value: bytes
     revision: int
@@ -73,10 +73,10 @@ def _errors() -> Any:
 
 
 class Etcd:
-    """A connection that is open; all methods raise EtcdError, after two seconds at the latest.
+    """An open etcd connection; requests time out after two seconds and raise EtcdError.
 
-    `authenticate` returns a new token. etcd forgets those that no request has shown for some
-    minutes, and all of them when a user changes.
+    The `authenticate` callback returns a new token. etcd invalidates a token after a few idle
+    minutes, and all tokens when a user is changed.
     """
 
     def __init__(
@@ -89,7 +89,7 @@ class Etcd:
         self._metadata: tuple[tuple[str, str], ...] = ()
 
     async def authenticate(self) -> None:
-        """Get a token for all further requests, if there is a user."""
+        """Get a token for later requests, if a user name is configured."""
         token = await self._authenticate()
         self._metadata = () if token is None else (("token", token),)
 
@@ -111,7 +111,7 @@ class Etcd:
         return int(reply.ID)
 
     async def renew(self, lease: int) -> None:
-        """Make a lease last for its whole time again; a lease that has ended is an error."""
+        """Reset a lease to its full TTL; raises EtcdError if it has already expired."""
 
         async def requests() -> AsyncIterator[Any]:
             yield rpc.LeaseKeepAliveRequest(ID=lease)
@@ -154,10 +154,10 @@ class Etcd:
             await self._call(self._kv.Txn, rpc.TxnRequest(success=part))
 
     async def replace(self, key: str, value: bytes, revision: int) -> Item | None:
-        """Write a key if it is still as it was at a revision (0: not there).
+        """Compare-and-swap: write a key only if it was last modified at `revision` (0: absent).
 
-        Returns the key as it is now: with the new value, or with what somebody else wrote. None
-        means that somebody deleted it.
+        Returns the key's current item, whether written by this call or by another client, or None
+        if another client deleted the key.
         """
         name = key.encode()
         reply = await self._call(
@@ -185,10 +185,10 @@ class Etcd:
     async def watch(
         self, prefix: str, revision: int, silence_seconds: float
     ) -> AsyncIterator[Sequence[Event]]:
-        """Yield the changes of all keys with a prefix, from a revision on.
+        """Yield the changes to all keys with a prefix, starting at `revision`.
 
-        Ends with EtcdError when the connection breaks, when etcd has lost its leader, when changes
-        were compacted away, and when nothing at all comes for some time.
+        Raises EtcdError if the connection breaks, etcd loses its leader, the revision was
+        compacted, or etcd stops responding to the progress requests sent every `silence_seconds`.
         """
         call = self._watches.Watch(metadata=(*self._metadata, ("hasleader", "true")))
         heard = asyncio.Event()
@@ -215,7 +215,7 @@ class Etcd:
             call.cancel()
 
     async def _keep_asking(self, call: Any, heard: asyncio.Event, seconds: float) -> None:
-        """Ask for a sign of life again and again; end the watch where none comes."""
+        """Send a progress request every `seconds`, and cancel the watch if etcd is silent."""
         while True:
             heard.clear()
             await asyncio.sleep(seconds)
@@ -248,7 +248,7 @@ def _text(key: bytes) -> str:
 
 
 def _end(prefix: str) -> bytes:
-    """Return the first key after all that begin with a prefix."""
+    """Return the exclusive end of the key range that covers a prefix."""
     key = prefix.encode()
     return key[:-1] + bytes([key[-1] + 1])
 
@@ -280,7 +280,8 @@ async def _token(settings: EtcdSettings, channel: grpc.aio.Channel) -> str | Non
         try:
             reply = await stub.Authenticate(request, timeout=DEADLINE_SECONDS)
         except grpc.aio.AioRpcError as error:
-            # Users are made before `etcdctl auth enable`, and until then nobody is asked.
+            # Authentication is not enabled yet. Users are created before `etcdctl auth enable`, and
+            # until then no token is needed.
             if error.code() is grpc.StatusCode.FAILED_PRECONDITION:
                 return None
             raise

@@ -1,6 +1,6 @@
-"""The keys in etcd, and what their values mean: docs/cluster.md lists them.
+"""The layout of keys and values in etcd, as listed in docs/cluster.md.
 
-Others may write below the prefix, so every value is checked and what makes no sense is ignored.
+Other programs may write below the prefix, so all values are validated and invalid ones ignored.
 """
 
 import json
@@ -16,9 +16,9 @@ _VERDICTS = {b"up": Verdict.UP, b"down": Verdict.DOWN}
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One server of a cluster: `id` differs for each start, `since` is unix seconds.
+    """One server of a cluster; `id` is unique per start, and `since` is in Unix seconds.
 
-    `tells`: somebody is told of its alerts.
+    `tells` says whether the server has a notification channel for alerts.
     """
 
     id: str
@@ -35,7 +35,7 @@ class Keys(NamedTuple):
 
     @property
     def root(self) -> str:
-        """What all keys of this format begin with."""
+        """The common prefix of all keys, including the format version."""
         return f"{self.prefix}/{FORMAT}/"
 
     def member(self, name: str) -> str:
@@ -51,23 +51,23 @@ class Keys(NamedTuple):
         return f"{self.root}wakes/{target_text(target)}"
 
     def seen(self, name: str) -> str:
-        """Return the key that tells up to which revision a member follows all overrides."""
+        """Return the key for the revision up to which a member has applied all overrides."""
         return f"{self.root}seen/{name}"
 
     def told(self, name: str) -> str:
-        """Return the key that has the alerts which a member told for all."""
+        """Return the key that lists the alerts that a member sent for the cluster."""
         return f"{self.root}told/{name}"
 
     def damped(self, name: str) -> str:
-        """Return the key that has the targets which a member's flap damping wants out."""
+        """Return the key that lists the targets that a member's flap damping holds out."""
         return f"{self.root}damped/{name}"
 
     def override(self, place: str) -> str:
-        """Return the key of the last override for a place."""
+        """Return the key of the latest override for `place`: ``NODE`` or ``NODE/ROLE``."""
         return f"{self.root}orders/{place}"
 
     def split(self, key: str) -> tuple[str, str]:
-        """Return the kind of a key and the rest of it."""
+        """Split a key into its kind, such as ``votes``, and the remaining path."""
         kind, _, rest = key.removeprefix(self.root).partition("/")
         return kind, rest
 
@@ -78,7 +78,7 @@ def target_text(target: TargetKey) -> str:
 
 
 def read_target(text: str) -> TargetKey | None:
-    """Return the target that a key names."""
+    """Parse ``ADDRESS,PORT,CHECK`` into a target; None if it is malformed."""
     try:
         address, port, check = text.split(",")
         return TargetKey(address, int(port), Check(check))
@@ -87,7 +87,7 @@ def read_target(text: str) -> TargetKey | None:
 
 
 def read_verdict(value: bytes) -> Verdict | None:
-    """Return the verdict of a vote."""
+    """Parse the value of a vote key; None if it is neither ``up`` nor ``down``."""
     return _VERDICTS.get(value)
 
 
@@ -105,7 +105,7 @@ def write_member(member: Member) -> bytes:
 
 
 def read_member(value: bytes) -> Member | None:
-    """Read a member; None for anything else."""
+    """Parse a member from JSON; None if it is invalid."""
     try:
         found = json.loads(value) if len(value) <= _MOST_OCTETS else {}
         quorum, version, since = found["quorum"], found["version"], found["since"]
@@ -114,7 +114,7 @@ def read_member(value: bytes) -> Member | None:
             return None
         if not all(isinstance(each, str) for each in (found["id"], version)):
             return None
-        # Older versions tell nobody.
+        # Older releases do not write this field, and send no alerts.
         tells = found.get("alerts") is True
         return Member(found["id"], float(since), version, quorum, tells)
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError):

@@ -1,4 +1,4 @@
-"""What a member of a cluster tells its server."""
+"""The callbacks through which cluster membership reports events to the server."""
 
 from typing import Protocol
 
@@ -8,13 +8,13 @@ from rrdns.selection.overrides import Place
 
 
 class Listener(Protocol):
-    """What a member tells the server that it belongs to; called on the event loop."""
+    """Receives cluster events from `Membership`; called on the event loop."""
 
     def on_votes(self) -> None:
-        """Others' votes changed, or whether they count."""
+        """Handle a change of the other members' votes, or of the connection to etcd."""
 
     def on_wake(self, target: TargetKey) -> None:
         """Another member saw the first failure of a target."""
 
     def on_override(self, place: Place, record: Record) -> None:
-        """Another member's operator set an override."""
+        """Apply an override that an operator set on another member."""

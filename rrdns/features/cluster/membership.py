@@ -1,7 +1,7 @@
-"""A member of a cluster: keeps its votes and overrides in etcd, and knows those of the others.
+"""Cluster membership: publishes this server's votes and overrides, and follows the peers'.
 
-One task talks to etcd, and starts anew after each trouble. Nobody waits for it: what it knows is in
-plain attributes.
+One task talks to etcd and reconnects after any error. Readers never wait for that task: its state
+is in plain attributes.
 """
 
 import asyncio
@@ -31,16 +31,18 @@ _RETRY_SECONDS = 0.5
 _JUDGE_SECONDS = 0.25
 _LATE_SECONDS = 0.02
 _RENEWALS = 4
-# Two servers with one name take it from each other at each renewal.
+# Two servers with the same name overwrite each other's key at every renewal. A name conflict counts
+# as over after this many lease periods without an overwrite.
 _NAMESAKE_LEASES = 2
 _MOST_KEYS = 200_000
 
 
 class Membership:
-    """One server's place in a cluster; `run` does the work until it is cancelled.
+    """This server's membership in a cluster; `run` maintains it until cancelled.
 
-    `connected`: etcd answers. `alone_since` (unix seconds): for longer than a lease this member
-    could not show itself or its votes to the others, so it has to go by its own verdicts.
+    `connected` says whether etcd is responding. `alone_since` (Unix seconds) is set once this
+    member has been unable to renew its lease or publish its votes for a whole lease period. It must
+    then rely on its own health checks.
     """
 
     def __init__(
@@ -63,61 +65,61 @@ class Membership:
         self._shown_at = time.monotonic()
         self._unwritten_since: float | None = None
         self._trouble: str | None = None
-        # Why etcd takes no writes, though it answers.
+        # The error with which a reachable etcd is rejecting writes, if any.
         self._refusal: str | None = None
 
     @property
     def members(self) -> Mapping[str, Member]:
-        """The members by name, this one among them once etcd has it."""
+        """The members by name, including this one once it is registered in etcd."""
         return self.pool.members
 
     @property
     def trouble(self) -> str | None:
-        """Why etcd does not answer, or takes no writes; None if it does."""
+        """The current etcd connection or write error, or None if etcd works."""
         return self._trouble or self._refusal
 
     @property
     def alone(self) -> bool:
-        """Whether this member has to go by its own verdicts."""
+        """Whether this member is cut off and must rely on its own health checks."""
         return self.alone_since is not None
 
     @property
     def votes(self) -> Mapping[str, Votes]:
-        """The votes by member; this member's own count before etcd has them."""
+        """The votes by member; this member's own are included even before they reach etcd."""
         return {**self.pool.ballots, self.name: self._ballot.votes}
 
     @property
     def damped(self) -> Mapping[str, frozenset[TargetKey]]:
-        """The targets that each member's flap damping wants out."""
+        """The targets that each member's flap damping would keep out of DNS."""
         return {**self.pool.damped, self.name: self._ballot.damped}
 
-    # --- what the server says -----------------------------------------------------------------
+    # --- publishing this server's state -------------------------------------------------------
 
     def cast(self, votes: Votes) -> None:
-        """Vote so from now on; a target that is missing gets no vote."""
+        """Replace this member's votes; it abstains on targets that are not listed."""
         if votes != self._ballot.votes:
             self._ballot.votes = dict(votes)
             self._to_write.set()
 
     def damp(self, targets: frozenset[TargetKey]) -> None:
-        """Have the others know which targets this member's flap damping wants out."""
+        """Publish the targets that this member's flap damping would keep out of DNS."""
         if targets != self._ballot.damped:
             self._ballot.damped = targets
             self._to_write.set()
 
     def wake(self, target: TargetKey) -> None:
-        """Have the others check a target at once."""
+        """Ask the other members to run a health check on a target immediately."""
         self._ballot.wakes.add(target)
         self._to_write.set()
 
     def tell(self, alerts: frozenset[str]) -> None:
-        """Have the others know which alerts were told here for all."""
+        """Publish the alerts that this member has sent on behalf of the cluster."""
         if alerts != self._ballot.told:
             self._ballot.told = alerts
             self._to_write.set()
 
     async def share(self, overrides: Records, seconds: float) -> str | None:
-        """Pass overrides on; returns None once etcd has them, or after some time why not."""
+        """Publish overrides and wait up to `seconds` for etcd; return the error, or None."""
         self.overrides.known.update(overrides)
         self._to_write.set()
         try:
@@ -130,7 +132,7 @@ class Membership:
         return None
 
     async def late(self, seconds: float) -> Sequence[str]:
-        """Return the members that do not follow all overrides after some time."""
+        """Wait up to `seconds` for peers to apply all overrides; return those that did not."""
         until = time.monotonic() + seconds
         while True:
             late = self.pool.late(max(self.overrides.revisions.values(), default=0))
@@ -140,14 +142,14 @@ class Membership:
             await asyncio.sleep(_LATE_SECONDS)
 
     def refresh(self, overrides: Records) -> None:
-        """Have overrides written anew, with the times of now."""
+        """Schedule overrides for rewriting with their current age and remaining time."""
         self.overrides.refresh(overrides)
         self._to_write.set()
 
-    # --- the work -----------------------------------------------------------------------------
+    # --- the etcd session ---------------------------------------------------------------------
 
     async def run(self) -> None:
-        """Stay a member until cancelled; then the others forget this member's votes at once."""
+        """Stay a member until cancelled; cancelling withdraws the votes immediately."""
         judging = asyncio.create_task(self._keep_judging(), name="cluster-judge")
         try:
             for endpoint in itertools.cycle(self.settings.etcd.endpoints):
@@ -162,12 +164,12 @@ class Membership:
             judging.cancel()
 
     async def _belong(self, etcd: Etcd) -> None:
-        """Be a member over one connection; ends with EtcdError."""
+        """Join the cluster over one connection, and stay until an EtcdError is raised."""
         lease = await etcd.grant(self.settings.lease_seconds)
         try:
             revision = await self._catch_up(etcd)
             await etcd.write({self._keys.member(self.name): write_member(self._self)}, lease)
-            # The votes from before live with the last lease. All are written again, or deleted.
+            # Our earlier votes are tied to the previous lease, so rewrite or delete each one.
             self._ballot.begin_anew(self.pool.votes.get(self.name, ()))
             self._shown_at = time.monotonic()
             self._to_write.set()
@@ -179,7 +181,8 @@ class Membership:
                 group.create_task(self._keep_writing(etcd, lease))
                 group.create_task(self._keep_watching(etcd, revision))
         except ExceptionGroup as group:
-            # The lease ends by itself: until then the votes count, and a new one takes them over.
+            # Do not revoke the lease: the votes stay valid until it expires, and a quick reconnect
+            # moves them to a new lease.
             raise group.exceptions[0] from None
         except asyncio.CancelledError:
             with contextlib.suppress(EtcdError):
@@ -196,12 +199,12 @@ class Membership:
                 self._note_namesake(found)
                 await etcd.write({self._keys.member(self.name): write_member(self._self)}, lease)
                 if found is None:
-                    # Somebody deleted it, and the votes too, perhaps.
+                    # The member key was deleted externally, and perhaps the votes too.
                     self._ballot.begin_anew()
                     self._to_write.set()
 
     def _note_namesake(self, found: Member | None) -> None:
-        """Tell of another server with the same name, once while both live."""
+        """Record that another server uses this name, and log it once per conflict."""
         if found is None:
             return
         if not self.name_taken:
@@ -234,7 +237,7 @@ class Membership:
             )
 
     async def _keep_judging(self) -> None:
-        """Notice when this member is alone, and when it is not any more."""
+        """Keep `alone_since` up to date, and report when this member is cut off or rejoins."""
         while True:
             await asyncio.sleep(_JUDGE_SECONDS)
             since = self._shown_at
@@ -263,17 +266,19 @@ class Membership:
                 if not error.full:
                     raise
                 self._refusal = str(error)
-                # Leases can still be renewed then, so the others go on counting old votes.
+                # A full etcd still renews leases, so peers keep counting our outdated votes. Record
+                # since when, so that this member can declare itself cut off.
                 if self._unwritten_since is None:
                     self._unwritten_since = time.monotonic()
-                    # Too many requests at once are no news, as long as they pass within a lease.
+                    # Log only a full database. etcd uses the same status for "too many requests",
+                    # which is harmless if it passes within a lease period.
                     if "space" in str(error):
                         _log.error("event=cluster_full: etcd takes no writes: %s", error)
                 self._to_write.set()
                 await asyncio.sleep(_RETRY_SECONDS)
 
     async def _write_overrides(self, etcd: Etcd) -> None:
-        """Write what etcd lacks; where somebody else was faster, this override is the later one."""
+        """Write the overrides missing from etcd; on a conflict, ours is retried and wins."""
         for place, record, revision in self.overrides.unshared():
             key = self._keys.override(place_text(place))
             self.overrides.note(place, await etcd.replace(key, encode(record), revision))
@@ -282,7 +287,7 @@ class Membership:
     # --- reading ------------------------------------------------------------------------------
 
     async def _catch_up(self, etcd: Etcd) -> int:
-        """Read everything, settle what changed on both sides, and return the revision."""
+        """Read all keys, reconcile local and stored overrides, and return the revision."""
         revision, items = await etcd.read(self._keys.root)
         if len(items) > _MOST_KEYS:
             raise EtcdError(f"there are {len(items)} keys below {self._keys.root}")
@@ -317,7 +322,7 @@ class Membership:
                 self._listener.on_override(*new)
             if event.item is not None:
                 self._ballot.seen = event.item.revision
-            # What was deleted is written again by those who know it.
+            # Wake the writer: it publishes `seen`, and restores an override that was deleted.
             self._to_write.set()
         elif kind == "wakes":
             target = read_target(rest)

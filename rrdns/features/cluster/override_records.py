@@ -1,7 +1,7 @@
-"""Overrides that several servers share: one record for each place, and which of two records counts.
+"""The records by which cluster members share overrides, and how conflicts are resolved.
 
-A record travels as JSON. It says how long ago the override was set and how long it still holds,
-because the clocks of two machines differ.
+There is one record per place (a node, or one role of a node), stored as JSON. It holds the
+override's age and remaining time instead of absolute times, because clocks differ between machines.
 """
 
 import json
@@ -19,11 +19,10 @@ _MOST_REASON = 1000
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """The last override for a place; `state` is None for ``auto``.
+    """The latest override for a node or role; `state` is None for ``auto``.
 
-    `stamp` is when it was given, in unix seconds by the clock of `member`, and with that name it is
-    its identity. `age_seconds` and `left_seconds` (None: until it is lifted) were true when the
-    record was written.
+    `stamp` is when it was set, in Unix seconds on the clock of `member`; the two together identify
+    it. `age_seconds` and `left_seconds` (None for no expiry) are as of the time of writing.
     """
 
     state: Verdict | None
@@ -42,7 +41,7 @@ class Record:
         )
 
     def override(self, unix_now: float) -> Override | None:
-        """Return the override that it means, with times of this machine's clock."""
+        """Convert the record to an override with local times; None if lifted or expired."""
         if self.state is None or (self.left_seconds is not None and self.left_seconds <= 0):
             return None
         until = None if self.left_seconds is None else unix_now + self.left_seconds
@@ -53,7 +52,7 @@ Records = Mapping[Place, Record]
 
 
 def record(override: Override | None, member: str, unix_now: float) -> Record:
-    """Return the record of an override that was just set; None lifts what there was."""
+    """Return the record for a newly set override; None gives an ``auto`` record."""
     if override is None:
         return Record(None, unix_now, member)
     left = None if override.until is None else override.until - unix_now
@@ -68,23 +67,23 @@ def record(override: Override | None, member: str, unix_now: float) -> Record:
 
 
 def refreshed(record: Record, since: float, left_seconds: float | None, unix_now: float) -> Record:
-    """Return a record with the times of now, for servers that read it later."""
+    """Return the record with its age and remaining time updated, for later readers."""
     return replace(record, age_seconds=max(unix_now - since, 0.0), left_seconds=left_seconds)
 
 
 class Settled(NamedTuple):
-    """What follows when a server meets the store again: records to follow, records to write."""
+    """The result of reconciling with etcd: records to apply locally and records to write."""
 
     follow: dict[Place, Record]
     write: dict[Place, Record]
 
 
 def settle(known: Records, synced: Records, stored: Records) -> Settled:
-    """Compare what this server knows with what the store has.
+    """Reconcile the local overrides (`known`) with those in etcd (`stored`).
 
-    `synced` is what the store had when it was last seen. What changed in the store alone counts; of
-    two changes the later one does, by the stamps. A record that is missing was lost, since ``auto``
-    is a record too: it is written again.
+    `synced` is the content of etcd when it was last seen. If only etcd changed, its record wins; if
+    both sides changed, the later stamp wins. A record missing from etcd is written again: it must
+    have been lost, because lifting an override writes an ``auto`` record.
     """
     follow, write = {}, {}
     for place in {**known, **stored}:
@@ -102,10 +101,10 @@ def settle(known: Records, synced: Records, stored: Records) -> Settled:
 
 
 def implied(records: Records, overrides: Overrides, member: str, unix_now: float) -> Records:
-    """Return the records after a restart, from those that were kept and the overrides that hold.
+    """Reconcile the saved records with the active overrides after a restart.
 
-    An override may have ended while the server was off, or may be older than the cluster. The
-    records may have been kept a while before the end: what the store has since counts more.
+    An override may have expired while the server was down, or may predate the cluster. The saved
+    records may be slightly out of date, so original stamps are kept and newer records in etcd win.
     """
     found = {place: each for place, each in records.items() if each.state is None}
     for place, override in overrides.items():
@@ -123,7 +122,7 @@ def implied(records: Records, overrides: Overrides, member: str, unix_now: float
 
 
 def place_of(text: str) -> Place | None:
-    """Return the place that a key names, None for what cannot be one."""
+    """Parse ``NODE`` or ``NODE/ROLE`` into a (node, role) pair; None if it is malformed."""
     node, slash, role = text.partition("/")
     if not node or (slash and not role):
         return None
@@ -145,7 +144,7 @@ def encode(record: Record) -> bytes:
 
 
 def decode(value: bytes) -> Record | None:
-    """Read a record; None for anything else, since others may write into the store."""
+    """Parse a record from JSON; None if it is invalid, as other programs can write to etcd."""
     try:
         found: dict[str, Any] = json.loads(value) if len(value) <= MOST_OCTETS else {}
         state = None if found["state"] == "auto" else Verdict(found["state"])
@@ -160,19 +159,19 @@ def decode(value: bytes) -> Record | None:
 
 
 def _seconds(value: Any) -> float:
-    """Return a number of seconds that arithmetic and calendars can take."""
+    """Return a JSON number as seconds; raises ValueError if it is too large for a date."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not abs(value) < 1e11:
         raise ValueError(value)
     return float(value)
 
 
 def encode_all(records: Records) -> dict[str, Any]:
-    """Return records as a document to keep on the disk."""
+    """Return records as a JSON-compatible dict for the state file."""
     return {place_text(place): encode(each).decode() for place, each in records.items()}
 
 
 def decode_all(document: Mapping[str, Any]) -> dict[Place, Record]:
-    """Read such a document; what is no record is left out."""
+    """Parse the output of `encode_all`, skipping invalid entries."""
     found = {}
     for text, value in document.items():
         place, read = place_of(text), decode(str(value).encode())

@@ -1,4 +1,4 @@
-"""The overrides of all operators: what this server knows, and what etcd has."""
+"""Synchronizes operators' overrides between this server and etcd."""
 
 from collections.abc import Iterator, Mapping
 
@@ -8,17 +8,17 @@ from rrdns.selection.overrides import Place
 
 
 class SharedOverrides:
-    """The last override for each place.
+    """The latest override for each node or role, locally and in etcd.
 
-    `known` has those that this server follows, `synced` those that etcd had when it was last seen,
-    and `revisions` under which revision that was (0: not at all).
+    `known` has the records that this server applies. `synced` has the records last seen in etcd,
+    and `revisions` has their etcd revisions (0 if the key is absent).
     """
 
     def __init__(self) -> None:
         self.known: dict[Place, Record] = {}
         self.synced: dict[Place, Record] = {}
         self.revisions: dict[Place, int] = {}
-        # What is being written at the moment.
+        # The records whose write to etcd is in flight.
         self._sent: dict[Place, Record] = {}
 
     def are_shared(self, records: Records) -> bool:
@@ -26,16 +26,19 @@ class SharedOverrides:
         return all(record.is_same(self.synced.get(place)) for place, record in records.items())
 
     def unshared(self) -> Iterator[tuple[Place, Record, int]]:
-        """Yield what etcd lacks, with the revision to replace, until etcd has it (see `note`)."""
+        """Yield each record missing from etcd, with the revision that it should replace.
+
+        A record is yielded repeatedly until the caller reports a successful write with `note`.
+        """
         for place, record in list(self.known.items()):
-            # Another override may have come while this one was written.
+            # Stop retrying if a newer override replaced this one during the write.
             while self.known[place] is record and not record.is_same(self.synced.get(place)):
                 self._sent[place] = record
                 yield place, record, self.revisions.get(place, 0)
                 self._sent.pop(place, None)
 
     def note(self, place: Place, item: Item | None) -> Record | None:
-        """Remember what etcd has for a place, and return it."""
+        """Record the item that etcd holds for a node or role, and return it decoded."""
         record = None if item is None else decode(item.value)
         self.revisions[place] = 0 if item is None else item.revision
         if record is None:
@@ -45,35 +48,36 @@ class SharedOverrides:
         return record
 
     def refresh(self, records: Records) -> None:
-        """Have overrides written anew, with the times of now."""
+        """Schedule synced records for rewriting with their current age and remaining time."""
         for place, record in records.items():
             if record.is_same(self.synced.get(place)):
                 self.known[place] = record
                 del self.synced[place]
 
     def follow(self, text: str, item: Item | None) -> tuple[Place, Record] | None:
-        """Take over a change in etcd; returns the override if it is a new one."""
+        """Apply a watch event for an override key; return the override if it is new here."""
         place = place_of(text)
         if place is None or (item and item.revision <= self.revisions.get(place, 0)):
-            # Late news: this server has read or replaced it since.
+            # An invalid key, or a stale event: this server already knows that revision.
             return None
         record = self.note(place, item)
         known = self.known.get(place), self._sent.get(place)
-        # What this server just wrote is no news to it, also when it has another override by now.
+        # Ignore the echo of our own write, even if a newer local override exists by now.
         if record is None or any(map(record.is_same, known)):
             return None
         self.known[place] = record
         return place, record
 
     def catch_up(self, items: Mapping[str, Item]) -> Records:
-        """Compare everything in etcd with what is known; returns what is new here."""
+        """Reconcile with a full read of etcd, and return the overrides that are new here."""
         synced, self.synced = self.synced, {}
         revisions, self.revisions = self.revisions, {}
         self._sent.clear()
         for text, item in items.items():
             if (place := place_of(text)) is not None:
                 self.note(place, item)
-        # A revision that went back is older data, from a backup: what changed there is no news.
+        # A lower revision means that etcd was restored from a backup. Treat those records as
+        # unsynced, so that the later stamp wins instead of the restored data.
         since = {
             place: record
             for place, record in synced.items()

@@ -1,4 +1,4 @@
-"""What the members of a cluster have said: who they are, and how they vote."""
+"""The local copy of the cluster's members and votes in etcd."""
 
 import time
 from collections.abc import Mapping
@@ -11,11 +11,11 @@ _MOST_DIGITS = 20
 
 
 class Pool:
-    """Members and votes as etcd has them, by the member's name.
+    """The members and their votes as stored in etcd, by member name.
 
-    `seen` has up to which revision each follows all overrides, `told` the common names of the
-    alerts that it told, `damped` the targets that its flap damping wants out, and `left` those that
-    were members before, and since when they are not, in unix seconds.
+    `seen` has the revision up to which each member has applied all overrides, `told` the
+    cluster-wide names of the alerts that it sent, and `damped` the targets that its flap damping
+    would keep out of DNS. `left` has former members, with the Unix time when they left.
     """
 
     def __init__(self) -> None:
@@ -27,24 +27,24 @@ class Pool:
         self.left: dict[str, float] = {}
 
     def anew(self) -> "Pool":
-        """Return a pool that is to be filled again: who is missing then has left."""
+        """Return an empty pool to refill from etcd; members count as left until reread."""
         made = Pool()
         made.left = {**self.left, **dict.fromkeys(self.members, time.time())}
         return made
 
     def late(self, revision: int) -> list[str]:
-        """Return the members that do not follow all overrides up to a revision."""
+        """Return the members that have not applied all overrides up to a revision."""
         return [name for name in self.members if self.seen.get(name, revision) < revision]
 
     @property
     def ballots(self) -> dict[str, Mapping[TargetKey, Verdict]]:
-        """The votes of the members that live, by name; nobody else has a vote."""
+        """The votes of the current members, by name; votes of former members are excluded."""
         return {name: cast for name, cast in self.votes.items() if name in self.members}
 
     def take(self, kind: str, rest: str, item: Item | None) -> None:
-        """Take over the value of a key, or forget it; what makes no sense is ignored."""
+        """Apply a changed key, or a deleted one if `item` is None; ignore invalid values."""
         if kind == "members":
-            # A server's key has a lease and is right below: what somebody else wrote has neither.
+            # A real member's key has a lease and lies directly below "members/". Ignore other keys.
             is_ours = item is not None and item.is_leased and rest and "/" not in rest
             member = read_member(item.value) if item is not None and is_ours else None
             if member is not None:

@@ -1,6 +1,6 @@
-"""Several servers' verdicts to one: who votes, and how many votes take an address out.
+"""Combines the health verdicts of several servers into one, by quorum.
 
-Rules of this room: pure functions. How votes travel is the business of `cluster/`.
+These are pure functions; `membership.py` exchanges the votes.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -16,10 +16,10 @@ _DOWN: Final = Verdict.DOWN
 
 
 def vote(state: TargetState) -> Verdict | None:
-    """Return what a server says of a target to the others, None where it does not know.
+    """Return this server's vote on a target, or None to abstain.
 
-    A verdict from before a restart is no vote, and none is given while this machine itself is in
-    trouble.
+    It abstains if the verdict is unknown or predates a restart, or if the last health check failed
+    because of an error on this machine.
     """
     if state.verdict is Verdict.UNKNOWN:
         return None
@@ -30,17 +30,17 @@ def vote(state: TargetState) -> Verdict | None:
 
 
 def is_doubted(state: TargetState) -> bool:
-    """Return whether a target counts as up, but its last checks failed: others should look, too."""
+    """Return whether a target is still up but failing checks, so peers should check it too."""
     return state.verdict is Verdict.UP and state.failures > 0
 
 
 def is_news(before: TargetState, after: TargetState) -> bool:
-    """Return whether other servers should hear at once how a state changed."""
+    """Return whether a state change must be published to the cluster immediately."""
     return (vote(before), is_doubted(before)) != (vote(after), is_doubted(after))
 
 
 def decide(votes: Iterable[Verdict], quorum: Quorum) -> Verdict:
-    """Return what voters say together; without any it is unknown."""
+    """Return DOWN if the quorum votes down, otherwise UP; UNKNOWN if there are no votes."""
     cast = list(votes)
     if not cast:
         return Verdict.UNKNOWN
@@ -52,7 +52,7 @@ def decide(votes: Iterable[Verdict], quorum: Quorum) -> Verdict:
     elif isinstance(quorum, int):
         needed = min(quorum, len(cast))
     else:
-        # More than half: with as many up as down the address stays.
+        # A strict majority: on a tie the address stays in DNS.
         needed = len(cast) // 2 + 1
     return _DOWN if down >= needed else Verdict.UP
 
@@ -60,10 +60,10 @@ def decide(votes: Iterable[Verdict], quorum: Quorum) -> Verdict:
 def pooled(
     own: Mapping[TargetKey, Health], ballots: Iterable[Votes], quorum: Quorum
 ) -> dict[TargetKey, Health]:
-    """Return the effective state of each target of `own`, as all servers see it together.
+    """Return the health of each target in `own` as decided by the cluster's quorum.
 
-    `ballots` has the votes of every server, this one's among them. A target without a vote keeps
-    its own state.
+    `ballots` has the votes of all servers, including this one. A target without votes keeps its
+    local health state.
     """
     every = tuple(ballots)
     found = {}
@@ -79,9 +79,10 @@ def pooled_damping(
     damped: Mapping[str, Collection[TargetKey]],
     quorum: Quorum,
 ) -> Conditions:
-    """Return a server's conditions, with flap damping as the quorum of all servers wants it.
+    """Return the local target conditions, with flap damping decided by quorum.
 
-    `votes` and `damped` are by server. One with a bad link to a node cannot hold it out alone.
+    `votes` and `damped` are keyed by server. The quorum prevents one server with a bad link to a
+    node from keeping that node out of DNS.
     """
     conditions = dict(own)
     for key in {key for name in votes for key in damped.get(name, ())}:

@@ -1,4 +1,4 @@
-"""The overrides that a cluster shares, so that one set while etcd was away survives a restart."""
+"""Saves shared overrides, so that one set during an etcd outage survives a restart."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -10,7 +10,7 @@ from rrdns.store.json_files import restored, write_json
 
 
 class KeptOverrides(NamedTuple):
-    """The records that were known, those that etcd had, and under which revisions."""
+    """The saved state: local records, records last seen in etcd, and their revisions."""
 
     known: Records
     synced: Records
@@ -36,7 +36,7 @@ class SharedOverridesFile:
         write_json(self.path, document)
 
     def load(self) -> KeptOverrides:
-        """Return what was saved; nothing of a broken file."""
+        """Return the saved state, or an empty one if the file is missing or damaged."""
         return restored(self.path, _kept) or NOTHING
 
 
