@@ -66,7 +66,7 @@ $(STAMP): $(RUNS) requirements/everything.txt
 run: $(RUNS) ## start the demo: DNS on 127.0.0.1:5300, HTTP on 127.0.0.1:9353
 	@$(BIN)/rrdns demo
 
-test: setup ## run all tests, and ask the pure rooms for complete coverage by branches
+test: setup ## run all tests, and require complete branch coverage of the pure modules
 	@JOBS=$(JOBS) $(BIN)/python -m tools.run_tests $(ARGS)
 
 test-newest: setup ## run ARGS=tests/unit with the newest libraries that pyproject.toml allows
@@ -112,7 +112,7 @@ fmt: setup ## format the code and mend what the linter can
 	$(BIN)/ruff format .
 
 docs: setup ## write the man pages and the parts of docs/ that come from the code
-	$(BIN)/python -m tools.rooms
+	$(BIN)/python -m tools.packages
 	$(BIN)/python -m tools.transitions
 	$(BIN)/python -m tools.alerts
 	$(BIN)/python -m tools.manual

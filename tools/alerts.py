@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from rrdns.features.alerts.rules import RULES, Rule
-from tools.rooms import with_parts
+from tools.packages import with_parts
 
 ROOT = Path(__file__).parents[1]
 FILE = ROOT / "deploy" / "prometheus" / "rules.yml"

@@ -1,4 +1,4 @@
-"""`make test`: runs pytest, checks the coverage of the pure packages, and counts skipped tests.
+"""`make test`: runs pytest, checks the coverage of the pure modules, and counts skipped tests.
 
 Without arguments it runs all tests, JOBS at a time. Arguments are passed to one run of pytest.
 """
@@ -11,6 +11,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree
+
+from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
 # In this order, the longest files do not come last.
@@ -36,8 +38,8 @@ def run_pytest(*arguments: str) -> Result:
 
 
 def run_all(jobs: str) -> Result:
-    """Run all tests, and require complete branch coverage of the pure packages."""
-    pure_tests = _rooms("tests").split()
+    """Run all tests, and require complete branch coverage of the pure modules."""
+    pure_tests = packages.pure_tests()
     _run_module("coverage", "erase")
     # Only these tests measure coverage, which makes them three times as slow.
     coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=")
@@ -63,11 +65,7 @@ def _check_coverage(pure: Result) -> int:
     # Skipped tests leave lines uncovered, such as those that call the compiled extensions.
     is_required = not pure.skipped or os.environ.get("CI") == "true"
     options = ("--show-missing", "--skip-covered", f"--fail-under={100 if is_required else 0}")
-    return _run_module("coverage", "report", f"--include={_rooms('pure').strip()}", *options)
-
-
-def _rooms(question: str) -> str:
-    return subprocess.check_output([sys.executable, "-m", "tools.rooms", question], text=True)
+    return _run_module("coverage", "report", *options, *packages.pure_files())
 
 
 def _run_module(*words: str) -> int:

@@ -1,31 +1,29 @@
-"""The source tree keeps the rules of the house: floors, purity, owners of libraries."""
+"""The source tree follows its rules: layers, purity, and which module may import which library."""
 
 import ast
 import re
 from collections.abc import Iterator
+from fnmatch import fnmatch
 from pathlib import Path
-from typing import NamedTuple
 
-from tools import rooms
+from tools import packages
 
 ROOT = Path(__file__).parents[2]
 PACKAGE = ROOT / "rrdns"
 CYTHON = ("*.pyx", "*.pxd", "*.pxi")
-ROOMS = rooms.read_rooms()
+MODULES = packages.modules()
 
-# Modules that do I/O, read a clock or make random numbers: pure rooms get these as arguments.
+# Modules that do I/O, read a clock or make random numbers.
 IMPURE = frozenset({
     "asyncio", "concurrent", "fcntl", "glob", "http", "io", "logging",
     "multiprocessing", "os", "random", "secrets", "select", "selectors", "shutil", "signal",
     "socket", "socketserver", "ssl", "subprocess", "sys", "tempfile", "threading", "time", "urllib",
 })  # fmt: skip
 IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
-# It compiles what the standard library's module of this name compiles.
-COMPILES = "model.dataclasses"
-# `datetime` may convert times, and not ask the clock.
+# `datetime` may convert times, but must not read the clock.
 CLOCKS = frozenset({"now", "utcnow", "today"})
 
-# library -> the places that may import it
+# For each library, the modules and packages that may import it.
 OWNERS = {
     "aetcd": ("features.cluster.etcd",),
     "aiohttp": (
@@ -34,20 +32,26 @@ OWNERS = {
         "features.domain_sources.http_response",
         "features.audit.mta_sts_lookup",
     ),
-    "cryptography": ("smtp.certificates", "features.dane.matching", "dnssec"),
-    "click": ("cli", "demo"),
-    "dns": ("zonefile.any_rdata", "survey"),
+    "cryptography": ("smtp.certificates", "features.dane.matching", "features.dnssec"),
+    "click": ("cli", "demo", "features.*.cli*"),
+    "dns": (
+        "zonefile.any_rdata",
+        "dns.client",
+        "features.audit",
+        "features.peers",
+        "features.dnssec",
+    ),
     "dnslib": ("dns.message",),
     "grpc": ("features.cluster.etcd",),
     "h11": ("web.connections",),
     "idna": ("config",),
-    "prometheus_client": ("web",),
+    "prometheus_client": ("web", "features.*.web"),
     "psycopg": (
         "features.domain_sources.sql",
         "features.domain_sources.sql_connection",
         "features.domain_sources.sql_notifications",
     ),
-    "rich": ("cli",),
+    "rich": ("cli", "features.*.cli*"),
     "sqlalchemy": (
         "features.domain_sources.sql",
         "features.domain_sources.sql_connection",
@@ -58,94 +62,98 @@ OWNERS = {
 }
 
 
-class Module(NamedTuple):
-    """One source file: its dotted name below rrdns, and its room."""
-
-    name: str
-    path: Path
-    room: rooms.Room
-
-    @property
-    def shown(self) -> str:
-        """The path below the project's directory."""
-        return str(self.path.relative_to(ROOT))
+def _internal_imports() -> Iterator[tuple[str, str]]:
+    """Yield each module and each name that it imports from rrdns at run time."""
+    for module, path in MODULES.items():
+        for imported in packages.imports(path):
+            if imported.name.startswith("rrdns.") and not imported.is_type_only:
+                yield module, imported.name.removeprefix("rrdns.")
 
 
-def _modules() -> Iterator[Module]:
-    for path in sorted(PACKAGE.glob("*/**/*.py")):
-        parts = path.relative_to(PACKAGE).with_suffix("").parts
-        name = ".".join(part for part in parts if part != "__init__")
-        yield Module(name, path, ROOMS[parts[0]])
+def _extension_imports() -> Iterator[tuple[str, str]]:
+    """Yield each Cython file, as a dotted name, and each module that it imports from rrdns."""
+    for pattern in CYTHON:
+        for path in sorted(PACKAGE.rglob(pattern)):
+            module = ".".join(path.relative_to(PACKAGE).with_suffix("").parts)
+            for name in re.findall(r"(?m)^(?:from|c?import) rrdns\.([\w.]+)", path.read_text()):
+                yield module, name
 
 
-MODULES = tuple(_modules())
+IMPORTS = (*_internal_imports(), *_extension_imports())
 
 
-def test_the_package_holds_rooms_only() -> None:
-    found = {path.name for path in PACKAGE.iterdir() if path.name != "__pycache__"}
-    assert found == {*ROOMS, "__init__.py", "__main__.py", "py.typed"}
+def _entries(directory: Path) -> set[str]:
+    return {path.name for path in directory.iterdir()} - {"__pycache__", "__init__.py"}
 
 
-def _is_above(room: rooms.Room, imported: str) -> bool:
-    """Return whether a room may not import a module of rrdns; the package itself is allowed."""
-    other = ROOMS.get(imported.split(".")[0])
-    return other is not None and other != room and other.floor >= room.floor
+def test_every_package_is_listed() -> None:
+    top_level = {name for name in packages.CORE if "." not in name}
+    assert _entries(PACKAGE) == {*top_level, "features", "__main__.py", "py.typed"}
+    assert _entries(PACKAGE / "features") == set(packages.FEATURES)
 
 
-def test_a_module_imports_only_its_own_room_and_lower_floors() -> None:
+def test_every_listed_pure_module_exists() -> None:
+    listed = {
+        f"features.{feature.name}.{role}"
+        for feature in packages.FEATURES.values()
+        for role in feature.pure
+    }
+    assert listed - MODULES.keys() == set()
+
+
+def test_a_core_package_imports_only_itself_and_lower_layers() -> None:
     assert [
-        f"{module.shown}:{line}: {imported}"
-        for module in MODULES
-        for line, imported in rooms.imported_modules(module.path)
-        if imported.startswith("rrdns.") and _is_above(module.room, imported.removeprefix("rrdns."))
+        (module, imported)
+        for module, imported in IMPORTS
+        if (own := packages.core_package(module))
+        and (other := packages.core_package(imported))
+        and other != own
+        and other.layer >= own.layer
+    ] == []
+    assert ("server._loop", "executor._native") in IMPORTS
+
+
+def test_a_pure_module_imports_only_pure_modules() -> None:
+    assert [
+        (module, imported)
+        for module, imported in IMPORTS
+        if packages.is_pure(module) and not packages.is_pure(imported)
     ] == []
 
 
-def _extensions() -> Iterator[tuple[str, str]]:
-    """Yield the paths of Cython files and what they import of rrdns."""
-    for kind in CYTHON:
-        for path in sorted(PACKAGE.rglob(kind)):
-            for line in path.read_text().splitlines():
-                found = re.match(r"(?:from|c?import) rrdns\.([\w.]+)", line)
-                if found is not None:
-                    yield str(path.relative_to(PACKAGE)), found[1]
+def _is_command(module: str) -> bool:
+    place = packages.feature_role(module)
+    return place[1].split("_")[0] == "cli" if place else module.split(".")[0] in ("cli", "demo")
 
 
-def test_an_extension_imports_only_its_own_room_and_lower_floors() -> None:
-    found = list(_extensions())
+def test_only_commands_import_commands() -> None:
     assert [
-        (path, imported)
-        for path, imported in found
-        if _is_above(ROOMS[path.split("/")[0]], imported)
+        (module, imported)
+        for module, imported in IMPORTS
+        if _is_command(imported) and not _is_command(module)
     ] == []
-    assert ("server/_loop.pyx", "executor._native") in found
 
 
 def test_each_library_is_imported_only_by_its_owner() -> None:
-    wrong = []
-    for module in MODULES:
-        for line, imported in rooms.imported_modules(module.path):
-            owners = OWNERS.get(imported.split(".")[0])
-            if owners is not None and not any(
-                f"{module.name}.".startswith(f"{owner}.") for owner in owners
-            ):
-                wrong.append(f"{module.shown}:{line}: {imported} is for {owners}")
-    assert wrong == []
+    assert [
+        f"{module}:{imported.line}: {imported.name} is for {owners}"
+        for module, path in MODULES.items()
+        for imported in packages.imports(path)
+        if (owners := OWNERS.get(imported.name.split(".")[0]))
+        and not any(fnmatch(f"{module}.", f"{owner}.*") for owner in owners)
+    ] == []
 
 
-def _impurities(module: Module) -> Iterator[tuple[int, str]]:
-    """Yield the line and the text of whatever does I/O or asks a clock."""
-    for line, imported in rooms.imported_modules(module.path):
-        if imported.split(".")[0] in IMPURE or (
-            imported.startswith("pathlib") and not imported.startswith("pathlib.Pure")
+def _impurities(path: Path) -> Iterator[tuple[int, str]]:
+    """Yield the line and text of each import or call that does I/O or reads a clock."""
+    for line, name, _ in packages.imports(path):
+        if name.split(".")[0] in IMPURE or (
+            name.startswith("pathlib") and not name.startswith("pathlib.Pure")
         ):
-            yield line, imported
-    for node in ast.walk(ast.parse(module.path.read_text())):
+            yield line, name
+    for node in ast.walk(ast.parse(path.read_text())):
         match node:
-            case ast.Call(func=ast.Name(id=name)) if name in IMPURE_CALLS and (
-                module.name,
-                name,
-            ) != (COMPILES, "exec"):
+            case ast.Call(func=ast.Name(id=name)) if name in IMPURE_CALLS:
                 yield node.lineno, f"{name}()"
             case ast.Attribute(attr=name, value=value) if name in CLOCKS and ast.unparse(
                 value
@@ -153,17 +161,17 @@ def _impurities(module: Module) -> Iterator[tuple[int, str]]:
                 yield node.lineno, ast.unparse(node)
 
 
-def test_pure_rooms_do_no_io_and_read_no_clock() -> None:
+def test_pure_modules_do_no_io_and_read_no_clock() -> None:
     assert [
-        f"{module.shown}:{line}: {text}"
-        for module in MODULES
-        if module.room.is_pure
-        for line, text in _impurities(module)
+        f"{module}:{line}: {text}"
+        for module, path in MODULES.items()
+        if packages.is_pure(module)
+        for line, text in _impurities(path)
     ] == []
 
 
-def test_the_documentation_shows_the_rooms_as_they_are() -> None:
-    assert rooms.page() == rooms.PAGE.read_text(), "run make docs"
+def test_the_documentation_lists_the_current_packages() -> None:
+    assert packages.page() == packages.PAGE.read_text(), "run make docs"
 
 
 def test_unit_tests_mirror_the_packages() -> None:
@@ -173,7 +181,7 @@ def test_unit_tests_mirror_the_packages() -> None:
 
 
 def test_unit_tests_start_no_program() -> None:
-    """Another interpreter is none; and only a real etcd tells what one does."""
+    """A Python subprocess does not count. The cluster tests are exempt: they need a real etcd."""
     unit = ROOT / "tests" / "unit"
     found = {
         path.parent.name
