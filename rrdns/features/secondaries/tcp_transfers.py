@@ -117,7 +117,7 @@ class Transfers:
 
     def _send(self, outgoing: _Outgoing) -> None:
         transport = outgoing.transport
-        # With more than this unread the event loop calls `go_on` when there is room again.
+        # Pause while the write buffer is over the limit; `go_on` is called when it has drained.
         has_space = transport.get_write_buffer_size() <= _WAITING_OCTETS
         if not outgoing.streams or transport.is_closing() or not has_space:
             return
@@ -139,7 +139,7 @@ class Transfers:
         self._stand_in_line(outgoing)
 
     def _let_go(self, outgoing: _Outgoing) -> None:
-        # A stream that is let go of before its end takes note of that.
+        # Dropping the generator closes it, which is how an unfinished transfer gets recorded.
         outgoing.streams.popleft()
         self._clients[outgoing.client] -= 1
         if not self._clients[outgoing.client]:

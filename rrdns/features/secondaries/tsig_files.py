@@ -1,7 +1,7 @@
-"""The secret of TSIG in files as other name servers write them.
+"""Reads TSIG secrets from key files in the formats of other name servers.
 
-That is Base64 alone, or with the name and the algorithm: tsig-keygen (BIND), keymgr (Knot),
-pdnsutil (PowerDNS), the configuration of NSD, and what `dig -y` takes.
+Supported are plain Base64, the output of tsig-keygen (BIND), keymgr (Knot) and pdnsutil (PowerDNS),
+NSD's configuration, and the argument of `dig -y`.
 """
 
 import base64
@@ -15,7 +15,7 @@ _FEWEST_OCTETS = 16
 _COMMENT = re.compile(rb"/\*.*?\*/|^\s*(?:#|//|;).*?$", re.DOTALL | re.MULTILINE)
 _WORD = re.compile(rb"[^\s\"';:{},()]+")
 _HASH = re.compile(r"hmac[-_](md5|sha\d+)\b.*")
-# Words of these files that name no key.
+# Keywords of these file formats, which must not be mistaken for key names.
 _SYNTAX = frozenset(
     [
         *("key", "id", "name", "algorithm", "secret", "-", "create", "new", "tsig"),
@@ -25,7 +25,7 @@ _SYNTAX = frozenset(
 
 
 class Secret(NamedTuple):
-    """A secret, with what else its file tells: the names near it, and the algorithm."""
+    """A secret from a key file, with the candidate key names and the algorithm preceding it."""
 
     octets: bytes
     names: frozenset[str] = frozenset()
@@ -33,7 +33,10 @@ class Secret(NamedTuple):
 
 
 def read_secrets(data: bytes, name: str) -> list[Secret]:
-    """Return the secrets of a file; `name` is that of the wanted key, which may look like one."""
+    """Return all secrets in a key file.
+
+    `name` is the wanted key's name. It is never read as a secret, even if it is valid Base64.
+    """
     data = in_utf_8(data)
     alone = _octets(b"".join(data.split()))
     if alone is not None:

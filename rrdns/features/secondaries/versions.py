@@ -1,7 +1,7 @@
-"""Whether secondaries have our versions of zones, or those of another server.
+"""Detects secondaries that hold another server's version of a zone under our serial.
 
-Two servers that change a zone within the same second give both versions the same serial. Then a
-secondary keeps the one that it heard of first, until one server gives its own a newer serial.
+Two servers that change a zone in the same second give their versions the same serial. A secondary
+then keeps whichever it transferred first, until one of the servers raises its serial.
 """
 
 import asyncio
@@ -11,45 +11,51 @@ from collections.abc import Callable
 
 from rrdns.model.names import Name
 
-# Both servers notice it at the same moment, and must not choose the same serial again.
+# Raise the serial after a random delay: both servers notice the conflict at the same time, and must
+# not pick the same serial again.
 _SHORTEST_SECONDS, _LONGEST_SECONDS = 0.1, 1.5
 _MOST_TRIES = 5
 _FORGET_SECONDS = 60.0
-# Some fetch from another address than they listen on. So often, one that was never seen to fetch is
-# taken for one that fetches elsewhere.
+# Some secondaries transfer from another address than they listen on. Assume so after this many
+# apparent conflicts with one whose address never appeared in a transfer.
 _MOST_DOUBTS = 3
 
 
 class SecondaryVersions:
-    """Knows who took what from here; `renew` gives a zone with this serial a newer one."""
+    """Tracks which serials secondaries transferred from here, to detect serial conflicts.
+
+    On a conflict it calls `renew(zone, serial)`, which must raise the zone's serial above that one.
+    """
 
     def __init__(self, renew: Callable[[Name, int], object]) -> None:
         self._renew = renew
         self._taken: dict[tuple[str, Name], int] = {}
-        # What anybody took last, and who.
+        # The serial last transferred by any client, and the addresses of all clients seen.
         self._last: dict[Name, int] = {}
         self._known: set[str] = set()
         self._doubts: Counter[str] = Counter()
         self._tries: Counter[Name] = Counter()
-        # By zone, until it is renewed: our last serial, and who has another server's version of it.
+        # Pending conflicts: zone -> (our serial, secondaries that may hold another version).
         self._suspects: dict[Name, tuple[int, set[str]]] = {}
 
     def note_transfer(self, address: str, zone: Name, serial: int) -> None:
-        """Take note that a machine took a version from here."""
+        """Record that the client at `address` transferred this serial of a zone from here."""
         self._taken[address, zone] = self._last[zone] = serial
         self._known.add(address)
 
     def note_held(self, address: str, zone: Name, serial: int) -> None:
-        """Renew a zone soon if a secondary has our serial, but not from here."""
+        """Schedule a serial increase if a secondary reports a serial that it got elsewhere."""
         if self._is_from_here(address, zone, serial):
             return
         if zone in self._suspects:
             last, suspects = self._suspects[zone]
-            # The zone may have changed since.
+            # If the serial has changed since the conflict was noted, the earlier suspects are
+            # obsolete.
             self._suspects[zone] = serial, {address} | (suspects if last == serial else set())
             return
         if self._tries[zone] >= _MOST_TRIES:
-            # Somebody else changes the zone all the time.
+            # Give up for now: another server keeps changing the zone, and the two would race
+            # forever.
             return
         self._tries[zone] += 1
         if address not in self._known:
@@ -70,6 +76,6 @@ class SecondaryVersions:
 
     def _go_on(self, zone: Name) -> None:
         serial, suspects = self._suspects.pop(zone)
-        # They may have been about to fetch.
+        # Check again: the suspects may have transferred the zone from here during the delay.
         if any(self._taken.get((each, zone)) != serial for each in suspects):
             self._renew(zone, serial)
