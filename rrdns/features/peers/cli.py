@@ -1,4 +1,4 @@
-"""The verb that compares what the name servers of our zones answer."""
+"""The `rrdns compare` command: compares this server's answers with those of its peers."""
 
 import json
 import re
@@ -15,7 +15,8 @@ from rrdns.model.settings import Endpoint
 
 EXIT_DIFFERENT = 1
 EXIT_SILENT = 2
-# A name has a letter, and an IPv6 address more than one colon.
+# Matches HOSTNAME[:PORT] but no IP address: a host name has a letter, and an IPv6 address has more
+# than one colon.
 _NAME = re.compile(r"(?=[^:]*[^\W\d_])([\w.-]+)(?::(\d+))?")
 
 
@@ -56,7 +57,7 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
 
 
 def _addresses(server: str) -> Iterator[str]:
-    """Yield the addresses of a name, and anything else as it is; raises RrdnsError."""
+    """Resolve HOSTNAME[:PORT] to endpoints; yield other text unchanged. Raises RrdnsError."""
     match = _NAME.fullmatch(server)
     if match is None:
         yield server

@@ -1,7 +1,7 @@
-"""What another name server answers, beside what this one does.
+"""Queries a peer name server and compares its answers with this server's.
 
-The order of records and rotation make no difference: answers are compared as sets of texts, which
-also tell an operator what was answered.
+Answers are compared as sets of strings, so record order and rotation do not matter. The same
+strings are shown to the operator.
 """
 
 import asyncio
@@ -40,26 +40,26 @@ from rrdns.model.zone_map import own_zones, packed_zones
 from rrdns.model.zones import Contents
 from rrdns.zonefile.rdata import rdata_text
 
-# What was answered, in words.
+# One server's answer to a query, as a set of readable strings.
 Said = frozenset[str]
 
 NO_ANSWER: Final = Said({"no answer"})
 _AT_ONCE: Final = 8
 _LAST_SECONDS: Final = 0.5
-# A host may answer with a part of its addresses, which rotates. Of ten times the parts that all of
-# them need hardly one is missed.
+# A host may return only a rotating subset of its addresses. Sending ten times the minimum number of
+# queries makes it unlikely that an address is missed.
 _TURNS: Final = 10
 _MOST_PARTS: Final = 64
-# Zones with more other records are asked for some of them.
+# If a zone has more RRsets than this, only a random sample is compared.
 _MOST_RECORDS: Final = 50
-# They are there for minutes, and at each server for other ones.
+# ACME challenge records are not compared: they last minutes and differ between servers.
 _PASSING: Final = b"\x0f_acme-challenge"
-# What an operator is told of only if nothing else differs.
+# Prefixes of differences that are shown only if nothing else differs.
 _DETAILS: Final = ("TTL ", "SOA ")
 
 
 class Question(NamedTuple):
-    """What is asked of both servers."""
+    """A name and type on which the two servers are compared."""
 
     kind: Kind
     name: Name
@@ -70,9 +70,9 @@ _ANYTHING: Final = Question(Kind.ZONE, ROOT, SOA)
 
 
 def questions(snapshot: Snapshot, random_samples: Sequence[float]) -> Iterator[Question]:
-    """Yield what to ask: zones, hosts, and some domains for each toss (0 to 1, at random).
+    """Yield the queries to compare: all own zones and hosts, and a sample of the domains.
 
-    Domains that were removed lately are among them.
+    Each of `random_samples` (0 to 1) picks a few domains, which may include recently removed ones.
     """
     for apex, zone in own_zones(snapshot.zones).items():
         if zone.whole is None:
@@ -85,7 +85,7 @@ def questions(snapshot: Snapshot, random_samples: Sequence[float]) -> Iterator[Q
     whole = some_names(packed_zones(snapshot.zones), random_samples)
     for name in dict.fromkeys(chain(domains, whole)):
         yield Question(Kind.DOMAIN, name, MX)
-    # One domain shows the other records of all that have its profile.
+    # Domains of a profile share their other records, so compare those for one domain each.
     there = (name for name in domains if name in snapshot.domains)
     for name in {snapshot.domains[name].name: name for name in there}.values():
         yield from _records(Kind.DOMAIN, name, snapshot.domains[name].contents, random_samples)
@@ -94,7 +94,7 @@ def questions(snapshot: Snapshot, random_samples: Sequence[float]) -> Iterator[Q
 def _records(
     kind: Kind, apex: Name, contents: Contents, random_samples: Sequence[float]
 ) -> Iterator[Question]:
-    """Yield questions for the records that nothing else asks for; for some of very many."""
+    """Yield queries for a zone's static RRsets, or for a sample if there are very many."""
     found = [
         Question(kind, owner + apex, rrtype)
         for owner, types in contents.rrsets.items()
@@ -109,9 +109,9 @@ def _records(
 
 
 def said_here(snapshot: Snapshot, question: Question) -> Said:
-    """Return what this server answers; of a host all addresses, whatever its `max_answers`."""
+    """Return this server's answer; for a host, all addresses regardless of `max_answers`."""
     answer = snapshot.answers.get((question.name, question.rrtype))
-    # A host that is gone here may be asked for once more.
+    # `answer` is None for a host that was just removed but is still compared once more.
     if question.kind is Kind.HOST and answer is not None:
         if not answer.selection.selected:
             return Said()
@@ -124,7 +124,7 @@ def said_here(snapshot: Snapshot, question: Question) -> Said:
 
 
 def said(reply: Reply, question: Question) -> Said:
-    """Return what a reply says, in words."""
+    """Convert a reply into a set of readable strings for comparison."""
     if reply.rcode != NOERROR:
         return frozenset({RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")})
     found = records(reply, question.rrtype, question.name)
@@ -136,8 +136,8 @@ def said(reply: Reply, question: Question) -> Said:
 
 
 def _settings(soa: tuple[bytes, int]) -> str:
-    # Serials are times at which each server saw a change. EXPIRE matters to secondaries alone, and
-    # older releases have another default: an upgrade is no difference to be told of.
+    # Leave out the serial, which is the time when each server saw a change. Leave out EXPIRE too:
+    # it matters only to secondaries, and its default differs between releases.
     mname, rname, _serial, refresh, retry, _expire, minimum = (
         rdata_text(SOA, soa[0]).lower().split()
     )
@@ -145,7 +145,7 @@ def _settings(soa: tuple[bytes, int]) -> str:
 
 
 def _bogus(signature: bytes) -> str | None:
-    """Return when a signature holds if that is not now: a clock is wrong, or the zone is old."""
+    """Describe an RRSIG's validity period if it is not valid now; otherwise return None."""
     until, since = struct.unpack_from("!2I", signature, 8)
     if since <= time.time() <= until:
         return None
@@ -166,12 +166,12 @@ def _text(question: Question, rdata: bytes) -> str:
 
 
 def is_refusal(said: Said) -> bool:
-    """Return whether a server answered with an RCODE alone."""
+    """Return whether an answer is a single string, which is how an error RCODE appears."""
     return len(said) == 1 and said != NO_ANSWER
 
 
 def in_words(here: Said, there: Said) -> tuple[str, str]:
-    """Return what an operator is told of two answers that differ."""
+    """Return the texts that show the operator the local and the peer's differing answer."""
     first = [{text for text in said if not text.startswith(_DETAILS)} for said in (here, there)]
     if first[0] == first[1]:
         first = [set(here - there), set(there - here)]
@@ -180,20 +180,21 @@ def in_words(here: Said, there: Said) -> tuple[str, str]:
 
 
 def parts_of(snapshot: Snapshot, question: Question) -> int:
-    """Return how many answers it takes to see all addresses of a host; 1 for anything else."""
+    """Return how many queries are needed to see all addresses of a host; 1 for other names."""
     answer = snapshot.answers.get((question.name, question.rrtype))
     if question.kind is not Kind.HOST or answer is None:
         return 1
     selection = answer.selection
     count, most = len(selection.selected), selection.max_answers
     if selection.one_at_a_time or selection.host.policy == Policy.PROPORTIONAL:
-        # Some addresses are rare in these answers, and a secondary has only one that fails open.
+        # Use the maximum: some addresses appear rarely in such answers, and a secondary holds only
+        # one address of a host that is failing open.
         return _MOST_PARTS
     return 1 if count < most else min(_MOST_PARTS, -(-_TURNS * count // most))
 
 
 async def silence(where: Endpoint, asked: Mapping[Question, int], *, over_tcp: bool) -> str | None:
-    """Return None if a server answers the first of some questions at all, else what is wrong."""
+    """Send the first query of `asked` to a peer; return None if it replies, else the error."""
     first = next(iter(asked), _ANYTHING)
     if await ask_server(where, first.name, first.rrtype, over_tcp=over_tcp) is not None:
         return None
@@ -204,9 +205,9 @@ async def silence(where: Endpoint, asked: Mapping[Question, int], *, over_tcp: b
 
 
 async def said_there(where: Endpoint, asked: Mapping[Question, int]) -> dict[Question, Said]:
-    """Return what another server answers to each question.
+    """Send each query to a peer and return its answers.
 
-    `asked` has the number of answers to fetch for each.
+    `asked` says how often to repeat each query; the replies to one query are merged.
     """
     at_once = asyncio.Semaphore(_AT_ONCE)
 
@@ -226,5 +227,9 @@ async def said_there(where: Endpoint, asked: Mapping[Question, int]) -> dict[Que
 
 
 def is_same(here: Said, there: Said, parts: int) -> bool:
-    """Return whether two answers say the same, as far as so many parts can show it."""
+    """Return whether the local and the peer's answer match after `parts` queries.
+
+    At the maximum number of queries a non-empty subset matches too, since rare addresses can be
+    missed.
+    """
     return here == there or (parts == _MOST_PARTS and there < here and bool(there))

@@ -1,4 +1,4 @@
-"""Some of very many names, at random: whoever calls says how the dice fell."""
+"""Samples names from very large collections; the caller supplies the random numbers."""
 
 from collections.abc import Iterable, Iterator
 from typing import TypeVar
@@ -12,9 +12,9 @@ Value = TypeVar("Value")
 
 
 def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterator[Name]:
-    """Yield up to two domains for each toss (0 to 1, at random), a newer one first.
+    """Yield up to two domains per random number (0 to 1): a recently changed one, then any.
 
-    What was added, changed or removed last is the likeliest to differ elsewhere.
+    Recently added, changed or removed domains are the most likely to differ on a peer.
     """
     blob, slots, mask = domains.blob, domains.slots, len(domains.slots) - 1
     newer = newer_domains(domains)
@@ -31,7 +31,7 @@ def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterato
 
 
 def some_names(names: Shards[Value], random_samples: Iterable[float]) -> Iterator[Name]:
-    """Yield up to one name for each toss (0 to 1, at random)."""
+    """Yield up to one name per random number (0 to 1)."""
     for random_sample in random_samples:
         part = names.parts[int(random_sample * names.mask)]
         yield from list(part)[int(random_sample * 997) % len(part) :][:1] if part else ()

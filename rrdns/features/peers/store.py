@@ -1,4 +1,4 @@
-"""Since when other name servers answer otherwise, so that a restart does not count anew."""
+"""Saves the differences from peers with their start times, so that a restart keeps their age."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -10,7 +10,7 @@ from rrdns.features.peers.watch import Open
 from rrdns.model.names import from_text, to_text
 from rrdns.store.json_files import restored, write_json
 
-# By server, as text.
+# The current differences, keyed by the peer's address as text.
 Opened = Mapping[str, Sequence[Open]]
 
 
@@ -31,7 +31,7 @@ class OthersFile:
         write_json(self.path, {"differ": differ})
 
     def load(self) -> Opened:
-        """Return what was saved; nothing of a broken file."""
+        """Return the saved differences; empty if the file is missing or damaged."""
         return restored(self.path, _opened) or {}
 
 

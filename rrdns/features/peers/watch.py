@@ -1,7 +1,7 @@
-"""One other name server under watch: what it answers otherwise, and since when.
+"""Monitors one peer name server: which of its answers differ from ours, and since when.
 
-Two servers need not agree at once: one sees a node's death some seconds before the other, and a
-changed list or zone travels. What differs for longer than that is a difference.
+Brief differences are normal: one server detects a node failure a few seconds before the other, and
+list or zone changes take time to propagate. Only lasting differences are reported.
 """
 
 import time
@@ -25,14 +25,15 @@ from rrdns.model.names import Name, suffix_offsets, to_text
 from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
 
-# A restart is no silence.
+# A peer counts as not responding after this many failed rounds, so that a restart is tolerated.
 _SILENT_LOOKS: Final = 2
 
 
 class Open(NamedTuple):
-    """What only one of two answers to a question says, since one look on the monotonic clock.
+    """A difference in the answers to one query, first seen at `since` (monotonic time).
 
-    What came later is another one: it may have another reason.
+    `here` and `there` hold the strings that only this server or only the peer returned. Strings
+    that start to differ later get their own entry, because they may have another cause.
     """
 
     question: Question
@@ -42,7 +43,7 @@ class Open(NamedTuple):
 
     @property
     def about(self) -> Iterable[str]:
-        """What it is about, in words: the addresses of a host, or else the kind of thing."""
+        """The subject of the difference: a host's addresses, or else the kind of record."""
         kind, name, _ = self.question
         if kind is Kind.KEY:
             return (f"key of {_shown(name)}",)
@@ -52,10 +53,11 @@ class Open(NamedTuple):
 
 
 class OtherWatch:
-    """Asks one other server; `state` is None until something is sure.
+    """Compares one peer with this server; `state` is None until there is a first result.
 
-    `snapshot` returns what is answered here now, `patience` for how many seconds two answers may
-    differ. `opened` has what differed before a restart; afterwards it has what differs.
+    `snapshot` returns the data currently served here. `patience` returns the seconds for which a
+    difference is tolerated. `opened` holds the current differences, initially those saved before a
+    restart.
     """
 
     def __init__(
@@ -74,29 +76,29 @@ class OtherWatch:
 
     @property
     def is_well(self) -> bool:
-        """Whether it answered at the last look, and nothing differed."""
+        """Whether the peer responded in the last round, with no differences."""
         return not self.opened and not self._failures
 
     @property
     def is_sure(self) -> bool:
-        """Whether nothing of the last look waits to be seen again."""
+        """Whether the last round is conclusive: no failure or difference awaits confirmation."""
         if self._failures:
             return self._failures >= _SILENT_LOOKS
         return len(self._settled()) == len(self.opened)
 
     async def look(self, random_samples: Sequence[float], gone: Iterable[Question] = ()) -> None:
-        """Ask for everything, and for some domains for each toss (0 to 1, at random).
+        """Compare all zones and hosts, and the domains picked by `random_samples` (0 to 1).
 
-        `gone` are questions for what is no longer here.
+        `gone` has extra queries for names that were removed from this server.
         """
         await self._ask((*questions(self._snapshot(), random_samples), *gone))
 
     async def look_for_life(self) -> None:
-        """Ask only whether it answers at all."""
+        """Check that the peer responds, and recheck only the known differences."""
         await self._ask(())
 
     async def look_again(self) -> None:
-        """Ask only for what differed at the last look."""
+        """Recheck the known differences; if there are none, compare zones and hosts."""
         await self._ask(() if self.opened else questions(self._snapshot(), ()))
 
     async def _ask(self, asked: Iterable[Question]) -> None:
@@ -112,7 +114,7 @@ class OtherWatch:
                 return
         found = await said_there(self._endpoint, parts)
         self._failures = 0
-        # What is answered here may have changed while the other one was asked.
+        # Take a new snapshot: the local answers may have changed while the peer was queried.
         snapshot, now = self._snapshot(), time.monotonic()
         opened: list[Open] = []
         unlike: list[Open] = []
@@ -154,13 +156,13 @@ def _shown(name: Name) -> str:
 
 
 def _difference(whole: Open) -> Difference:
-    """Return what an operator is told of two answers."""
+    """Convert two differing answers into the form shown to the operator."""
     kind, name, _ = whole.question
     return Difference(kind, _shown(name), *in_words(whole.here, whole.there))
 
 
 def _followed(before: Iterable[Open], whole: Open) -> Iterator[Open]:
-    """Yield what of two answers has differed since earlier looks, and then what is new."""
+    """Yield the differences in `before` that persist, then any new part of `whole`."""
     here, there = whole.here - whole.there, whole.there - whole.here
     for each in before:
         still = each._replace(here=each.here & here, there=each.there & there)
@@ -172,7 +174,7 @@ def _followed(before: Iterable[Open], whole: Open) -> Iterator[Open]:
 
 
 def _telling(found: Iterable[Open]) -> Iterator[Open]:
-    """Leave out what follows: a server without a zone or domain refuses each name in it."""
+    """Drop redundant differences: if a server refuses a zone, skip the names below it."""
     refused: set[tuple[Name, Said]] = set()
     for each in found:
         name, answers = each.question.name, (each.here, each.there)
