@@ -1,4 +1,4 @@
-"""The verb that answers an ACME challenge for an MX host."""
+"""The `rrdns acme` command: publishes an ACME challenge record for an MX host."""
 
 import re
 
@@ -8,13 +8,14 @@ from rrdns.cli import client
 from rrdns.cli.options import CustomerName, config_option
 from rrdns.model.names import Name, to_text
 
-# A digest in base64url (RFC 8555, section 8.4); one of 64 begins like an option.
+# Matches a base64url digest (RFC 8555, section 8.4) that starts with a dash. One in 64 does, and
+# would be parsed as an option.
 _DASHED = re.compile("-[A-Za-z0-9_-]{42}")
 
 
 class _WithDigests(click.Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Take digests for values, whatever they begin with."""
+        """Treat digests that start with a dash as arguments, not as options."""
         dashed = [] if "--" in args else list(filter(_DASHED.fullmatch, args))
         others = [each for each in args if each not in dashed]
         return super().parse_args(ctx, [*others, "--", *dashed] if dashed else args)

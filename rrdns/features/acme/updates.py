@@ -1,7 +1,7 @@
-"""What a dynamic update asks for (RFC 2136), as far as it is about certificates.
+"""Parses, builds and applies dynamic updates (RFC 2136) for ACME challenges.
 
-ACME's DNS-01 challenge (RFC 8555, section 8.4) wants TXT records at `_acme-challenge.HOST`. An
-update can change nothing else.
+The DNS-01 challenge (RFC 8555, section 8.4) needs TXT records at `_acme-challenge.HOST`. Updates to
+any other record are refused.
 """
 
 import struct
@@ -21,17 +21,19 @@ ADD: Final = CLASS_IN
 _REMOVE = 254
 _REMOVE_ALL = 255
 _TTL_SECONDS = 60
-# An authority issues a certificate within minutes; what nobody removes ends by itself.
+# A CA issues a certificate within minutes, so challenge records that the client does not remove
+# expire after this time.
 LONGEST_SECONDS: Final = 3600.0
 _UDP_OCTETS = 1232
-# For local use (RFC 6891, section 9): another server passes this on, for so many seconds.
+# A private EDNS option (RFC 6891, section 9) that marks an update as forwarded by a peer. Its value
+# is the records' lifetime in seconds.
 _PASSED_ON = 65001
 # A host and the RDATA of a TXT record for it.
 Text = tuple[Name, bytes]
 
 
 class Change(NamedTuple):
-    """A TXT record that comes to a host or leaves it, as its class says (RFC 2136, section 2.5)."""
+    """A challenge record to add or delete, depending on `rrclass` (RFC 2136, section 2.5)."""
 
     host: Name
     rdata: bytes
@@ -39,10 +41,10 @@ class Change(NamedTuple):
 
 
 class Update(NamedTuple):
-    """The changes of an update in their order; with an `rcode` but NOERROR there are none.
+    """A parsed update; `changes` are in order, and empty unless `rcode` is NOERROR.
 
-    With `seconds`, another server passes it on: its texts end then, and nobody else is to be told.
-    `why` says what is wrong, for the log.
+    A nonzero `seconds` marks an update forwarded by a peer: its records expire after that time, and
+    it is not forwarded again. `why` is the reason for a rejection, for the log.
     """
 
     rcode: int
@@ -53,7 +55,7 @@ class Update(NamedTuple):
 
 
 def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
-    """Read an update that `scan` has found well-formed; `zone` is the one of ours that it names."""
+    """Parse an update that `scan` has validated; `zone` is the local zone that it names."""
     if (query.rrtype, query.rrclass) != (SOA, CLASS_IN):
         return Update(FORMERR, why="its zone section names no zone")
     if zone is None or not zone.contents.hosts:
@@ -63,7 +65,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
         return Update(REFUSED, why="it has prerequisites")
     changes, position = [], HEADER_OCTETS + len(query.question)
     for _ in range(updates):
-        # A name whose pointers lead nowhere is that of no host.
+        # An unreadable owner name becomes empty, and is refused below as not being a host.
         owner, at = read_name(packet, position) or (b"", position)
         host = owner.removeprefix(LABEL)
         if host == owner or not takes_texts(zone, host):
@@ -73,7 +75,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
         rdata = packet[at + 10 : position]
         if rrtype != TXT and (rrclass, rrtype) != (_REMOVE_ALL, _REMOVE_ALL):
             return Update(REFUSED, why="it is about other records than TXT")
-        # A text is a single string that is not empty.
+        # Valid TXT data is exactly one non-empty string.
         is_text = octets > 1 and rdata[0] == octets - 1
         if rrclass not in ((ADD, _REMOVE) if is_text else (_REMOVE_ALL,)):
             return Update(FORMERR, why="one of its records is malformed")
@@ -84,7 +86,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
 
 
 def takes_texts(zone: Zone, host: Name) -> bool:
-    """Return whether a zone has this host, and no CNAME that leads its challenges elsewhere."""
+    """Return whether the zone has this host, with no CNAME at its `_acme-challenge` name."""
     prefix = host.removesuffix(zone.apex)
     return prefix in zone.contents.hosts and CNAME not in zone.contents.rrsets.get(
         LABEL + prefix, {}
@@ -92,7 +94,7 @@ def takes_texts(zone: Zone, host: Name) -> bool:
 
 
 def write_update(update: Update, seconds: float, ident: int) -> bytes:
-    """Return the message that passes an update on to another server; its texts end in `seconds`."""
+    """Encode an update for forwarding to a peer; its records expire after `seconds`."""
     header = struct.pack("!6H", ident, OPCODE_UPDATE << 11, 1, 0, len(update.changes), 1)
     message = header + update.zone + struct.pack("!2H", SOA, CLASS_IN)
     for host, rdata, rrclass in update.changes:
@@ -104,9 +106,9 @@ def write_update(update: Update, seconds: float, ident: int) -> bytes:
 
 
 def with_texts(zone: Zone, texts: Collection[Text], gone: Iterable[Text]) -> Zone:
-    """Return a zone with the texts of its hosts, and without those that are gone.
+    """Return the zone with the challenge records in `texts` added and those in `gone` removed.
 
-    Where nothing changes, that is the same one. The operator's own records at these names stay.
+    Returns the same object if nothing changes. The operator's own records at these names are kept.
     """
     rrsets = dict(zone.contents.rrsets)
     for host, rdata in (*gone, *texts):
