@@ -1,4 +1,4 @@
-"""The verb that compares the TLSA records of hosts with the certificates that nodes show."""
+"""The `rrdns tlsa` command: compares hosts' TLSA records with their nodes' certificates."""
 
 import asyncio
 import sys
@@ -23,12 +23,12 @@ from rrdns.prober.probe import probe
 EXIT_MISMATCH = 1
 
 
-# For how many seconds each record is answered, by its host and text.
+# (host, record text) -> seconds since the TLSA record was first served.
 Ages = Mapping[tuple[str, str], float]
 
 
 class Shown(NamedTuple):
-    """What one address of a host showed: the records that it fits, and how the probe ended."""
+    """The result of probing one address of a host, with the TLSA records that it matches."""
 
     member: Member
     records: tuple[bytes, ...]
@@ -71,7 +71,7 @@ def tlsa(path: str, host: str | None) -> None:
 
 
 def _ages(path: str) -> Ages:
-    """Return for how long the running server has answered with each record; none if none runs."""
+    """Return how long the running server has served each record; empty if none is running."""
     try:
         found = client.fetch_status(client.find_server(path)).get("tlsa", [])
     except RrdnsError:

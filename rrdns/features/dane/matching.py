@@ -1,4 +1,4 @@
-"""Which TLSA records a server's certificates fit, as senders that use DANE see it (RFC 7672)."""
+"""Matches a server's certificates against TLSA records, as a DANE sender does (RFC 7672)."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -21,19 +21,19 @@ Extension = TypeVar("Extension", bound=x509.ExtensionType)
 _END_ENTITY = 3
 _WHOLE_CERTIFICATE, _WHOLE_KEY = b"\2\0\0", b"\2\1\0"
 _DIGESTS = {1: sha256, 2: sha512}
-# Each may have been issued by each other one, and a peer chooses how many it shows.
+# Limit the chain length: path building is quadratic, and the remote server chooses the length.
 _MOST_CERTIFICATES = 16
 
 
 def fitting(
     records: Sequence[bytes], chain: Sequence[bytes], host: str, now: float
 ) -> tuple[bytes, ...]:
-    """Return those of a host's TLSA records (RDATA) that a chain of certificates fits.
+    """Return the TLSA records (RDATA) that match a certificate chain.
 
-    `chain` has the certificates in DER, the server's own first; it may have any content. Only the
-    key or certificate itself counts for usage 3. With usage 2, the server's certificate must be for
-    `host` and issued, step by step, by the one that the record names; all of them must be valid at
-    `now`, in unix seconds, and made for that. OpenSSL judges the same.
+    `chain` holds untrusted DER certificates, the server's own first. Usage 3 compares only the
+    server's key or certificate. Usage 2 requires a certificate for `host` that chains up to the CA
+    in the record; every certificate on the path must be valid at `now` (Unix seconds) and permitted
+    for its purpose. These rules follow OpenSSL.
     """
     certificates: list[x509.Certificate] = []
     # The library does not document its exceptions, and the bytes come from the peer.
@@ -47,19 +47,20 @@ def _fits(
     record: bytes, certificates: Sequence[x509.Certificate], host: str, now: datetime
 ) -> bool:
     kind, selector, matching, data = record[:3], record[1], record[2], record[3:]
-    # A certificate can have a key of a kind that the library does not know.
+    # Treat any error as a mismatch, such as a key type that the library does not support.
     with suppress(Exception):
         if kind[0] == _END_ENTITY:
             return _data(certificates[0], selector, matching) == data
         if not _is_for(certificates[0], host):
             return False
-        # Senders take the authority from a record that has all of it: the server need not show it.
+        # If the record contains the full CA certificate, the server need not include it in its
+        # chain.
         more = [x509.load_der_x509_certificate(data)] if kind == _WHOLE_CERTIFICATE else []
         paths = _paths([*certificates, *more], now)
         named = [each for each in paths[1:] if _data(each[-1], selector, matching) == data]
         if not named and kind == _WHOLE_KEY:
             return any(_is_signed_by(data, each[-1]) and _is_sound(each, now) for each in paths)
-        # An authority that others have issued is trusted as it is, also after its end.
+        # An intermediate CA named by the record is a trust anchor even if it has expired.
         return any(
             _is_sound(each, now, is_trusted=each[-1].issuer != each[-1].subject) for each in named
         )
@@ -67,7 +68,7 @@ def _fits(
 
 
 def _data(certificate: x509.Certificate, selector: int, matching: int) -> bytes:
-    """Return what a record has for a certificate (RFC 6698, section 2.1)."""
+    """Return the TLSA association data of a certificate (RFC 6698, section 2.1)."""
     if selector == 0:
         octets = certificate.public_bytes(Encoding.DER)
     else:
@@ -77,8 +78,8 @@ def _data(certificate: x509.Certificate, selector: int, matching: int) -> bytes:
 
 
 def _paths(certificates: Sequence[x509.Certificate], now: datetime) -> list[list[x509.Certificate]]:
-    """Return the way from the first certificate to each one above it, whatever their order is."""
-    # An old one may lie beside that which replaced it.
+    """Return the issuer path from the first certificate to itself and each CA above it."""
+    # Prefer valid certificates: a chain may hold an expired CA next to its replacement.
     others = sorted(certificates[1:], key=lambda each: not _is_valid(each, now))
     found = [list(certificates[:1])]
     for path in found:
@@ -89,7 +90,7 @@ def _paths(certificates: Sequence[x509.Certificate], now: datetime) -> list[list
 
 
 def _is_sound(path: Sequence[x509.Certificate], now: datetime, *, is_trusted: bool = False) -> bool:
-    """Return whether all of a path may be used; the times of an `is_trusted` end do not count."""
+    """Return whether a certificate path is valid; `is_trusted` ignores the top CA's dates."""
     return (
         all(_is_valid(each, now) for each in path[: len(path) - is_trusted])
         and all(map(_is_for_servers, path))
@@ -113,7 +114,7 @@ def _is_for_servers(certificate: x509.Certificate) -> bool:
 
 
 def _may_issue(certificate: x509.Certificate, below: int) -> bool:
-    """Return whether this is an authority, also with so many others below it."""
+    """Return whether this is a CA whose path length allows `below` intermediates under it."""
     found = _extension(certificate, x509.BasicConstraints)
     return (
         found is not None and found.ca and (found.path_length is None or below <= found.path_length)
@@ -129,7 +130,7 @@ def _has_issued(issuer: x509.Certificate, certificate: x509.Certificate) -> bool
 
 
 def _is_signed_by(key: bytes, certificate: x509.Certificate) -> bool:
-    """Return whether a public key alone has signed a certificate."""
+    """Return whether a certificate's signature verifies with a bare DER public key."""
     public: Any = load_der_public_key(key)
     parameters = certificate.signature_algorithm_parameters
     how: list[Any] = [] if parameters is None else [parameters]
@@ -147,7 +148,8 @@ def _is_for(certificate: x509.Certificate, host: str) -> bool:
         found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
         names = found.value.get_values_for_type(x509.DNSName)
     if not names:
-        # RFC 7672, section 3.2.3: the subject's name counts for certificates without others.
+        # Fall back to the common name if there are no DNS alternative names (RFC 7672, section
+        # 3.2.3).
         with suppress(Exception):
             found_in = certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
             names = [str(attribute.value) for attribute in found_in]

@@ -1,4 +1,4 @@
-"""The file with the times at which TLSA records were published first."""
+"""Stores the time at which each TLSA record was first published."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -17,7 +17,7 @@ class TlsaFile:
         self.path = directory / "tlsa.json"
 
     def load(self) -> Times | None:
-        """Return the times; None if nothing is known."""
+        """Return the saved times, or None if the file is missing or damaged."""
         return restored(self.path, _times)
 
     def save(self, times: Times) -> None:
