@@ -1,7 +1,7 @@
-"""The survey as a process of its own, so that it never delays an answer of the server beside it.
+"""Runs the audit in a separate process, so that it never delays the server's DNS responses.
 
-The server writes pickles to the standard input: the terms, then pairs of what is expected and a
-list of domains with that. Each domain is a line of JSON on the standard output.
+The server writes pickles to stdin: first the `Terms`, then pairs of `Expected` and a list of
+domains. The result for each domain is one line of JSON on stdout.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from rrdns.features.audit.survey import Subject, survey
 from rrdns.model.names import Name
 
 _NICENESS = 10
-# Each write wakes the server, which then has less time for answers.
+# Output is batched, because each write wakes the server and takes time from its queries.
 _TOGETHER_SECONDS = 1.0
 
 
@@ -35,20 +35,20 @@ def _subjects() -> Iterator[Subject]:
 
 
 class _Lines:
-    """The lines for the server, which it gets together, once a second."""
+    """Buffers result lines and writes them to the server about once a second."""
 
     def __init__(self) -> None:
         self._waiting: list[str] = []
         self._told_at = time.monotonic()
 
     def add(self, domain: Name, findings: tuple[Finding, ...]) -> None:
-        """Add a domain's line; raises OSError where the server has ended."""
+        """Buffer one domain's result; raises OSError if the server has exited."""
         self._waiting.append(json.dumps(entry(domain, findings)) + "\n")
         if time.monotonic() - self._told_at > _TOGETHER_SECONDS:
             self.tell()
 
     def tell(self) -> None:
-        """Write all lines that wait."""
+        """Write the buffered lines to stdout."""
         sys.stdout.write("".join(self._waiting))
         sys.stdout.flush()
         self._waiting.clear()
@@ -56,7 +56,7 @@ class _Lines:
 
 
 def _give_way() -> None:
-    """Run only while nobody else wants the core: even a nice process delays answers beside it."""
+    """Use only idle CPU time: even a niced process delays the server's responses."""
     with suppress(OSError):
         os.nice(_NICENESS)
     with suppress(AttributeError, OSError):
@@ -64,7 +64,7 @@ def _give_way() -> None:
 
 
 def main() -> int:
-    """Survey what the standard input has; returns the exit status."""
+    """Audit the domains given on stdin, and return the exit status."""
     _give_way()
     terms = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the server itself
     lines = _Lines()

@@ -1,4 +1,4 @@
-"""The verb that asks the public DNS whether each customer's mail comes through the filter."""
+"""The `rrdns audit` command: checks in the public DNS that customers' mail passes the filter."""
 
 import asyncio
 import contextlib
@@ -151,7 +151,7 @@ def audit(
 
 @contextlib.contextmanager
 def _beginning() -> Iterator[None]:
-    """Exit where an audit cannot begin: the status for findings would be wrong."""
+    """Exit with status 2 on a setup error, because the usual status 1 means "findings"."""
     try:
         yield
     except RrdnsError as error:
@@ -159,7 +159,7 @@ def _beginning() -> Iterator[None]:
         sys.exit(EXIT_NOT_ASKED)
 
 
-# --- while it runs ------------------------------------------------------------------------------
+# --- progress and resuming ----------------------------------------------------------------------
 
 
 def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]:

@@ -1,4 +1,4 @@
-"""Which domains `rrdns audit` is about, and what each should have in the public DNS."""
+"""Selects the domains for `rrdns audit`, and the DNS records expected for each."""
 
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -36,9 +36,9 @@ NOTHING: Final[Mapping[Name, Expected]] = {}
 def expected_by_domain(
     path: str, config: Config, domains: Iterable[Name], file: str | None
 ) -> Mapping[Name, Expected]:
-    """Return the domains in the order in which they were given, with what each should have.
+    """Return the domains to audit, in the given order, with their expected records.
 
-    Without `domains` and `file`, those are all domains of the configuration at `path`. Raises
+    Without `domains` and `file`, all domains of the configuration at `path` are audited. Raises
     RrdnsError.
     """
     served = _Served(path, config)
@@ -61,9 +61,9 @@ def expected_by_domain(
 
 
 class _Served:
-    """The domains of a server, with what each should have.
+    """Looks up the expected records of the domains that a server serves.
 
-    Those of databases, of the API and of primaries are known to the running server alone.
+    Domains from databases, the API and primaries are known only to the running server.
     """
 
     def __init__(self, path: str, config: Config) -> None:
@@ -72,13 +72,13 @@ class _Served:
         self._by_profile = {name: expected(config, profile) for name, profile in profiles}
         self._first = next(iter(self._by_profile.values()), None) or expected(config, None)
         self._feeds = {feed.name for feed in config.intake.feeds}
-        # None until they are asked for.
+        # The domains known only to the running server; None until they are fetched.
         self._more = None if self._feeds or config.sources.others else NOTHING
 
     def one(self, domain: Name, name: str | None) -> Expected:
-        """Return what a domain should have, from the profile of this name if there is one.
+        """Return a domain's expected records, using the profile `name` if one is given.
 
-        One that is not served has the first profile.
+        A domain that is not served is compared with the first profile.
         """
         if name is not None:
             return self._by_profile[name]
@@ -88,12 +88,12 @@ class _Served:
         try:
             return self._known_to_server().get(domain, self._first)
         except ControlError:
-            # There may be no server here, as it may be no domain of one.
+            # Not an error: a single domain can be audited without a running server.
             self._more = NOTHING
             return self._first
 
     def all(self) -> Iterator[tuple[Name, Expected]]:
-        """Yield all domains; raises ControlError where a running server is needed."""
+        """Yield all served domains; raises ControlError if the server is needed but down."""
         yield from self._known_to_server().items()
         for domain, profile in self._config.domains.items():
             yield domain, self._by_profile[profile.name]
@@ -107,14 +107,14 @@ class _Served:
 
     def _of_entry(self, entry: Mapping[str, Any]) -> Expected:
         found = self._by_profile.get(entry["profile"], self._first)
-        # A zone of a primary has name servers of its own, which are not known here.
+        # A transferred zone has its own NS records, which are unknown here, so expect none.
         return replace(found, nameservers=frozenset()) if entry["source"] in self._feeds else found
 
 
 def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
-    """Return the profile of a domain that the configuration at `path` does not name.
+    """Return the profile name of a domain that is not in the configuration at `path`.
 
-    `audit.file` may have it, or the running server; None where nobody knows it.
+    Looks in `audit.file`, then queries the running server. Returns None if neither has the domain.
     """
     listed = _listed_quietly(config)
     if domain in listed:
@@ -131,7 +131,7 @@ def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
 
 
 def accepted(config: Config) -> tuple[Exceptions, Sequence[Problem]]:
-    """Return the findings that the operator accepts; there need not be a file of them."""
+    """Read the findings that the operator wants ignored; the file may be missing."""
     file = config.audit.exceptions_file
     if file is None or not Path(file).exists():
         return NO_EXCEPTIONS, ()
@@ -139,7 +139,7 @@ def accepted(config: Config) -> tuple[Exceptions, Sequence[Problem]]:
 
 
 def about_files(path: str, config: Config) -> Iterator[Problem]:
-    """Yield a warning for each thing that is wrong with the files that `audit` names."""
+    """Yield warnings about problems in the files named in the `audit` section."""
     found = [*accepted(config)[1]]
     try:
         found += _listed(config)[1]
@@ -152,20 +152,20 @@ def about_files(path: str, config: Config) -> Iterator[Problem]:
 def _listed(
     config: Config, file: str | None = None
 ) -> tuple[Mapping[Name, str | None], Sequence[Problem]]:
-    """Return the domains of a file with their profiles' names; without one, of `audit.file`."""
+    """Read domains and their profile names from `file`, by default from `audit.file`."""
     file = file or config.audit.domains_file
     return ({}, ()) if file is None else read_domains(read_list(file), file, config.profiles)
 
 
 def _listed_quietly(config: Config) -> Mapping[Name, str | None]:
-    """Return those of `audit.file` for somebody who wants to know of a few alone."""
+    """Return the domains of `audit.file` with their profile names, ignoring any errors."""
     with suppress(UnreadableError):
         return _listed(config)[0]
     return {}
 
 
 def read_list(file: str) -> bytes:
-    """Return the octets of a file, ``-`` for the standard input; raises UnreadableError."""
+    """Return the contents of a file, or of stdin for ``-``; raises UnreadableError."""
     try:
         return sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()
     except OSError as error:
@@ -173,6 +173,6 @@ def read_list(file: str) -> bytes:
 
 
 def tell(problems: Iterable[Problem]) -> None:
-    """Print what is wrong with some lines."""
+    """Print problems to stderr."""
     for problem in problems:
         click.echo(str(problem), err=True)

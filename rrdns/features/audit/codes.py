@@ -1,4 +1,4 @@
-"""The kinds of findings, how much each matters, and the words for records in their texts."""
+"""The codes and severities of audit findings, and helpers that format records for them."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from rrdns.model.names import Name, to_text
 
 
 class Code(StrEnum):
-    """The kinds of findings, the worst first: errors, then warnings, then what is good to know."""
+    """The kinds of findings, most severe first: errors, warnings, then information."""
 
     MX_NONE_OF_OURS = "mx-none-of-ours"
     MX_FOREIGN = "mx-foreign"
@@ -33,7 +33,7 @@ class Code(StrEnum):
 
     @property
     def severity(self) -> Severity:
-        """How much it matters to the customer's mail."""
+        """The default severity of findings with this code."""
         if RANKS[self] < RANKS[Code.MX_PARTIAL]:
             return Severity.ERROR
         return Severity.WARNING if RANKS[self] < RANKS[Code.DS_MISSING] else Severity.INFO
@@ -44,9 +44,9 @@ RANKS: Mapping[str, int] = {code: rank for rank, code in enumerate(Code)}
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing that is wrong: `text` is for the customer, `seen` is what the DNS has.
+    """One problem of a domain; `text` is for the customer, `seen` is the observed data.
 
-    `is_harmless_yet`: it is only a warning, although its code stands for errors.
+    `is_harmless_yet` downgrades the finding to a warning although its code is an error.
     """
 
     code: Code
@@ -56,20 +56,20 @@ class Finding:
 
     @property
     def severity(self) -> Severity:
-        """How much it matters to the customer's mail."""
+        """The severity of the code, or a warning if `is_harmless_yet`."""
         return Severity.WARNING if self.is_harmless_yet else self.code.severity
 
 
 def shown(name: Name) -> str:
-    """Return a name as customers write it."""
+    """Format a name without its trailing dot."""
     return to_text(name).removesuffix(".") or "."
 
 
 def listed(exchanges: Iterable[Exchange]) -> str:
-    """Return MX records, sorted by preference."""
+    """Format MX records as a comma-separated list, sorted by preference."""
     return ", ".join(f"{preference} {shown(name)}" for preference, name in sorted(exchanges))
 
 
 def names(found: Iterable[Name]) -> str:
-    """Return names, sorted."""
+    """Format names as a sorted, comma-separated list."""
     return ", ".join(sorted(map(shown, found)))

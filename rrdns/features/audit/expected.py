@@ -26,9 +26,9 @@ class Exchange(NamedTuple):
 class Expected:
     """The records that a domain should have.
 
-    `mx` is sorted by preference. `ours` has every name that leads to the filter, those of other
-    profiles too: mail to them is filtered. `nameservers` matter only where a domain is delegated to
-    one of them. `addresses` are those of the hosts, as RDATA, each with one host that has it.
+    `mx` is sorted by preference. `ours` has every MX host name that leads to the filter, including
+    those of other profiles. `nameservers` are checked only if the domain is delegated to one of
+    them. `addresses` maps each node address (as RDATA) to a host that has it.
     """
 
     mx: tuple[Exchange, ...]
@@ -43,10 +43,10 @@ class Expected:
 
 
 def expected(config: Config, profile: Profile | None) -> Expected:
-    """Return what domains of a profile should have.
+    """Return the expected records for the domains of a profile.
 
-    Without a profile, where only the MX hosts are delegated to rrdns, the hosts are expected in
-    the order of the configuration.
+    Without a profile (only the MX hosts are delegated to rrdns), the hosts are expected in
+    configuration order.
     """
     hosts = tuple(config.hosts())
     ours = {host.name for host in hosts}
@@ -67,21 +67,18 @@ def expected(config: Config, profile: Profile | None) -> Expected:
 def expected_of_zones(
     config: Config, by_profile: Mapping[str, Expected]
 ) -> Iterator[tuple[Name, Expected]]:
-    """Yield the domains with a whole zone, with what each should have."""
+    """Yield each hosted zone's name with its expected records."""
     for apex, profile in config.whole_zones():
         yield apex, expected_of_zone(config.zones[apex], by_profile[profile.name])
 
 
 def expected_of_zone(zone: Zone, common: Expected) -> Expected:
-    """Return what a domain with a whole zone should have: the name servers that its zone names.
-
-    `common` is what its profile says.
-    """
+    """Return the profile's expected records (`common`) with the hosted zone's own NS."""
     return replace(common, nameservers=_nameservers(zone.contents))
 
 
 def _nameservers(contents: Contents) -> frozenset[Name]:
-    """Return the name servers that a zone names; none before its first transfer."""
+    """Return the apex NS names of a zone; empty before its first transfer."""
     found = contents.rrsets.get(b"", {}).get(NS)
     return frozenset() if found is None else frozenset(name.lower() for name in found.rdatas)
 

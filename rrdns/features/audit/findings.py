@@ -1,4 +1,4 @@
-"""From expected and observed records to findings, each with the text to send to the customer."""
+"""Compares expected with observed records, and words each finding for the customer."""
 
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -24,9 +24,9 @@ _WAY_AROUND = "spam takes that way around the filter"
 def judge(
     domain: Name, expected: Expected, observed: Observed, spf_include: Name | None = None
 ) -> tuple[Finding, ...]:
-    """Return what is wrong with a domain, the worst first; nothing where all is well.
+    """Return a domain's findings, most severe first.
 
-    `spf_include` is the name that SPF records should include, None where that does not matter.
+    `spf_include` is the name that SPF records must include, or None to skip that check.
     """
     found = [*_delegation(domain, expected, observed)]
     if observed.bogus and not any(finding.code is Code.DS_FOREIGN for finding in found):
@@ -63,7 +63,7 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     elif (
         expected.takes_no_mail and observed.outcome is Outcome.NO_DATA and not observed.has_address
     ):
-        # It says so without a null MX record, too.
+        # Without MX and address records the domain accepts no mail, even without a null MX.
         return
     elif observed.outcome is Outcome.NO_DATA:
         # Without an MX record, the domain's own address takes its place (RFC 5321, section 5.1).
@@ -91,7 +91,7 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
 
 
 def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Finding]:
-    """Compare exchanges; one that is an alias of ours counts as ours."""
+    """Yield findings about the MX records; an alias of one of our hosts counts as ours."""
     reached = [
         Exchange(preference, observed.aliases.get(exchange, exchange))
         for preference, exchange in observed.mx
@@ -135,7 +135,7 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
 
 
 def _slip(exchange: Name, expected: Expected, observed: Observed) -> str:
-    """Return what somebody got wrong who wrote an MX record that leads nowhere."""
+    """Describe the likely typing mistake behind an unusable MX host name; empty if none."""
     if exchange == ROOT:
         return "0 . says that the domain takes no mail"
     if labels(exchange)[-1].isdigit():
@@ -166,7 +166,7 @@ def _completeness(
 
 def _same_order(expected: Iterable[Exchange], reached: Iterable[Exchange]) -> bool:
     """Return whether the exchanges have the expected order."""
-    # With one exchange twice, the lower preference decides.
+    # If a host appears in two MX records, use the lower preference value.
     found = {name: preference for preference, name in sorted(reached, reverse=True)}
     return all(
         _sign(first.preference - second.preference) == _sign(found[first.name] - found[second.name])
@@ -183,7 +183,7 @@ def _sign(number: int) -> int:
 
 
 def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterator[Finding]:
-    """Compare the delegation, where the domain is delegated to a name server of ours."""
+    """Yield NS and DS findings, if the domain is delegated to one of our name servers."""
     ours = observed.delegation & expected.nameservers
     if not ours:
         return
@@ -216,6 +216,6 @@ def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterato
 
 
 def matches(owner: Name, ds: bytes, dnskeys: Iterable[bytes]) -> bool:
-    """Return whether a DS record is the digest of one of some keys (RFC 4034, section 5.1.4)."""
+    """Return whether a DS record is the digest of one of `dnskeys` (RFC 4034, 5.1.4)."""
     digest = _DIGESTS.get(ds[3]) if len(ds) > 4 else None
     return digest is not None and any(digest(owner + key) == ds[4:] for key in dnskeys)

@@ -1,7 +1,7 @@
-"""The two files that an operator writes for the audit: domains with their profiles, exceptions.
+"""Parses the audit's two input files: the domain list and the exceptions.
 
-One entry a line; `#` starts a comment. Names are read as in the configuration's `domains`. What is
-wrong is told with its line, and the good lines count.
+Both have one entry per line, and `#` starts a comment. Names are read as in the configuration's
+`domains`. Invalid lines are reported with their number, and the valid ones are still used.
 """
 
 import re
@@ -60,9 +60,10 @@ def read_exceptions(data: bytes, file: str) -> tuple[Exceptions, tuple[Problem, 
 def read_domains(
     data: bytes, file: str, profiles: Collection[str]
 ) -> tuple[dict[Name, str | None], tuple[Problem, ...]]:
-    """Read lines of ``DOMAIN`` or ``DOMAIN PROFILE``; returns the profile's name by domain.
+    """Read lines of ``DOMAIN`` or ``DOMAIN PROFILE``; return each domain's profile name.
 
-    Of a table, the first column counts, and the second one where it has names of `profiles`.
+    In tabular input such as CSV, the first column is the domain. The second is used only if it
+    names one of `profiles`.
     """
     found: dict[Name, str | None] = {}
     # Some programs write CR CR LF.
@@ -78,7 +79,8 @@ def read_domains(
             except ValueError as error:
                 problems.append(Problem(file, number, 1, "", str(error)))
     if len(found) <= max(len(problems), 1):
-        # Behind the colon it says how `domains` can read such a file.
+        # Cut the hint at its colon: the rest is advice for the `domains` section, not for the
+        # audit.
         kind = (what_else(text) or "").partition(":")[0]
         has_names = kind.startswith("this is a table") and (found or "column 1 has" in kind)
         if kind and not has_names:
@@ -102,7 +104,7 @@ def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
 
 
 def _may_be_profile(word: str) -> bool:
-    """Return whether a word may name a profile; maps of Postfix have others after a domain."""
+    """Return whether a word can be a profile name, unlike OK or RELAY in a Postfix map."""
     return is_word(word) and word.upper() not in ("OK", "RELAY")
 
 

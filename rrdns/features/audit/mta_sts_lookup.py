@@ -1,4 +1,4 @@
-"""MTA-STS policies (RFC 8461): the record that announces one, and the file on the web."""
+"""Fetches MTA-STS policies (RFC 8461): the announcing TXT record, then the file by HTTPS."""
 
 import asyncio
 import contextlib
@@ -37,7 +37,8 @@ class Policies:
     async def find(self, domain: Name) -> StsPolicy | None:
         """Return the policy of a domain; None where it has none that a sender could read."""
         texts = await self._asker.texts(b"\x08_mta-sts" + domain)
-        # Of several announcements, or one without an id, senders take none (RFC 8461, 3.1).
+        # Senders ignore the policy if there are several TXT records or no id (RFC 8461, section
+        # 3.1).
         found = [text for text in texts or () if _ANNOUNCEMENT.match(text)]
         if len(found) != 1 or not _ID.search(found[0]):
             return None
@@ -54,18 +55,18 @@ class Policies:
                 timeout=aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS),
                 raise_for_status=True,
             )
-        # A redirect is no policy (RFC 8461, section 3.3).
+        # Senders must not follow redirects (RFC 8461, section 3.3).
         url = f"https://{host}/.well-known/mta-sts.txt"
         with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, ValueError):
             async with self._session.get(url, allow_redirects=False) as response:
-                # Senders take no other type (section 3.2).
+                # Senders accept only text/plain (RFC 8461, section 3.2).
                 if response.status == 200 and response.content_type == "text/plain":
                     return await _text(response.content)
         return None
 
 
 async def _text(stream: "aiohttp.StreamReader") -> str | None:
-    """Return all that comes; None for more than any policy has."""
+    """Return the response body, or None if it exceeds the size limit of a policy."""
     content = b""
     async for piece in stream.iter_any():
         content += piece
@@ -75,12 +76,12 @@ async def _text(stream: "aiohttp.StreamReader") -> str | None:
 
 
 def parse_policy(text: str) -> StsPolicy | None:
-    """Read a policy file (RFC 8461, section 3.2); None for what is none."""
+    """Parse a policy file (RFC 8461, section 3.2); None if it is invalid."""
     pairs = [
         (key.strip(), value.strip().lower().removesuffix("."))
         for key, _, value in (line.partition(":") for line in text.splitlines())
     ]
-    # Of a field that comes twice, the first one counts.
+    # If a field is repeated, the first occurrence wins.
     fields = dict(reversed(pairs))
     patterns = tuple(value for key, value in pairs if key == "mx")
     mode = fields.get("mode", "")
@@ -93,7 +94,7 @@ def parse_policy(text: str) -> StsPolicy | None:
 
 
 def _resolver(asker: Asker) -> "aiohttp.abc.AbstractResolver":
-    """Return a resolver for the HTTP library that asks where everything else is asked."""
+    """Return an aiohttp resolver that uses the audit's DNS resolver, not the system's."""
     from aiohttp.abc import AbstractResolver, ResolveResult
 
     class Resolver(AbstractResolver):
@@ -118,6 +119,6 @@ def _resolver(asker: Asker) -> "aiohttp.abc.AbstractResolver":
             ]
 
         async def close(self) -> None:
-            """Nothing is open here."""
+            """Do nothing: this resolver holds no resources."""
 
     return Resolver()

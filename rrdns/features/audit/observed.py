@@ -1,4 +1,4 @@
-"""The records of a domain in the public DNS, as plain values that `survey/` collects."""
+"""The records of a domain in the public DNS, as plain values that `queries.py` collects."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -19,13 +19,12 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class SpfRecord:
-    """What a domain has of SPF (RFC 7208); `text` has all of its records.
+    """A domain's SPF policy (RFC 7208); `text` joins all of its SPF records.
 
-    `names` are those that the record includes or redirects to, by any way that lets mail pass. An
-    empty one stands for those that are unknown, because the message fills them in, or nobody
-    answers there. `lookups` is how often a receiver has to ask. `mistake` says why receivers refuse
-    the record, also for a reason in an included one. `passes_all` is its term by which everybody
-    may send.
+    `names` are the domains that it includes or redirects to with a pass result. An empty name
+    stands for targets that are unknown, because they use macros or did not resolve. `lookups` is
+    the number of DNS lookups that a receiver needs. `mistake` says why receivers reject the record
+    or an included one. `passes_all` is the term, if any, that lets anyone send.
     """
 
     text: str
@@ -45,15 +44,15 @@ class StsPolicy:
 
 @dataclass(frozen=True, slots=True)
 class Observed:
-    """Everything that was seen of one domain.
+    """The public DNS data of one domain.
 
-    `failure` says why the outcome is FAILED. `bogus`: validating resolvers refuse the domain, and
-    the records were read without validation. `has_address` matters where there is no MX record.
-    `aliases` has the exchanges that are CNAMEs, each with the name at the end of its chain; those
-    with an address of ours, each with the host that has it; and those that do not exist, with the
-    root. `delegation` has the name servers that the parent zone names, none where the domain is no
-    zone of its own. `ds` (from the parent) and `dnskeys` (from the domain) are RDATA in wire
-    format.
+    `failure` says why the outcome is FAILED. `bogus` means that DNSSEC validation fails, so the
+    records were read without it. `has_address` matters only if there is no MX record.
+
+    `aliases` maps an MX host to the end of its CNAME chain, to our host if it has one of our
+    addresses, or to the root if it does not exist. `delegation` has the NS names in the parent
+    zone, and is empty if the domain is not a zone. `ds` (from the parent) and `dnskeys` (from the
+    domain) are RDATA in wire format.
     """
 
     outcome: Outcome

@@ -1,4 +1,4 @@
-"""What a domain says beside its MX records: MTA-STS, SPF, the TTL; each judged as receivers do."""
+"""Audits a domain's MTA-STS policy, SPF record and MX TTL as other mail servers see them."""
 
 from collections.abc import Iterator
 
@@ -9,8 +9,8 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.spf import MOST_LOOKUPS
 
 _DAY_SECONDS = 86_400
-# What the customers of a mailbox provider have in their SPF records, with its name, and how it
-# takes mail from nobody but the filter.
+# The SPF include that identifies a mailbox provider -> (its name, how to make it accept mail only
+# from the filter).
 _PROVIDERS = {
     from_text("spf.protection.outlook.com."): (
         "Microsoft 365",
@@ -28,12 +28,13 @@ _PROVIDERS = {
 def judge_policies(
     domain: Name, expected: Expected, observed: Observed, spf_include: Name | None
 ) -> Iterator[Finding]:
-    """Yield what is wrong with the MTA-STS policy, the SPF record and the TTL of a domain."""
+    """Yield findings about a domain's MTA-STS policy, SPF record and MX TTL."""
     name = shown(domain)
     if observed.sts is not None and observed.sts.mode != "none" and not expected.takes_no_mail:
         left_out = [each for each in expected.mx if not allows(observed.sts, each.name)]
         if left_out:
-            # In testing mode senders deliver and complain (RFC 8461, section 5).
+            # In testing mode senders still deliver, and only report the failure (RFC 8461, section
+            # 5).
             is_enforced = observed.sts.mode == "enforce"
             do_not = "do not" if is_enforced else "in mode enforce would not"
             text = (
@@ -45,7 +46,7 @@ def judge_policies(
             seen = ", ".join(f"mx: {pattern}" for pattern in observed.sts.patterns) or "no mx"
             yield Finding(Code.MTA_STS, text, seen, is_harmless_yet=not stops)
     if observed.spf is not None:
-        # A domain without mail sends none by our servers either.
+        # A domain that accepts no mail sends none through our servers, so it needs no include.
         is_fine = expected.takes_no_mail or spf_include in observed.spf.names
         yield from _spf(name, observed.spf, None if is_fine else spf_include)
         if not expected.takes_no_mail and {each.name for each in observed.mx} & expected.ours:
@@ -59,7 +60,7 @@ def judge_policies(
 
 
 def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
-    """Judge an SPF record that lacks `include`; with None, it lacks nothing."""
+    """Yield SPF findings; `include` is the name that the record lacks, or None."""
     term = "" if include is None else f"include:{shown(include)}"
     add = term and f" Add before `all`: {term}"
     if spf.mistake:
@@ -80,7 +81,7 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
 
 
 def _bypasses(name: str, spf: SpfRecord) -> Iterator[Finding]:
-    """Tell of mailboxes that take mail from anybody, past the filter."""
+    """Yield a finding if SPF points to a mailbox provider that senders can reach directly."""
     for included, (provider, remedy) in _PROVIDERS.items():
         if included not in spf.names:
             continue

@@ -1,4 +1,4 @@
-"""One look at a domain: the questions about it, and the answers as plain values."""
+"""Runs the DNS queries for one audited domain, and returns the answers as plain values."""
 
 from collections.abc import Iterable
 
@@ -22,16 +22,16 @@ from rrdns.model.rrtypes import (
     A,
 )
 
-# Resolvers cap TTLs at a day, and count down from there while they have the records: what comes
-# with more than this may have a TTL of more than a day.
+# A resolver caps TTLs at a day and counts them down, so a TTL above this threshold may really be
+# longer than a day. The authoritative server is then queried for it.
 _SHORT_TTL_SECONDS = 14_400
 _SERVERS_TRIED = 2
-# Of a parent zone's servers this many share the questions.
+# Queries to a parent zone are spread over at most this many server addresses.
 _SERVERS_KNOWN = 8
 
 
 class Looker:
-    """Looks at domains; what they share (parents' servers, aliases, SPF includes) is asked once."""
+    """Collects domains' public DNS data; shared lookups such as SPF includes are cached."""
 
     def __init__(self, asker: Asker) -> None:
         self._asker = asker
@@ -46,7 +46,7 @@ class Looker:
         await self._policies.close()
 
     async def look(self, domain: Name, expected: Expected) -> Observed:
-        """Return what the public DNS says of a domain; raises CannotAskError."""
+        """Collect a domain's public DNS data; raises CannotAskError."""
         reply, bogus = await self._mail_exchanges(domain)
         if reply is None:
             return Observed(Outcome.FAILED, "no answer")
@@ -75,7 +75,7 @@ class Looker:
         )
 
     async def _mail_exchanges(self, domain: Name) -> tuple[Reply | None, bool]:
-        """Return the reply for MX, and whether only a resolver that does not validate gets it."""
+        """Query MX; return the reply, and whether it needed DNSSEC validation turned off."""
         reply = await self._asker.ask(domain, MX)
         if reply is None or reply.rcode != SERVFAIL:
             return reply, False
@@ -104,18 +104,18 @@ class Looker:
         return found
 
     async def _end_of_chain(self, name: Name) -> tuple[Name, tuple[bytes, ...]]:
-        """Return the name to which an exchange leads, and its addresses; the root for nowhere."""
+        """Follow an MX host's CNAMEs; return the final name (root if NXDOMAIN) and its A data."""
         reply = await self._asker.ask(name, A)
         if reply is None or reply.rcode != NOERROR:
             return ROOT if reply is not None and reply.rcode == NXDOMAIN else name, ()
         aliases = {each.owner: each.rdata for each in reply.answer if each.rrtype == CNAME}
-        # Each alias is followed once, so that a circle ends.
+        # Remove each alias as it is followed, so that a CNAME loop terminates.
         while (end := aliases.pop(name, None)) is not None:
             name = end
         return name, tuple(rdata for rdata, _ in records(reply, A))
 
     async def _ttl(self, domain: Name, ttl_seconds: int) -> int:
-        """Return the MX records' own TTL, where the resolver may have reduced it."""
+        """Return the authoritative TTL of the MX records if the resolver may have reduced it."""
         if ttl_seconds <= _SHORT_TTL_SECONDS:
             return ttl_seconds
         servers = await self._rdatas(domain, NS)
@@ -128,20 +128,20 @@ class Looker:
     # --- delegation -----------------------------------------------------------------------------
 
     async def _delegation(self, domain: Name) -> tuple[frozenset[Name], tuple[bytes, ...]]:
-        """Return the name servers and DS records that the parent zone has for a domain.
+        """Return a domain's NS and DS records as published in the parent zone.
 
-        A resolver tells what the domain says of itself, so a server of the parent is asked. Where
-        that cannot be, the resolver's answer has to do.
+        A resolver returns the child's own NS records, so the parent's servers are queried directly.
+        If none responds, the resolver's answer is used instead.
         """
         servers = await self._parents.get(parent_of(domain))
-        # The domains of one registry spread over its servers.
+        # Pick the first server by domain name, to spread the load over the registry's servers.
         first = sum(domain) % len(servers) if servers else 0
         for address in (servers[first:] + servers[:first])[:_SERVERS_TRIED]:
             reply = await self._asker.ask_server(address, domain, NS)
             if reply is None:
                 continue
             if below := records(reply, NS, domain):
-                # One server has both zones, and answers from the lower one.
+                # This server hosts both the parent and the child zone, and answered from the child.
                 return frozenset(rdata for rdata, _ in below), await self._rdatas(domain, DS)
             names = frozenset(rdata for rdata, _ in records(reply, NS, domain, authority=True))
             return names, tuple(rdata for rdata, _ in records(reply, DS, domain, authority=True))

@@ -1,4 +1,4 @@
-"""The findings of many domains as documents: the command, the API and the page have the same."""
+"""Audit results as JSON documents, shared by the command, the API and the status page."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -12,12 +12,12 @@ from rrdns.model.texts import printable
 
 Document = dict[str, Any]
 
-# The memory of a server is bounded, whatever a million domains have.
+# A report keeps at most this many domains, to bound memory even if a million have findings.
 MOST_ENTRIES = 20_000
 
 
 def entry(domain: Name, findings: Iterable[Finding]) -> Document:
-    """Return the document of one domain."""
+    """Return the JSON document with one domain's findings."""
     return {
         "domain": to_text(domain).removesuffix("."),
         "findings": [
@@ -25,7 +25,8 @@ def entry(domain: Name, findings: Iterable[Finding]) -> Document:
                 "code": str(finding.code),
                 "severity": str(finding.severity),
                 "text": finding.text,
-                # It may have the text of records, which is for terminals, too.
+                # Remove control characters: this may be untrusted record text, and is printed to
+                # terminals.
                 "seen": printable(finding.seen, len(finding.seen)),
             }
             for finding in findings
@@ -34,14 +35,14 @@ def entry(domain: Name, findings: Iterable[Finding]) -> Document:
 
 
 def allowed(exceptions: Exceptions, entry: Document) -> Document:
-    """Return the entry of a domain without the findings that the operator does not want."""
+    """Return a domain's entry without the findings that the operator's exceptions cover."""
     domain = from_text(entry["domain"])
     findings = [each for each in entry["findings"] if not exceptions.cover(domain, each["code"])]
     return {**entry, "findings": findings}
 
 
 def confirmed(first: Iterable[Finding], second: Iterable[Finding]) -> tuple[Finding, ...]:
-    """Return what a second look found again: a passing trouble of the network is not told."""
+    """Return the findings of `second` whose code is also in `first`, dropping transient ones."""
     before = {finding.code for finding in first}
     return tuple(finding for finding in second if finding.code in before)
 
@@ -63,10 +64,10 @@ def worst_first(entries: Iterable[Document]) -> list[Document]:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """A complete audit of many domains; times are unix seconds.
+    """The result of a completed audit; times are Unix seconds.
 
-    `counts` has the number of domains by code. `entries` has the domains with findings, the worst
-    first; where there are very many, the best of them are left out.
+    `counts` has the number of domains by code. `entries` has the domains with findings, most severe
+    first, truncated to MOST_ENTRIES.
     """
 
     started_at: float
@@ -78,7 +79,7 @@ class Report:
 
 
 class Collector:
-    """Makes a report of the entries of an audit, as they come; memory is bounded."""
+    """Accumulates the entries of a running audit into a report, in bounded memory."""
 
     def __init__(self, started_at: float) -> None:
         self.done = 0
@@ -88,7 +89,7 @@ class Collector:
         self._entries: list[Document] = []
 
     def add(self, entry: Document) -> None:
-        """Take one domain's entry."""
+        """Count one domain's entry, and keep it if it has findings."""
         self.done += 1
         if entry["findings"]:
             self._bad += 1
@@ -98,7 +99,7 @@ class Collector:
                 self._entries = worst_first(self._entries)[:MOST_ENTRIES]
 
     def report(self, completed_at: float) -> Report:
-        """Return the report of all that came."""
+        """Return the report of all entries added so far."""
         return Report(
             self._started_at,
             completed_at,

@@ -1,4 +1,4 @@
-"""The SPF record of a domain with all that it includes, as a receiver would ask for it."""
+"""Resolves a domain's SPF record and its includes, as a receiving mail server would."""
 
 from collections.abc import Iterable
 
@@ -18,7 +18,7 @@ from rrdns.model.spf import (
 
 
 class SpfReader:
-    """Reads SPF records; what many domains include is asked once."""
+    """Reads SPF records, caching the includes that many domains share."""
 
     def __init__(self, asker: Asker) -> None:
         self._asker = asker
@@ -28,7 +28,7 @@ class SpfReader:
         )
 
     async def read(self, domain: Name, exchanges: int) -> SpfRecord | None:
-        """Return what a domain with so many MX records has of SPF; None where it has nothing."""
+        """Return a domain's SPF policy, or None; `exchanges` is its number of MX records."""
         published = await self._asker.texts(domain) or ()
         own = spf_records(published) or meant_as_spf(published)
         if not own:
@@ -37,8 +37,8 @@ class SpfReader:
         if len(own) > 1:
             mistakes.append(f"there are {len(own)} records; put all their terms into one")
         asked: list[Term] = []
-        # More comes while it is read: the records that are included, each with the term of the
-        # domain's own record that leads there.
+        # A work list that grows as includes are found. Each item is (owner, record, whether it can
+        # yield a pass, the term of the domain's own record that led to it).
         waiting = [(domain, each, True, "") for each in own]
         for owner, record, passes, way in waiting:
             spf = read_spf(record, owner)
@@ -71,10 +71,10 @@ class SpfReader:
         )
 
     async def _miscounts(self, asked: Iterable[Term], domain: Name, exchanges: int) -> list[str]:
-        """Return what is wrong with terms for which there are too many records, or none."""
+        """Return errors for `mx` terms with too many hosts, and for too many void lookups."""
         others = [each for each in asked if each.name and each.rrtype in (MX, A)]
         if len(others) <= MOST_VOID_LOOKUPS:
-            # So many may lead nowhere, and most records have no more.
+            # So few terms cannot exceed the void lookup limit, so skip the queries for `a` terms.
             others = [each for each in others if each.rrtype == MX]
         found, void = [], []
         for written, name, rrtype, _ in others:

@@ -1,4 +1,4 @@
-"""The last audit, so that a restart shows it and does not begin a new one too early."""
+"""Saves the last audit, so that after a restart it is still shown and not repeated early."""
 
 from dataclasses import asdict
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Many domains, one after the other, and the second look at what is bad."""
+"""Audits many domains concurrently, and rechecks those with findings after a delay."""
 
 import asyncio
 from collections.abc import Callable, Iterable
@@ -18,7 +18,7 @@ SECOND_LOOK_SECONDS = 60.0
 
 
 class Subject(NamedTuple):
-    """A domain to look at, and what it should have."""
+    """A domain to audit, with its expected records."""
 
     domain: Name
     expected: Expected
@@ -26,9 +26,9 @@ class Subject(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """How the operator wants it done: whom to ask, and how fast.
+    """The settings of an audit run, such as the resolver and the query rate.
 
-    `more_resolvers` are asked in turn when the first one does not answer.
+    `more_resolvers` are tried in turn if the first one does not respond.
     """
 
     resolver: Endpoint
@@ -42,9 +42,9 @@ Result = Callable[[Name, tuple[Finding, ...]], None]
 
 
 async def survey(subjects: Iterable[Subject], terms: Terms, on_result: Result) -> int:
-    """Look at all subjects; `on_result` gets the findings of each domain once they are sure.
+    """Audit all subjects, calling `on_result` with each domain's confirmed findings.
 
-    Returns the number of questions that were asked. Raises CannotAskError.
+    Returns the number of DNS queries sent. Raises CannotAskError.
     """
     asker = Asker(terms.resolver, terms.per_second, terms.more_resolvers)
     await asker.check()
@@ -62,14 +62,14 @@ async def survey(subjects: Iterable[Subject], terms: Terms, on_result: Result) -
 
 
 async def _examine(subject: Subject, looker: Looker, terms: Terms, on_result: Result) -> None:
-    """Look at one domain; if anything is wrong, look again later and report what still is."""
+    """Audit one domain; if it has findings, recheck later and report those that persist."""
 
     async def look() -> tuple[Finding, ...]:
         observed = await looker.look(subject.domain, subject.expected)
         return judge(subject.domain, subject.expected, observed, terms.spf_include)
 
     found = await look()
-    # Where a mailbox is does not pass like a trouble of the network.
+    # A BYPASS finding names the mailbox provider. That is never transient, so it needs no recheck.
     if any(each.code is not Code.BYPASS for each in found):
         await asyncio.sleep(terms.second_look_seconds)
         found = confirmed(found, await look())
