@@ -1,4 +1,4 @@
-"""The lists that check-config does not read by itself: databases, pages and programs have them."""
+"""Helpers for `rrdns check-config` to fetch the domain lists of databases, URLs and commands."""
 
 import asyncio
 from collections import Counter
@@ -16,9 +16,10 @@ from rrdns.model.sources import Source
 
 
 class FetchedList(NamedTuple):
-    """A list that was fetched once: its domains, or why there are none, and what is left out.
+    """The result of fetching one domain list: its domains, or the error in `trouble`.
 
-    `warning` is what an operator may not expect of its names.
+    `odd` counts the invalid names that were skipped, and `first_odd` describes the first. `warning`
+    points out valid names that may be unintended.
     """
 
     source: str
@@ -46,7 +47,7 @@ def not_asked(config: Config) -> str:
 
 
 def fetch_lists(config: Config) -> list[FetchedList]:
-    """Fetch all of these lists once, at the same time."""
+    """Fetch the lists of all databases, URLs and commands once, concurrently."""
 
     async def fetch() -> list[FetchedList]:
         return await asyncio.gather(*(_fetch(source, config) for source, _ in _kinds(config)))

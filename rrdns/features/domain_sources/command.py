@@ -1,4 +1,4 @@
-"""Domains from the output of a program, one on each line."""
+"""A domain source that runs a command and reads one domain per line of its output."""
 
 import asyncio
 import errno
@@ -31,7 +31,7 @@ _SHOWN_CHARACTERS = 200
 
 
 class Command(Kind):
-    """`command` of one of `domains`: a program and its arguments."""
+    """The settings of a `command` source in `domains`: a program and its arguments."""
 
     what: ClassVar[str] = "program"
 
@@ -41,21 +41,21 @@ class Command(Kind):
 
     @property
     def shown(self) -> str:
-        """The program; its arguments may have a secret."""
+        """The program name for display, without the arguments, which may contain secrets."""
         return next(iter(self.run), "")
 
     @property
     def decisive(self) -> tuple[str, ...]:
-        """The program with its arguments."""
+        """The settings that identify this list: the program and its arguments."""
         return self.run
 
     @property
     def files(self) -> tuple[str, ...]:
-        """The program, if it is not looked for."""
+        """The program's path, unless it is looked up in PATH."""
         return self.run[:1] if "/" in self.shown else ()
 
     def checked(self, here: Here) -> Self:
-        """Return the same with a program that is found from any directory."""
+        """Validate the settings, and resolve a relative path against the configuration's."""
         if not self.shown:
             here.error("run", "name a program to run")
         if "/" not in self.shown:
@@ -64,7 +64,7 @@ class Command(Kind):
         return self.model_copy(update={"run": run})
 
     def fetcher(self) -> Fetcher:
-        """Return what runs the program."""
+        """Return the fetcher that runs the command."""
         return CommandFetcher(self)
 
 
@@ -76,10 +76,10 @@ class CommandFetcher(Fetcher):
         self._command = command
 
     async def fetch(self) -> Texts | None:
-        """Return what the program prints, if it ends well and in time."""
+        """Return the command's output; raises FetchError if it fails or times out."""
         run, timeout = self._command.run, self._command.timeout
         try:
-            # A session of its own, so that its children can be ended with it.
+            # Start a new session, so that the command's children can be killed with it.
             process = await asyncio.create_subprocess_exec(
                 *run, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, start_new_session=True
             )
@@ -101,7 +101,8 @@ class CommandFetcher(Fetcher):
             why = f"it {how_ended(code)}" + (f": {last}" if last else "")
             raise FetchError(Trouble.REFUSED, why)
         if last and not printed.strip():
-            # A pipe in a shell ends well if only its first program failed.
+            # Treat this as a failure: a shell pipeline exits with 0 even if its first command
+            # failed.
             raise FetchError(Trouble.REFUSED, f"it printed no domain, and said: {last}")
         text = in_utf_8(printed)
         check_text(text)
@@ -117,7 +118,7 @@ def _why_not(run: Sequence[str], error: Exception) -> str:
 
 
 async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -> bytes:
-    """Return all of a stream, or its last piece."""
+    """Read a stream to its end; without `keep_all`, keep only the last 64 KiB."""
     found = bytearray()
     while stream is not None and (piece := await stream.read(_PIECE_OCTETS)):
         found += piece
@@ -129,7 +130,7 @@ async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -
 
 
 async def _end(process: Process) -> None:
-    # Its children may still run, even if it has ended.
+    # Kill the whole process group: children may still be running after the command has exited.
     with suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
     await process.wait()

@@ -1,12 +1,12 @@
-"""The file with the headers of requests: a header a line, as people write or copy it."""
+"""Reads `headers_file`: one HTTP request header per line, plain or copied from a curl command."""
 
 import re
 
 from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
 
-# As curl's manual has it: -H "Authorization: Bearer ...", perhaps with a backslash at the end.
+# Matches a curl option such as -H "Authorization: Bearer ...".
 _OPTION = re.compile(r"""(?:-H|--header)[\s=]*(["']?)(.*)\1""")
-# RFC 9110, section 5.6.2.
+# The syntax of a header name (RFC 9110, section 5.6.2).
 _NAME = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")
 
 
@@ -22,7 +22,7 @@ def read_headers(path: str | None) -> dict[str, str]:
         name, colon, value = (option[2] if option else written).partition(":")
         name, value = name.strip(), value.strip()
         if not colon or not _NAME.fullmatch(name) or not value.isprintable():
-            # The line is not repeated: it may have a secret.
+            # Do not quote the line in the error: it may contain a secret.
             text = f"{path}, line {number}: write a header a line, as NAME: VALUE"
             raise FetchError(Trouble.LOCAL, text)
         found[name] = value

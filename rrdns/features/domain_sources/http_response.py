@@ -1,4 +1,4 @@
-"""One reply over HTTP: unpacked, whole, and no longer than may be; or when to ask again."""
+"""Reads an HTTP response: size limit, decompression, charset, cache and retry headers."""
 
 import codecs
 import time
@@ -20,12 +20,12 @@ _GZIP, _ZLIB = 31, 15
 _GZIP_MARK, _ZLIB_METHOD = b"\x1f\x8b", 8
 _MOST_TIMES = 3
 _NOT_ASKED_FOR = frozenset({"br", "zstd", "compress", "x-compress", "dcb", "dcz"})
-# Their octets tell the encoding, also where the header has the wrong one of them.
+# These charsets are detected from the bytes, because the header may name the wrong one.
 _UNICODE = frozenset({"utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "ascii"})
 
 
 async def read_body(response: "ClientResponse") -> bytes:
-    """Return the octets of a reply as they came; raises FetchError if there are too many."""
+    """Return the raw response body; raises FetchError if it exceeds the size limit."""
     found = BytesIO()
     async for piece in response.content.iter_chunked(_PIECE_OCTETS):
         found.write(piece)
@@ -40,18 +40,20 @@ def too_long() -> FetchError:
 
 
 def unpacked(body: bytes, codings: str) -> bytes:
-    """Return a body without its Content-Encoding; raises FetchError if a part of it is missing.
+    """Decompress a response body; raises FetchError if it is truncated or damaged.
 
-    A connection that breaks behind a proxy leaves a reply that is whole for HTTP, with the first
-    part of a list in it. Some servers write ``utf-8`` there, leave the word when they have unpacked
-    the page, or give a packed file without a word: so the octets tell what is packed with gzip.
+    Truncation matters: a connection that breaks behind a proxy can give a valid HTTP response with
+    only part of the list. gzip is detected from the bytes, because servers often get
+    Content-Encoding (`codings`) wrong: they send ``utf-8``, keep it after decompressing, or omit
+    it.
     """
     for coding in reversed(codings.lower().split(",")):
         if coding.strip() in _NOT_ASKED_FOR:
             text = f"the page is packed with {coding.strip()}, and only gzip was asked for"
             raise FetchError(Trouble.INVALID, text)
         if coding.strip() == "deflate" and body:
-            # Some leave out the frame of zlib (RFC 9110, section 8.4.1.2).
+            # Some servers send raw deflate data without the zlib header (RFC 9110, section
+            # 8.4.1.2).
             has_frame = body[0] & 15 == _ZLIB_METHOD and int.from_bytes(body[:2], "big") % 31 == 0
             body = _inflated(body, _ZLIB if has_frame else -_ZLIB)
     for _ in range(_MOST_TIMES):
@@ -66,7 +68,7 @@ def _inflated(rest: bytes, window: int) -> bytes:
     try:
         while rest:
             inflate = zlib.decompressobj(window)
-            # A few octets can become very many.
+            # Limit the output, as a defence against decompression bombs.
             found.write(inflate.decompress(rest, MAX_OCTETS + 1 - found.tell()))
             if found.tell() > MAX_OCTETS:
                 raise too_long()
@@ -79,7 +81,7 @@ def _inflated(rest: bytes, window: int) -> bytes:
 
 
 def in_charset(body: bytes, charset: str | None) -> bytes:
-    """Return a body in UTF-8, as its Content-Type names the encoding; an unknown one is ignored."""
+    """Convert a body from its declared charset to UTF-8; an unknown charset is ignored."""
     with suppress(LookupError, UnicodeError):
         if charset and codecs.lookup(charset).name not in _UNICODE:
             return body.decode(charset).encode()
@@ -87,10 +89,11 @@ def in_charset(body: bytes, charset: str | None) -> bytes:
 
 
 def validators(headers: Mapping[str, str]) -> dict[str, str]:
-    """Return the headers that ask whether a page has changed since a reply.
+    """Return the conditional request headers that match a response's ETag and Last-Modified.
 
-    None if it changed within a second before the reply: it may change again in that second, and
-    many servers make both of their marks of the second (RFC 9110, section 8.8.2.2).
+    Returns no headers if the resource changed within a second of the response. It could change
+    again in that second, and many servers derive both validators from it (RFC 9110, section
+    8.8.2.2).
     """
     changed, sent = (_seconds(headers.get(key)) for key in ("Last-Modified", "Date"))
     if changed is not None and (sent is None or sent - changed < 1):
@@ -100,10 +103,7 @@ def validators(headers: Mapping[str, str]) -> dict[str, str]:
 
 
 def again_after(headers: Mapping[str, str]) -> float | None:
-    """Return how many seconds a server wants to be left alone, None if it does not say.
-
-    RFC 9110, section 10.2.3.
-    """
+    """Return the seconds to wait from Retry-After (RFC 9110, section 10.2.3), or None."""
     said = headers.get("Retry-After", "").strip()
     if said.isascii() and said.isdigit():
         return min(float(said), _MOST_WAIT_SECONDS)

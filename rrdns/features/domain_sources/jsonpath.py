@@ -1,7 +1,7 @@
-"""The part of JSONPath that is needed to find domains in a page, such as ``data[*].name``.
+"""The subset of JSONPath needed to find domains in a response, such as ``data[*].name``.
 
-``['Domain name']`` is a key with blanks or dots. ``[*]`` also stands for the values of an object
-(RFC 9535, section 2.3.2), and ``*~`` at the end for its keys, as other implementations have it.
+``['Domain name']`` is a key with spaces or dots. ``[*]`` also selects the values of an object (RFC
+9535, section 2.3.2). A final ``*~`` selects its keys, as in other implementations.
 """
 
 import re
@@ -11,7 +11,7 @@ from typing import Any, TypeAlias
 from rrdns.config.document import Tree
 from rrdns.config.scalars import shown, text
 
-# A key, the number of an item, None for all items, or KEYS.
+# One step of a path: an object key, a list index, None for all items, or KEYS.
 Step: TypeAlias = str | int | None
 
 KEYS = -1
@@ -22,22 +22,21 @@ _DEPTH = 4
 
 
 def path(value: Tree) -> str:
-    """Read a path; an empty one is the page itself."""
+    """Validate a path from the configuration; an empty path selects the whole document."""
     found = text(value)
     _steps(found)
     return found
 
 
 def find(document: Any, written: str) -> Iterator[Any]:
-    """Yield what a path finds in a document; a list at its end counts as its items.
+    """Yield the values that the path `written` selects; a final list yields its items.
 
-    So does an object with numbers as keys: PHP writes a list so once an item was taken out.
-
-    A single item without the wanted key yields None. Raises ValueError where nothing has it, or
-    where there are objects instead of names.
+    An object with numeric keys counts as a list, because PHP encodes a list that way after an item
+    is removed. An item that lacks the key yields None. Raises ValueError if all items lack it, or
+    if the path selects objects instead of names.
     """
     if document is None or isinstance(document, bool):
-        # So PHP writes the result of a query that failed.
+        # PHP scripts return null or false when their database query fails.
         raise ValueError(f"the page is {str(document).lower().replace('none', 'null')} and no list")
     found = [document]
     for step in _steps(written):
@@ -56,7 +55,7 @@ def find(document: Any, written: str) -> Iterator[Any]:
 
 
 def first_list(document: Any, written: str) -> tuple[list[Any], int]:
-    """Return the objects above the first list on a path, and its length: 0 if there is none."""
+    """Return the objects enclosing the first list on a path, and its length (0 if none)."""
     above, value = list[Any](), document
     for step in _steps(written):
         if not isinstance(step, str):
@@ -120,7 +119,7 @@ def _wanted(step: Step) -> str:
 
 
 def _advice(document: Any) -> str:
-    """Return which path finds something that looks like a domain."""
+    """Return an error suffix that suggests a path to domain-like values; empty if none."""
     found = _path_of_a_name(document, _DEPTH)
     if found is None:
         return ""
@@ -134,7 +133,7 @@ def _path_of_a_name(value: Any, depth: int) -> str | None:
     if not depth:
         return None
     if isinstance(value, list):
-        # A row of a table has other texts beside the name.
+        # A list that mixes domains with other strings is a table row: select one column, not all.
         is_row = any(isinstance(item, str) and not _NAME.fullmatch(item) for item in value)
         for index, item in enumerate(value[:_DEPTH]):
             rest = _path_of_a_name(item, depth - 1)

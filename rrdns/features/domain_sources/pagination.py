@@ -1,4 +1,4 @@
-"""What a page over HTTP says of further pages: a link to the next one, or how much there is."""
+"""Detects pagination in an HTTP response: a link to the next page, or total counts."""
 
 import re
 from collections.abc import Iterator, Mapping, Set
@@ -6,8 +6,8 @@ from types import MappingProxyType
 from typing import Any, NamedTuple
 from urllib.parse import urljoin, urlsplit, urlunsplit
 
-# APIs write these words beside a list or above it, or within one of these keys; capitals and
-# underscores are as each of them likes it.
+# APIs put pagination fields next to the list, above it, or inside one of these keys. Keys are
+# compared in lowercase, without underscores and hyphens.
 _BESIDE = frozenset({
     "links", "meta", "metadata", "pagination", "paging", "paginator", "page", "pages", "pageinfo",
     "resultinfo",
@@ -27,16 +27,16 @@ _TOTAL = frozenset({
     "totalentries", "recordsfiltered",
 })  # fmt: skip
 _COUNTED = _TOTAL | _PAGES | _PAGE | {"nextpage"}
-# Where one of these is, `count` is that of all pages.
+# If one of these keys is present, `count` is the total over all pages.
 _PART = frozenset({"limit", "offset", "perpage", "pagesize"})
-# Such as "items 0-24/250" (RFC 9110, section 14.4).
+# Matches a Content-Range such as "items 0-24/250" (RFC 9110, section 14.4).
 _RANGE = re.compile(r"(?!bytes)[^/]*/(\d{1,18})")
 
 
 class Next(NamedTuple):
-    """What a page says: the `link` to the next one, or how many items and pages there are in all.
+    """A response's pagination: the `link` to the next page, or the `total` items and `pages`.
 
-    `is_more`: there are more pages, and it does not say where. A last page says no number of pages.
+    `is_more` means that more pages exist but no link is given. `pages` is 0 on the last page.
     """
 
     link: str | None = None
@@ -46,7 +46,7 @@ class Next(NamedTuple):
 
 
 def following(*levels: Any, headers: Mapping[str, str] = MappingProxyType({})) -> Next:
-    """Return what the headers of a page and the objects above its list say of further pages."""
+    """Extract pagination from the headers and the JSON objects (`levels`) around the list."""
     words = dict(_header_words(headers))
     for level in levels:
         words |= dict(_words(level)) if isinstance(level, dict) else {}
@@ -65,7 +65,7 @@ def following(*levels: Any, headers: Mapping[str, str] = MappingProxyType({})) -
 
 
 def next_link(links: Mapping[str, Mapping[str, Any]]) -> str | None:
-    """Return the one to the next page of a page's links by relation (RFC 8288), None if none is."""
+    """Return the URL with rel="next" from a parsed Link header (RFC 8288), or None."""
     for relations, link in links.items():
         if "next" in relations.lower().split():
             return str(link["url"])
@@ -95,16 +95,16 @@ def _words(found: Mapping[str, Any], depth: int = 0) -> Iterator[tuple[str, Any]
 
 def _largest(words: Mapping[str, Any], keys: Set[str]) -> int:
     found = [words[key] for key in keys & words.keys()]
-    # PHP writes the numbers of a database as text.
+    # PHP often encodes numbers from a database as strings.
     texts = [each for each in found if isinstance(each, str) and each.isascii()]
     numbers = [int(each[:18]) for each in texts if each.isdigit()]
     return max((each for each in [*numbers, *found] if type(each) is int), default=0)
 
 
 def on_same_host(page: str, link: str) -> str | None:
-    """Return the address of a link on a page's own server, None if it leads to another host.
+    """Resolve `link` against the URL `page`; return None if it points to another host.
 
-    Behind a proxy, an application often writes its links with another scheme or port than it has.
+    The page's scheme and port are kept, because applications behind a proxy often get them wrong.
     """
     own, found = urlsplit(page), urlsplit(urljoin(page, link))
     if found.hostname != own.hostname:

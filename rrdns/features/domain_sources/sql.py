@@ -1,4 +1,4 @@
-"""Domains from a database: PostgreSQL, MySQL, MariaDB or SQLite, by SQLAlchemy."""
+"""A domain source that queries PostgreSQL, MySQL, MariaDB or SQLite through SQLAlchemy."""
 
 import asyncio
 from collections.abc import Sequence
@@ -39,7 +39,8 @@ _QUERY_SECONDS = 300.0
 _ROWS = 1000
 _SQLITE = "sqlite:///"
 _COLUMNS = "select * from (\nQUERY\n) as listed limit 0"
-# The names of all rows as one text, in pieces.
+# Wraps the operator's query so that PostgreSQL joins all names by newlines and returns them in 1
+# MiB chunks.
 _JOINED = """
 select rows, names, profile, substr(octets, start, 1048576) from (
   select count(*) as rows, count(name) as names, null as profile,
@@ -47,7 +48,7 @@ select rows, names, profile, substr(octets, start, 1048576) from (
   from (\nQUERY\n) as listed(name) having count(*) > 0
 ) as joined, generate_series(1, coalesce(length(octets), 1), 1048576) as start
 """
-# The same with a text for each profile, in the order of their first rows.
+# Like _JOINED, but grouped by the profile column, in order of first appearance.
 _JOINED_BY_PROFILE = """
 select rows, names, profile, substr(octets, start, 1048576) from (
   select count(*) as rows, count(name) as names, profile::text as profile,
@@ -61,10 +62,10 @@ _SOME = "select * from (\nQUERY\n) as listed(listed_name) where listed_name = an
 
 
 class SqlQuery(Kind):
-    """`sql` of one of `domains`: a query whose first column has the domains.
+    """The settings of an `sql` source in `domains`: a query with domains in its first column.
 
-    A second column may name their profiles. `listen` is a channel of PostgreSQL's NOTIFY that tells
-    of changes.
+    A second column may name their profiles. `listen` is a PostgreSQL NOTIFY channel that announces
+    changes.
     """
 
     extra: ClassVar[str | None] = "sql"
@@ -78,21 +79,21 @@ class SqlQuery(Kind):
 
     @property
     def shown(self) -> str:
-        """The address without its secrets."""
+        """The URL for display, without credentials."""
         return urls.shown(self.url)
 
     @property
     def decisive(self) -> tuple[str, ...]:
-        """The database and the query."""
+        """The settings that identify this list: the database and the query."""
         return (urls.parts(self.url)[2], self.query)
 
     @property
     def shown_before(self) -> tuple[str, ...]:
-        """The names of its list in earlier releases."""
+        """The names that earlier releases gave this source."""
         return urls.shown_before(self.url)
 
     def checked(self, here: Here) -> Self:
-        """Report a password that others may read, and a database that does not tell of changes."""
+        """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "password_file")
         if self.listen is not None and not self.url.startswith("postgresql://"):
             here.error("listen", "only PostgreSQL tells of changes: remove listen")
@@ -104,13 +105,13 @@ class SqlQuery(Kind):
         )
 
     def fetcher(self) -> Fetcher:
-        """Return what runs the query."""
+        """Return the fetcher that runs the query; raises ImportError without the driver."""
         prepare(self.url)
         return SqlFetcher(self)
 
 
 class SqlFetcher(Fetcher):
-    """Runs a query. A connection lasts no longer than that, but for the one that listens."""
+    """Runs the query on a new connection each time; only LISTEN keeps a connection open."""
 
     def __init__(self, query: SqlQuery) -> None:
         self.refresh_seconds = query.refresh
@@ -120,7 +121,7 @@ class SqlFetcher(Fetcher):
         return read_address(self._query.url, self._query.password_file)
 
     async def fetch(self) -> Texts | None:
-        """Return the first column of the rows, by the second one where there is one."""
+        """Run the query; return the domains (first column) grouped by profile (second)."""
         return await in_thread(self._fetch, _QUERY_SECONDS + 2 * CONNECT_SECONDS)
 
     def _fetch(self) -> Texts:
@@ -131,7 +132,8 @@ class SqlFetcher(Fetcher):
             path = self._query.url.removeprefix(_SQLITE)
             if url.get_backend_name() != "sqlite" or not is_wal_at_rest(path):
                 raise
-        # To read it the usual way takes files beside it, which this user may not make.
+        # A normal read of a WAL database creates -wal and -shm files, which this user may not be
+        # allowed to do. Open it as immutable instead, and verify that it did not change.
         before = stamp(path)
         found = self._fetch_from(immutable(url))
         if stamp(path) != before or not is_wal_at_rest(path):
@@ -144,7 +146,7 @@ class SqlFetcher(Fetcher):
             return self._rows(connection, self._query.query) if found is None else found
 
     async def fetch_some(self, names: Sequence[str]) -> Texts | None:
-        """Return what the query finds of some names, None if it does not find them all."""
+        """Run the query for `names` only; return None if it fails or any name is missing."""
         try:
             async with asyncio.timeout(2 * CONNECT_SECONDS):
                 return await run_in_thread(self._fetch_some, names)
@@ -162,9 +164,10 @@ class SqlFetcher(Fetcher):
         return self._query.query.strip().removesuffix(";")
 
     def _joined(self, connection: "Connection") -> Texts | None:
-        """Return the texts as PostgreSQL joins them: a million rows take a fifth of the time.
+        """Let PostgreSQL concatenate the names, which is five times faster for a million rows.
 
-        None where the query does not fit into another one, or a name is null or has a line's end.
+        Returns None if the query cannot be a subquery, or if a name is NULL or contains a newline.
+        The caller then reads row by row.
         """
         from psycopg import Error
         from psycopg.errors import QueryCanceled
@@ -174,7 +177,7 @@ class SqlFetcher(Fetcher):
         found, total = dict[str | None, BytesIO](), 0
         counts: dict[str | None, int] = {}
         try:
-            # In the binary format, the octets come as they are.
+            # The binary format avoids hex-encoding the bytea chunks.
             with driver.cursor(binary=True) as cursor:
                 cursor.execute(_COLUMNS.replace("QUERY", query))
                 joined = _JOINED if len(cursor.description) < 2 else _JOINED_BY_PROFILE
@@ -187,7 +190,7 @@ class SqlFetcher(Fetcher):
         except QueryCanceled:
             raise
         except Error:
-            # The plain query tells what is wrong, in words that fit to it.
+            # Fall back to the unwrapped query, whose error message matches what the operator wrote.
             return None
         finally:
             driver.rollback()
@@ -204,7 +207,7 @@ class SqlFetcher(Fetcher):
         if not result.returns_rows:
             raise FetchError(Trouble.INVALID, "the query returns no rows: write a SELECT")
         found, total = dict[str | None, BytesIO](), 0
-        # A million names as Python objects would take many times the memory of their octets.
+        # Read in batches: a million Python strings take many times the memory of their bytes.
         for rows in result.partitions(_ROWS):
             names: dict[str | None, list[Any]] = {}
             for row in rows:
@@ -229,7 +232,7 @@ def _checked(octets: int) -> int:
 
 
 def _by_profile(texts: Texts) -> Texts:
-    """Return texts by their profiles without the blanks that tables have behind them."""
+    """Strip padding from the profile names, and merge the lists whose names become equal."""
     found: dict[str | None, bytes] = {}
     for written, text in texts.items():
         profile = (written or "").strip() or None
@@ -238,7 +241,7 @@ def _by_profile(texts: Texts) -> Texts:
 
 
 def _as_written(text: bytes) -> bytes:
-    """Return the octets of a domain file with the names of a text, a name a line."""
+    """Convert newline-separated names from a database to the format of a domain file."""
     if text.isascii() and b"#" not in text and b"\r" not in text:
         return text
     return written_lines(text.decode("utf-8", "replace").split("\n"))

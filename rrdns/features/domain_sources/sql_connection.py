@@ -1,4 +1,4 @@
-"""Connections to databases: what an address means, limits of time, and errors in words."""
+"""Database connections: URL parsing, timeouts and readable error messages."""
 
 import re
 import threading
@@ -19,44 +19,44 @@ if TYPE_CHECKING:
 CONNECT_SECONDS = 10
 _DRIVERS = {
     "postgresql": "postgresql+psycopg",
-    # The library asks the server which of the two it is.
+    # One driver serves both: SQLAlchemy detects MySQL or MariaDB when it connects.
     "mysql": "mysql+pymysql",
     "mariadb": "mysql+pymysql",
     "sqlite": "sqlite",
 }
-# A connection that broke without a word ends its thread after this time.
+# TCP keepalive settings, so that a silently broken connection does not block its thread forever.
 _LIVELINESS = {
     "keepalives_idle": 30, "keepalives_interval": 10, "keepalives_count": 3,
     "tcp_user_timeout": 60_000,
 }  # fmt: skip
-# How databases call a statement that took too long: PostgreSQL's state, and numbers of MariaDB and
-# MySQL.
+# Error codes for a timeout: PostgreSQL's SQLSTATE, then MariaDB's and MySQL's error numbers.
 _TOO_LONG = frozenset({"57014", 1969, 3024, 1205})
-# What an error of PostgreSQL means here, by its state.
+# Advice appended to PostgreSQL errors, by SQLSTATE.
 _WAYS_OUT = {
     "42601": "; the query has to be one SELECT",
     "22021": "; if the database has no encoding, write client_encoding=latin1 in its address",
 }
 _SQLITE_STEPS = 100_000
-# Where the header of an SQLite database tells the mode, and what it says there for WAL.
+# The offset of the journal mode in an SQLite file header, and its value for WAL.
 _MODE_AT, _WAL = 18, 2
-# How databases refuse a password, and what people write around one.
+# Match an authentication error, and a password with stray quotes, whitespace or a "password="
+# prefix.
 _REFUSED = re.compile("denied|authentication failed")
 _NOT_ALONE = re.compile(r"""\s|.*(?:\s$|\n)|(["']).*\1$|\[|pass\w*\s*[=:]""", re.IGNORECASE)
-# How other programs ask for TLS.
+# TLS options of other MySQL clients, which are rejected with advice to use ssl_ca.
 _TLS = frozenset({"ssl", "sslmode", "ssl-mode", "ssl_mode", "useSSL", "tls"})
 _making = threading.Lock()
 
 
 def prepare(url: str) -> None:
-    """Import the libraries for an address. Raises ImportError where one is missing."""
+    """Import the driver for a database URL; raises ImportError if it is not installed."""
     from sqlalchemy import URL
 
     URL.create(_DRIVERS[url.partition("://")[0]]).get_dialect().import_dbapi()
 
 
 def read_address(written: str, password_file: str | None) -> "URL":
-    """Return the parts of an address as SQLAlchemy has them; raises FetchError."""
+    """Convert a configured URL and password file to an SQLAlchemy URL; raises FetchError."""
     from sqlalchemy import URL, make_url
     from sqlalchemy.exc import SQLAlchemyError
 
@@ -73,12 +73,12 @@ def read_address(written: str, password_file: str | None) -> "URL":
         path = f"file:{quote(path)}"
         return URL.create("sqlite", database=path, query={"mode": "ro", "uri": "true"})
     name, colon, password = user.partition(":")
-    # PostgreSQL's addresses may have several hosts, of which the first one that answers counts.
+    # A PostgreSQL URL may list several hosts; the first that responds is used.
     end = min((place + "/").index("/"), (place + "?").index("?"))
     hosts = place[:end].split(",")
     place = place[end:] if len(hosts) > 1 else place
     try:
-        # With a user before it, an at sign further behind is none that ends one.
+        # Insert dummy credentials, so that a later "@" in the URL is not parsed as their end.
         url = make_url(f"{_DRIVERS[scheme]}://user:password@{place}")
     except (ValueError, SQLAlchemyError):
         raise FetchError(Trouble.LOCAL, "its address cannot be understood") from None
@@ -96,12 +96,12 @@ def read_address(written: str, password_file: str | None) -> "URL":
 
 
 def _for_mysql(host: str | None, query: dict[str, Any]) -> tuple[str | None, dict[str, Any]]:
-    """Return a host and options as the driver for MySQL has them; raises FetchError."""
+    """Translate a host and URL options for PyMySQL; raises FetchError for unsupported ones."""
     if words := sorted(_TLS & query.keys()):
         text = f"for TLS with MySQL, write ssl_ca=FILE in its address instead of {words[0]}"
         raise FetchError(Trouble.LOCAL, text)
     if "charset" in query:
-        # It calls UTF-8 so.
+        # The driver spells UTF-8 as "utf8".
         query["charset"] = str(query["charset"]).replace("-", "").lower()
     if host is not None and host.startswith("/"):
         host, query["unix_socket"] = "localhost", host
@@ -110,10 +110,10 @@ def _for_mysql(host: str | None, query: dict[str, Any]) -> tuple[str | None, dic
 
 @contextmanager
 def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
-    """Connect for as long as the block runs; no statement runs for longer than `seconds`.
+    """Open a connection for the duration of the block, with a statement timeout of `seconds`.
 
-    A query whose thread was given up would go on in the database, and the next one beside it.
-    Raises FetchError for all that goes wrong there or in the driver.
+    Without the timeout, abandoned queries would keep running and pile up in the database. All
+    database and driver errors are raised as FetchError.
     """
     from sqlalchemy import create_engine
     from sqlalchemy.exc import SQLAlchemyError
@@ -121,7 +121,7 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
 
     try:
         with _making:
-            # The first engine of each kind imports more.
+            # Hold the lock because the first engine of each kind imports modules.
             engine = create_engine(url, poolclass=NullPool, connect_args=_arguments(url, seconds))
         connection = engine.connect()
     except SQLAlchemyError as error:
@@ -130,7 +130,7 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
             said += "; its file has to have the password alone, without quotes, blanks and words"
         raise FetchError(Trouble.UNREACHABLE, said) from None
     except Exception as error:
-        # An option that the driver does not know, a library that it needs for a kind of password.
+        # For example an unknown option, or a library missing for the authentication method.
         options = f" with {', '.join(url.query)}" if url.query else ""
         text = f"the driver cannot connect{options}: {reason(error, url)}"
         raise FetchError(Trouble.LOCAL, text) from None
@@ -149,7 +149,7 @@ def _arguments(url: "URL", seconds: float) -> dict[str, Any]:
     if kind == "sqlite":
         return {"timeout": CONNECT_SECONDS}
     if kind == "postgresql":
-        # A database without an encoding gives octets where the library wants text.
+        # Set client_encoding: a database without an encoding would return bytes instead of text.
         found = {"connect_timeout": CONNECT_SECONDS, "client_encoding": "utf8", **_LIVELINESS}
     else:
         found = {"connect_timeout": CONNECT_SECONDS, "read_timeout": seconds + CONNECT_SECONDS}
@@ -157,7 +157,7 @@ def _arguments(url: "URL", seconds: float) -> dict[str, Any]:
 
 
 def limit(connection: "Connection", seconds: float) -> None:
-    """Have the database end statements after some seconds, in this transaction at least."""
+    """Set the database's statement timeout, at least for the current transaction."""
     from sqlalchemy.exc import DBAPIError
 
     kind = connection.dialect.name
@@ -165,17 +165,17 @@ def limit(connection: "Connection", seconds: float) -> None:
         until = time.monotonic() + seconds
         driver: Any = connection.connection.driver_connection
         driver.set_progress_handler(lambda: time.monotonic() > until, _SQLITE_STEPS)
-        # One name in another encoding must not hide the others.
+        # Replace invalid UTF-8, so that one bad name does not fail the whole query.
         driver.text_factory = partial(str, encoding="utf-8", errors="replace")
     elif kind == "postgresql":
-        # A pooler gives the session to others after the transaction.
+        # Use SET LOCAL, because a connection pooler reuses the session for other clients.
         connection.exec_driver_sql(f"set local statement_timeout = {int(seconds * 1000)}")
     else:
         is_mariadb = getattr(connection.dialect, "is_mariadb", False)
         most = f"max_execution_time = {int(seconds * 1000)}"
         most = f"max_statement_time = {seconds}" if is_mariadb else most
         for each in (most, f"lock_wait_timeout = {int(seconds) or 1}"):
-            # Old versions do not have them all.
+            # Older server versions lack some of these variables.
             with suppress(DBAPIError):
                 connection.exec_driver_sql(f"set {each}")
 
@@ -196,10 +196,11 @@ def _failed(error: Exception, url: "URL") -> FetchError:
 def reason(error: Exception, url: "URL") -> str:
     """Return the database's error on one line, without the query and the password."""
     found = getattr(error, "orig", None) or error
-    # PostgreSQL's whole text has a part of the query, and a number that is another one each time.
+    # Use PostgreSQL's diagnostic fields: its full message quotes the query, and includes a number
+    # that changes each time.
     about = getattr(found, "diag", None)
     if len(found.args) == 2 and isinstance(found.args[1], str):
-        # A number of MySQL's, and its words.
+        # MySQL errors are (number, message); keep only the message.
         found = Exception(found.args[1])
     parts = (about.message_primary, about.message_hint) if about else ()
     said = "; ".join(part for part in parts if part) or str(found) or type(found).__name__
@@ -208,20 +209,20 @@ def reason(error: Exception, url: "URL") -> str:
 
 
 def parameters(url: "URL") -> dict[str, Any]:
-    """Return an address as libpq has its parts."""
+    """Convert an SQLAlchemy URL to libpq connection parameters."""
     _, found = url.get_dialect()().create_connect_args(url)
     return {**_arguments(url, 0), **found}
 
 
 def immutable(url: "URL") -> "URL":
-    """Return the address of an SQLite database that nobody changes while it is read."""
+    """Return the SQLite URL with `immutable=1`, which reads without locks or WAL files."""
     return url.update_query_dict({"immutable": "1"})
 
 
 def is_wal_at_rest(path: str) -> bool:
-    """Return whether an SQLite database is in WAL mode, and nobody has it open.
+    """Return whether an SQLite database is in WAL mode with a missing or empty -wal file.
 
-    Its last user removes the files beside it, and each reader would have to make them again.
+    The last connection to close removes the -wal and -shm files, and a reader must recreate them.
     """
     with suppress(OSError):
         log = Path(f"{path}-wal")

@@ -1,4 +1,4 @@
-"""PostgreSQL's notifications that a list changed."""
+"""Listens for PostgreSQL notifications (LISTEN/NOTIFY) that a domain list has changed."""
 
 import asyncio
 import json
@@ -21,7 +21,7 @@ _MESSAGES = 100
 async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
     """Call `on_change` for each NOTIFY on a channel, until cancelled; raises FetchError.
 
-    A message may have the names that changed, as a list in JSON.
+    The payload may be a JSON list of the changed names.
     """
     from psycopg import AsyncConnection, Error, sql
     from psycopg.conninfo import make_conninfo
@@ -32,7 +32,7 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
         async with await AsyncConnection.connect(wanted, autocommit=True) as connection:
             await connection.execute(sql.SQL("LISTEN {}").format(sql.Identifier(channel)))
             await _check_that_it_hears(connection, wanted)
-            # Changes before the connection was made.
+            # Refresh once, to pick up changes made while not listening.
             on_change()
             while True:
                 count = 0
@@ -40,7 +40,8 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
                     on_change(*names_of(message.payload))
                     count += 1
                     if not count % _MESSAGES:
-                        # One change of a million rows has a million messages.
+                        # Yield to the event loop: an update of a million rows can send a million
+                        # messages.
                         await asyncio.sleep(0)
                 if count:
                     continue
@@ -56,9 +57,9 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
 
 
 async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) -> None:
-    """Raise FetchError if what another connection tells does not arrive.
+    """Send a test NOTIFY from a second connection; raise FetchError if it does not arrive.
 
-    A pooler that gives a session to each transaction takes LISTEN, and drops what comes later.
+    A pooler in transaction mode accepts LISTEN but silently drops the notifications.
     """
     from psycopg import AsyncConnection
 
@@ -80,7 +81,7 @@ async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) 
 
 
 def names_of(message: str) -> list[str]:
-    """Return the names in a message of NOTIFY; none if it is of another form."""
+    """Return the names in a NOTIFY payload; empty unless it is a JSON list of strings."""
     try:
         found = json.loads(message)
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""Domains from a page over HTTP: text with one domain on each line, or JSON."""
+"""A domain source that fetches a URL: plain text with one domain per line, or JSON."""
 
 import asyncio
 import errno
@@ -44,22 +44,23 @@ if TYPE_CHECKING:
     from aiohttp import ClientResponse, ClientSession
 
 _TIMEOUT_SECONDS = 60.0
-# For all pages of a list that comes in several.
+# The timeout for all pages of a paginated list together.
 _ALL_SECONDS = 600.0
 _MOST_PAGES = 10_000
 _MOST_READINGS = 4
-# A proxy that changed something, if only the form, says 203.
+# Statuses of a complete response. A proxy that transformed the response sends 203.
 _WHOLE = (200, 203)
-# Panels and proxies put long policies and cookies there.
+# A generous header limit: control panels and proxies send long policies and cookies.
 _HEADER_OCTETS = 1 << 16
 _REFUSALS = frozenset({errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ETIMEDOUT})
-# What JSON may take in memory, at most: by the marks before and between its values, and in all.
+# Estimated bytes of memory that parsed JSON takes per structural character, and the limit for the
+# total.
 _MARKS = {b"{": 240, b"[": 64, b",": 112}
 _JSON_OCTETS = 200_000_000
 
 
 class WebPage(Kind):
-    """`url` of one of `domains`: text, a domain a line, or JSON in which `path` finds them."""
+    """The settings of a `url` source in `domains`; for JSON, `path` selects the domains."""
 
     what: ClassVar[str] = "page"
 
@@ -71,33 +72,33 @@ class WebPage(Kind):
 
     @property
     def shown(self) -> str:
-        """The address without its secrets."""
+        """The URL for display, without credentials."""
         return urls.shown(self.url)
 
     @property
     def decisive(self) -> tuple[str, ...]:
-        """The page and the place in it."""
+        """The settings that identify this list: the URL and the JSON path."""
         return (urls.parts(self.url)[2], self.path)
 
     @property
     def shown_before(self) -> tuple[str, ...]:
-        """The names of its list in earlier releases."""
+        """The names that earlier releases gave this source."""
         return urls.shown_before(self.url)
 
     def checked(self, here: Here) -> Self:
-        """Report a path that is of no use, and a password that others may read."""
+        """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "headers_file")
         if self.path and self.format == "text":
             here.error("path", "a path is for format: json")
         return self.model_copy(update={"headers_file": here.absolute(self.headers_file)})
 
     def fetcher(self) -> Fetcher:
-        """Return what requests the page."""
+        """Return the fetcher that requests the URL."""
         return WebFetcher(self)
 
 
 class _Page(NamedTuple):
-    """One page: its domains as lines, how many items its list has, and what it says of the next."""
+    """One page of a list: its domains as lines, its item count and its pagination data."""
 
     lines: bytes
     items: int
@@ -105,7 +106,7 @@ class _Page(NamedTuple):
 
 
 class WebFetcher(Fetcher):
-    """Requests a page on the condition that it has changed, and all pages that follow it."""
+    """Fetches a domain list with conditional requests, following pagination links."""
 
     def __init__(self, page: WebPage) -> None:
         self.refresh_seconds = page.refresh
@@ -137,9 +138,9 @@ class WebFetcher(Fetcher):
         return {None: found[0]} if found else None
 
     async def _settle(self, session: "ClientSession", lines: bytes) -> bytes:
-        """Return a list of several pages once two readings of all agree, or one and the last list.
+        """Reread a paginated list until two consecutive reads agree, counting the last fetch.
 
-        A customer who leaves moves the next ones to other pages, and one of them can be missed.
+        Removing a domain during a read shifts later ones to other pages, so one could be missed.
         """
         self._known = {}
         for _ in range(_MOST_READINGS):
@@ -176,7 +177,8 @@ class WebFetcher(Fetcher):
     async def _request(
         self, session: "ClientSession", url: str, known: dict[str, str]
     ) -> _Page | None:
-        # A redirect is not followed: the headers are for the server that the operator named.
+        # Do not follow redirects: the headers may hold secrets meant only for the configured
+        # server.
         async with session.get(
             url, headers=known, allow_redirects=False, ssl=await trust(url)
         ) as response:
@@ -215,7 +217,8 @@ class WebFetcher(Fetcher):
         json_or_text = "application/json" if self._page.format == "json" else "text/plain"
         headers = {"Accept": json_or_text, "Accept-Encoding": "gzip"}
         if self._user:
-            # People write passwords as they are, also with the characters that end a host.
+            # The credentials were split off by hand, since passwords often contain an unescaped "/"
+            # or "@".
             user = unquote(self._user.removesuffix("@")).encode()
             headers["Authorization"] = f"Basic {b64encode(user).decode()}"
         written = read_headers(self._page.headers_file)
@@ -225,7 +228,7 @@ class WebFetcher(Fetcher):
 
 
 async def trust(url: str) -> "SSLContext | bool":
-    """Return the authorities that this machine trusts now; True where there is no TLS."""
+    """Return a TLS context with the system's current CAs; True (the default) for http URLs."""
     from ssl import create_default_context
 
     if url.startswith("http:"):
@@ -235,7 +238,7 @@ async def trust(url: str) -> "SSLContext | bool":
 
 @contextmanager
 def _troubles() -> Iterator[None]:
-    """Turn what the library raises into a FetchError, without the address and its secrets."""
+    """Convert aiohttp errors to FetchError, keeping the URL and its secrets out of the text."""
     import aiohttp
 
     try:
@@ -257,9 +260,9 @@ def _troubles() -> Iterator[None]:
 
 
 def _check_whole(pages: list[_Page]) -> None:
-    """Raise FetchError if some pages say that there are more items than they have."""
+    """Raise FetchError if the pagination data shows that the fetched list is incomplete."""
     last, items = pages[-1].next, sum(page.items for page in pages)
-    # A number of pages says nothing more where all items are there.
+    # Ignore the page count if the number of items already equals the total.
     more_pages = last.pages > len(pages) and last.total != items
     if last.is_more or more_pages or last.total > items > 0:
         has = f"{items} of {last.total} items" if last.total > items else f"{items} items"
@@ -284,7 +287,7 @@ def _from_json(body: bytes, path: str, headers: Mapping[str, str]) -> _Page:
 
 
 def _document(body: bytes) -> Any:
-    """Return the value of a page, or those of its lines as a list; raises ValueError."""
+    """Parse a body as JSON, or as JSON Lines into a list; raises ValueError."""
     try:
         return json.loads(body)
     except UnicodeDecodeError:
@@ -293,16 +296,16 @@ def _document(body: bytes) -> Any:
         with suppress(json.JSONDecodeError):
             if lines := [line for line in body.splitlines() if line.strip()]:
                 return [json.loads(line) for line in lines]
-    # The decoder's messages have only positions.
+    # Write our own message: the decoder's gives only a position.
     kind = " but HTML, such as a login page" if is_markup(body) else ""
     raise ValueError(f"the page is not JSON{kind}" if body.strip() else "the page is empty")
 
 
 def reason_of(error: Exception) -> str:
-    """Return the system's word for an error; the library's has the whole address in it."""
+    """Return the OS-level text of an error, because aiohttp's text includes the address."""
     found = getattr(error, "os_error", None) or error
     code = getattr(found, "errno", None)
-    # The event loop puts addresses into its words for these.
+    # For these error codes asyncio puts the address into strerror, so use the standard text.
     return os.strerror(code) if code in _REFUSALS else _words_of(found)
 
 
