@@ -1,4 +1,4 @@
-"""The hooks that deliver a notification: mail, a command, a webhook."""
+"""The notification channels ("hooks") for alerts: mail, a command and a webhook."""
 
 import asyncio
 import json
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 Document = Mapping[str, Any]
 SmtpReply = tuple[int, bytes]
 
-# The key of a waiting mail that names the recipients who do not have it yet.
+# The key under which a queued mail lists the recipients that have not received it yet.
 PENDING_RECIPIENTS = "pendingRecipients"
 
 _SECONDS = 30.0
@@ -36,10 +36,10 @@ _NOT_TAKEN = "no mail server took it at port 25 of this machine"
 _KEPT_OCTETS = 1 << 12
 _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
-# Where a service's PATH does not lead.
+# Usual directories of sendmail that a service's PATH may lack.
 _PLACES = "/usr/sbin:/usr/lib:/usr/local/sbin"
 _PRIVILEGED_HELPERS = ("postdrop", "nullmailer-queue")
-# HTTP statuses that ask for patience, and those that a corrected token or address cures.
+# HTTP statuses that mean "try later", and those that a corrected token or URL would fix.
 _TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
 _MISCONFIGURED = frozenset({401, 403, 404, 405, 407, 410})
 
@@ -49,11 +49,11 @@ class HookError(Exception):
 
 
 class UnavailableError(HookError):
-    """The receiver takes nothing at present, so there is no point in trying later notifications."""
+    """The receiver is unavailable, so there is no point in trying later notifications now."""
 
 
 class RefusedError(HookError):
-    """The receiver has refused this notification's content for good."""
+    """The receiver has permanently rejected this notification's content."""
 
 
 class PartlyError(HookError):
@@ -73,10 +73,10 @@ class _ExitError(HookError):
 
 
 class Hook(Protocol):
-    """One way of telling somebody."""
+    """A notification channel."""
 
     async def send(self, message: Document) -> None:
-        """Pass a message on; raises HookError."""
+        """Deliver a notification; raises HookError."""
 
 
 def hooks(settings: AlertSettings) -> Iterator[tuple[str, Hook]]:
@@ -96,12 +96,12 @@ class Command:
         self._words = words
 
     async def send(self, message: Document) -> None:
-        """Run the program; it fails if it does not end with 0."""
+        """Run the command; raises HookError unless it exits with status 0."""
         await _run(_split(self._words), json.dumps(message).encode() + b"\n")
 
 
 def _split(words: Sequence[str]) -> Sequence[str]:
-    """Return a command line that was written as one text in its words; a path may have blanks."""
+    """Split a command given as one string into arguments, unless it is an existing path."""
     if len(words) == 1 and " " in words[0] and not Path(words[0]).exists():
         with suppress(ValueError):
             return shlex.split(words[0])
@@ -109,13 +109,13 @@ def _split(words: Sequence[str]) -> Sequence[str]:
 
 
 class Mail:
-    """Hands mail to this machine's mail server, by its program sendmail where that works."""
+    """Submits mail to the local mail server, through sendmail if possible, else by SMTP."""
 
     def __init__(self, recipients: Sequence[str]) -> None:
         self._recipients = recipients
 
     async def send(self, message: Document) -> None:
-        """Hand a mail over."""
+        """Submit a notification to the recipients that have not received it yet."""
         program = shutil.which("sendmail", path=f"{os.environ.get('PATH', os.defpath)}:{_PLACES}")
         pending = message.get(PENDING_RECIPIENTS, ())
         # A reload may have replaced the pending recipients.
@@ -126,7 +126,7 @@ class Mail:
                 await run_in_thread(_send_by_smtp, message, recipients)
                 return
             except _NoServerError as error:
-                # Some programs work all the same, such as msmtp.
+                # Try sendmail anyway: some implementations, such as msmtp, work without privileges.
                 if program is None:
                     raise
                 smtp_error = f"{error}; "
@@ -139,7 +139,7 @@ class Mail:
 
 
 async def _send_by_sendmail(program: str, message: Document, recipients: Sequence[str]) -> None:
-    """Run sendmail; if that fails, once for each recipient, as one may spoil it for all."""
+    """Run sendmail; if it fails, retry per recipient, since one bad address can fail all."""
     try:
         await _run([program, "-i", *recipients], _mail(message, recipients))
         return
@@ -192,7 +192,7 @@ def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
         try:
             refused = _transaction(server, message, recipients)
         finally:
-            # The result of the transaction stands, whatever happens now.
+            # Ignore errors from QUIT: they do not change the result of the transaction.
             with suppress(SMTPException, OSError):
                 server.quit()
             server.close()
@@ -217,7 +217,7 @@ def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
 def _transaction(
     server: "SMTP", message: Document, recipients: Sequence[str]
 ) -> dict[str, SmtpReply]:
-    """Send a mail to the recipients that the server accepts; return its replies to the others."""
+    """Send a mail to the accepted recipients; return the SMTP reply for each refused one."""
     from smtplib import SMTPDataError, SMTPSenderRefused
 
     host_name = full_host_name() or socket.gethostname()
@@ -248,7 +248,7 @@ def _transaction(
 
 
 def _refusals(recipients: Mapping[str, SmtpReply]) -> str:
-    """Return the replies to recipients, those with the same reply together."""
+    """Format the SMTP replies to refused recipients, grouping those with the same reply."""
     named: dict[str, list[str]] = {}
     for recipient, reply in recipients.items():
         named.setdefault(_reply(*reply), []).append(recipient)
@@ -261,7 +261,7 @@ def _reply(code: int, text: bytes | str) -> str:
 
 
 def _may_gain_privileges() -> bool:
-    """Return whether programs that we start can be more than we are; systemd forbids that."""
+    """Return whether setuid and setgid work here; systemd's NoNewPrivileges disables them."""
     with suppress(OSError):
         return "\nNoNewPrivs:\t1" not in Path("/proc/self/status").read_text()
     return True
@@ -278,7 +278,7 @@ def _gains_privileges(program: str) -> bool:
 
 
 class Page:
-    """Posts the message as JSON to an address over HTTP."""
+    """A webhook: posts the notification as JSON to a URL."""
 
     def __init__(self, url: str, headers_file: str | None) -> None:
         self._url = url
@@ -333,15 +333,15 @@ def _error_of_status(status: int) -> type[HookError]:
 
 
 def _said(page: bytes) -> str:
-    """Return the reason that a page gives, such as Slack's `no_text`; nothing of an HTML page."""
+    """Format a short error body, such as Slack's `no_text`, as a suffix; empty for HTML."""
     text = " ".join(one_line(page.decode("utf-8", "replace")).split())
     return f": {text[:_SHOWN_CHARACTERS]}" if text and not text.startswith("<") else ""
 
 
 class _Program(asyncio.SubprocessProtocol):
-    """A program that runs: what it said last, and when it ended.
+    """Collects the end of a child process's stderr, and signals its exit.
 
-    What it leaves behind may hold its pipes open, so that their end says nothing.
+    End of file on the pipe cannot signal the exit, because a background child may keep it open.
     """
 
     def __init__(self) -> None:
@@ -349,25 +349,25 @@ class _Program(asyncio.SubprocessProtocol):
         self._told = b""
 
     def pipe_data_received(self, fd: int, data: bytes) -> None:  # noqa: ARG002 - stderr alone
-        """Keep the end of what it says."""
+        """Keep the last few kilobytes of stderr."""
         self._told = (self._told + data)[-_KEPT_OCTETS:]
 
     def process_exited(self) -> None:
-        """Note the end."""
+        """Set the `ended` event."""
         self.ended.set()
 
     @property
     def said(self) -> str:
-        """The last line that it said, after a colon; nothing if it was silent."""
+        """The last line of stderr as a suffix for an error message; empty if there is none."""
         last = one_line(self._told.decode("utf-8", "replace").strip().rpartition("\n")[2])
         return f": {last[:_SHOWN_CHARACTERS]}" if last else ""
 
 
 async def _run(words: Sequence[str], given: bytes) -> None:
-    """Run a program to its end; raises HookError if that is a bad one."""
+    """Run a command with `given` on stdin; raises HookError if it fails or times out."""
     loop = asyncio.get_running_loop()
     try:
-        # A session of its own, so that its children can be ended with it.
+        # Start a new session, so that the command's children can be killed with it.
         transport, program = await loop.subprocess_exec(
             _Program, *words, stdin=PIPE, stdout=DEVNULL, stderr=PIPE, start_new_session=True
         )
@@ -381,12 +381,13 @@ async def _run(words: Sequence[str], given: bytes) -> None:
         pipe.write_eof()
         async with asyncio.timeout(_SECONDS):
             await program.ended.wait()
-        # What it said last may come after its end.
+        # After a failure, wait briefly: the last stderr output may arrive after the exit.
         await asyncio.sleep(_LAST_WORDS_SECONDS if transport.get_returncode() else 0)
     except TimeoutError:
         raise HookError(f"{words[0]} was not done within {_SECONDS:g} s{program.said}") from None
     finally:
-        # Once it has ended, what it started may go on, such as the delivery of a mail.
+        # Kill the process group only if the command is still running. After a normal exit its
+        # children may continue, for example to deliver the mail.
         if transport.get_returncode() is None:
             with suppress(ProcessLookupError, PermissionError):
                 os.killpg(transport.get_pid(), signal.SIGKILL)

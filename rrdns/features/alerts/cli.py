@@ -1,4 +1,4 @@
-"""The verb that shows of which alerts somebody was told, and tries whether anybody can be."""
+"""The `rrdns alerts` command: lists active alerts and tests the notification channels."""
 
 import sys
 import time
@@ -36,11 +36,12 @@ def alerts(path: str, test: bool) -> None:
 
 
 def _show(told: dict[str, list[dict[str, object]]]) -> dict[str, object]:
-    """Print the alerts and how the hooks work; return why one does not, by its name."""
+    """Print active alerts and channel states; return each channel's error or None, by name."""
     for alert in told["active"]:
         click.echo(f"{alert['summary']}, since {_time(alert['since'])}")
     for hook in told["hooks"]:
-        # A program may hang for half a minute before that is known.
+        # Do not report "works" while a message is pending: a command may hang for 30 seconds before
+        # it fails.
         is_fine = "a message is on its way" if hook["waiting"] else "works"
         trouble = hook["trouble"] and f"{hook['trouble']} ({hook['waiting']} waiting)"
         click.echo(f"{hook['hook']}: {trouble or is_fine}")

@@ -1,8 +1,8 @@
-"""Which alerts begin and which end, so that each is told once.
+"""Decides when alerts fire and resolve, so that each change is notified once.
 
-Pure functions over frozen values. A condition has to hold for some time before anybody is told, and
-to be away for some time before that is told. Ages are counted while the server looks: no clock that
-is set, and no time in which the server was down, begins or ends an alert.
+A condition must hold for some time before its alert fires, and be clear for some time before it
+resolves. Durations accumulate only while the server is evaluating, so neither a clock change nor
+downtime fires or resolves an alert. These are pure functions over frozen values.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -11,19 +11,20 @@ from typing import Final, NamedTuple
 
 from rrdns.features.alerts.model import Key
 
-# An alert that comes back within this time has not ended.
+# An alert resolves only after its condition has been clear for this long.
 CALM_SECONDS: Final = 60.0
-# One that is due waits so long for others that are due soon, to be told with them.
+# A due alert waits up to this long for others that are almost due, to share one notification.
 TOGETHER_SECONDS: Final = 10.0
 _KEPT_PART: Final = 0.8
 
 
 @dataclass(frozen=True, slots=True)
 class Alert:
-    """A condition that holds, or did a moment ago.
+    """A pending or firing alert.
 
-    `began` is unix seconds. `held_seconds` is how long it has held, `away_seconds` for how long it
-    has not. `told` is the name of the message that told of it, None before.
+    `began` is in Unix seconds. `held_seconds` is how long the condition has held, and
+    `away_seconds` how long it has been clear. `told` is the ID of the notification group in which
+    it fired, or None while it is pending.
     """
 
     key: Key
@@ -35,7 +36,7 @@ class Alert:
 
 
 class Change(NamedTuple):
-    """The alerts after a look, and those of which somebody has to be told."""
+    """The alerts after an evaluation, and those that have just fired or resolved."""
 
     alerts: Mapping[Key, Alert]
     begun: tuple[Alert, ...]
@@ -50,13 +51,12 @@ def look(
     passed_seconds: float,
     unix_now: float,
 ) -> Change:
-    """Return what a look changes: `found` has the conditions that hold now, with their values.
+    """Advance the alerts by one evaluation; `found` has the true conditions and their values.
 
-    `after_seconds` is how long a condition has to hold. A pending alert keeps its age over a gap
-    shorter than that (and than CALM_SECONDS), so short outages in quick succession add up.
-    Alerts in `unsure` may still hold: they do not end, and a pending one keeps its age for
-    CALM_SECONDS.
-    `passed_seconds` is the time since the last look.
+    `after_seconds` returns how long a condition must hold before it fires. A pending alert keeps
+    its age over a gap shorter than that (and than CALM_SECONDS), so short outages in quick
+    succession add up. Alerts in `unsure` may still hold: they do not resolve, and a pending one
+    keeps its age for CALM_SECONDS. `passed_seconds` is the time since the last evaluation.
     """
     alerts: dict[Key, Alert] = {}
     for key, value in found.items():
@@ -90,10 +90,10 @@ def look(
 
 
 def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> bool:
-    """Return whether a server that is killed would forget too much of what it has counted.
+    """Return whether the alerts have drifted far enough from the saved state to save again.
 
-    `kept` is what it finds at its next start. It may lose a fifth of a time: so an alert that needs
-    a day is not written all day long.
+    `kept` is the saved state. A crash may lose up to a fifth of an alert's accumulated time, so
+    that an alert with a delay of one day does not cause writes all day long.
     """
     if any(each.told is None and key not in now for key, each in kept.items()):
         return True
@@ -105,14 +105,15 @@ def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> boo
 
 
 def _counted_seconds(alert: Alert) -> float:
-    """Return the time that decides when somebody is told next."""
+    """Return the running timer: time held for a pending alert, time clear for a firing one."""
     return alert.held_seconds if alert.told is None else alert.away_seconds
 
 
 def _due(left_seconds: Mapping[Key, float]) -> list[Key]:
-    """Return those whose time has come; none while one is worth to be waited for.
+    """Return the alerts that are due, or none while another one is almost due.
 
-    None is told before its time, because it may go away until then.
+    Alerts are grouped by delaying the early ones, never by sending one early: its condition might
+    still clear.
     """
     first = min(left_seconds.values(), default=1.0)
     if first > 0 or any(0 < left <= TOGETHER_SECONDS + first for left in left_seconds.values()):

@@ -1,7 +1,7 @@
-"""What is told of alerts: the conditions that hold, and the message about those that changed.
+"""Evaluates the alert rules and formats notifications.
 
-As a document, a message is what Alertmanager sends to webhooks (version 4), so that what people
-have for these takes it. As text it is a mail.
+The JSON form is Alertmanager's webhook payload (version 4), so existing receivers accept it. The
+text form is used for mail and chat.
 """
 
 import re
@@ -29,12 +29,12 @@ Document = dict[str, Any]
 Samples = Iterator[tuple[Mapping[str, str], float]]
 
 _JOB: Final = "rrdns"
-# What Alertmanager says of an alert that has not ended.
+# Alertmanager's `endsAt` value for an alert that is still firing.
 _NO_END: Final = "0001-01-01T00:00:00Z"
 _MOST_UNSURE_SECONDS: Final = 600.0
-# It takes so long until all has been looked at after a start.
+# After startup it takes this long until all metrics have meaningful values.
 _FIRST_SECONDS: Final = 30.0
-# Whether a node is up, its checks say soon after a start. Until then this family is 1.
+# This metric is 1 for a node until its first health check after startup has a result.
 _UNCHECKED: Final = "rrdns_node_unchecked"
 _MOST_ALERTS: Final = 100
 _MOST_PARAGRAPHS: Final = 10
@@ -46,19 +46,19 @@ _LINE_CHARACTERS: Final = 200
 # Below the limits of Discord (2,000) and of the other chat services (4,000 or more).
 _DISCORD_CHARACTERS: Final = 1900
 _CHAT_CHARACTERS: Final = 3900
-# @channel and the like, but no address of mail.
+# Matches the @ of a chat mention such as @channel, but not that of a mail address.
 _CALL: Final = re.compile(r"(?<!\w)@")
 
 
 class Found(NamedTuple):
-    """The conditions that hold, with their values, and the alerts of which nobody can say."""
+    """The conditions that hold, with their values, and the alerts whose state is unknown."""
 
     values: Mapping[Key, float]
     unsure: Collection[Key]
 
 
 class Conditions:
-    """Asks the conditions of all rules that a server can judge by itself, again and again."""
+    """Evaluates the alert rules that need only this server's own metrics."""
 
     def __init__(self, rules: Sequence[Rule] = RULES) -> None:
         self._rules = {rule.name: rule for rule in rules}
@@ -84,19 +84,19 @@ class Conditions:
             for name in self._conditions
             if name not in self._unsure or _UNCHECKED not in self._unsure[name].metrics
         }
-        # Of what held since the start, and does not any more, the end was seen.
+        # Alerts seen to hold since startup. If one clears, that is real and not a lack of history.
         self._seen: frozenset[Key] = frozenset()
 
     def after_seconds(self, name: str) -> float:
-        """Return how long the condition of a rule has to hold before anybody is told."""
+        """Return how long a rule's condition must hold before its alert fires."""
         return seconds_of(self._rules[name].after) if name in self._rules else 0.0
 
     def is_shared(self, name: str) -> bool:
-        """Return whether all servers of a cluster see the same, so that one of them tells."""
+        """Return whether a rule is cluster-wide, so that only one member sends its alerts."""
         return name in self._rules and self._rules[name].shared
 
     def ask(self, view: View, known: Collection[Key]) -> Found:
-        """Return which conditions hold; `known` are the alerts whose end would be told."""
+        """Evaluate all rules; `known` are the existing alerts, which may be marked as unsure."""
         scrape = Scrape(view, uses(view.config), in_rotation(view))
 
         def samples(metric: str) -> Samples:
@@ -128,7 +128,7 @@ class Conditions:
         )
 
     def _is_young(self, name: str, now: float) -> bool:
-        """Return whether this server has seen too little since its start to say that it is over."""
+        """Return whether the history since startup is too short to resolve a rule's alerts."""
         if name not in self._slow:
             return False
         far = max(self._conditions[name].kept_seconds.values(), default=0.0)
@@ -163,7 +163,7 @@ class Conditions:
             "truncatedAlerts": len(firing) + len(resolved) - len(entries),
             "status": "firing" if firing else "resolved",
             "receiver": _JOB,
-            # Receivers make the title of an incident from these.
+            # Receivers build an incident's title from these labels.
             "groupLabels": {key: labels[key] for key in ("alertname", "instance") if key in labels},
             "commonLabels": labels,
             "commonAnnotations": _common([each["annotations"] for each in entries]),
@@ -242,7 +242,7 @@ def mail(message: Mapping[str, Any]) -> tuple[str, str]:
     summary = first["annotations"]["summary"]
     if count > 1 and not (is_partial and len(news) == len(alerts)):
         summary += f", and {count - 1} more"
-    # A telephone shows the first words.
+    # Put the most important part first: a phone shows only the start of the subject.
     words = [f"over: {summary}" if over else summary, flow]
     subject = ". ".join(words if over or not is_alarming(flow) else reversed(words))
     lines = [one_line(f"{flow}."), ""]
@@ -268,12 +268,12 @@ def _is_over(alert: Document) -> bool:
 
 
 def chat(message: Mapping[str, Any]) -> dict[str, str]:
-    """Return what chat programs take a message from; all of them ignore keys of others.
+    """Return the extra webhook fields for chat services, which all ignore unknown keys.
 
-    `text` is for Slack, Mattermost, Rocket.Chat and Zulip, `content` for Discord.
+    `text` is for Slack, Mattermost, Rocket.Chat and Zulip, and `content` is for Discord.
     """
     subject, text = mail(message)
-    # What a filter or a customer says may not call people, nor be a link of Slack.
+    # Text from nodes or customers is untrusted: it must not trigger mentions or Slack links.
     plain = _CALL.sub("@\u200b", f"{subject}\n\n{text}")
     escaped = plain.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return {"text": _cut(escaped, _CHAT_CHARACTERS), "content": _cut(plain, _DISCORD_CHARACTERS)}
@@ -291,7 +291,7 @@ def _paragraph(alert: Document, heading: str) -> Iterable[str]:
 
 
 def _advice(alert: Document) -> list[str]:
-    """Return what to do, which alerts of one kind may have in common."""
+    """Return the wrapped description and runbook lines of an alert; none if it is resolved."""
     if _is_over(alert):
         return []
     notes = alert["annotations"]
@@ -301,5 +301,5 @@ def _advice(alert: Document) -> list[str]:
 
 
 def one_line(text: str) -> str:
-    """Return a text of others without anything that ends a line or steers a terminal."""
+    """Replace line breaks and other control characters in untrusted text with spaces."""
     return "".join(char if char.isprintable() else " " for char in text)

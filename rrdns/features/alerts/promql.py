@@ -1,7 +1,7 @@
-"""The part of PromQL that our alerts are written in, for a server without Prometheus.
+"""Evaluates the subset of PromQL that the alert rules use, for servers without Prometheus.
 
-A condition is read once and asked again and again. Its result is what Prometheus gives, but for one
-thing: an increase is what was counted, without a guess about the ends of the time.
+A condition is parsed once and evaluated repeatedly. Results match those of Prometheus, except that
+`increase` and `rate` do not extrapolate to the edges of the time range.
 """
 
 import operator
@@ -30,7 +30,7 @@ _COMPARISONS: Final[Mapping[str, Callable[[float, float], bool]]] = {
 _SUMS: Final[Mapping[str, Callable[[float, float], float]]] = {
     "+": operator.add, "-": operator.sub, "*": operator.mul,
 }  # fmt: skip
-# From those that bind least.
+# Binary operators by precedence, lowest first.
 _LEVELS: Final = (("or",), ("and", "unless"), tuple(_COMPARISONS), ("+", "-"), ("*",))
 _AGGREGATES: Final[Mapping[str, Callable[[list[float]], float]]] = {
     "sum": sum, "max": max, "min": min,
@@ -48,14 +48,14 @@ def seconds_of(duration: str) -> int:
 
 
 class Selector(NamedTuple):
-    """A metric, and what its labels have to be: name, sign and text."""
+    """A metric name with its label matchers, each as (label, operator, value)."""
 
     metric: str
     matchers: tuple[tuple[str, str, str], ...]
 
 
 class Moment(NamedTuple):
-    """What a condition is asked about: the time, the samples of now, and those of before."""
+    """The input of one evaluation: the time, the current samples and their history."""
 
     now: float
     samples: Samples
@@ -74,7 +74,7 @@ Term = Callable[[Moment], Value]
 
 
 class History:
-    """The samples of some selectors, as far back as conditions look."""
+    """Past samples for range selectors, kept as far back as the conditions need."""
 
     def __init__(self, kept_seconds: Mapping[Selector, float]) -> None:
         self._kept_seconds = kept_seconds
@@ -89,21 +89,21 @@ class History:
             for labels, value in moment.vector(selector).items():
                 series = found[labels] = before.get(labels) or deque()
                 if len(series) > 1 and series[-2][1] == series[-1][1] == value:
-                    # The same for a long time needs no more than its two ends.
+                    # A run of equal values needs only its first and last sample.
                     series.pop()
                 series.append((now, value))
                 while len(series) > 1 and series[1][0] <= now - seconds:
                     series.popleft()
 
     def ranges(self, selector: Selector, since: float) -> Iterable[tuple[Labels, list[float]]]:
-        """Yield the values of each series since a time, the one that held then among them."""
+        """Yield each series' values after `since`, preceded by its value at that time."""
         for labels, series in self._series.get(selector, {}).items():
             places = [at for at, (time, _) in enumerate(series) if time <= since]
             yield labels, [value for _, value in list(series)[places[-1] if places else 0 :]]
 
 
 class Condition:
-    """A condition in PromQL; `kept_seconds` is how far back it looks, by selector."""
+    """A parsed PromQL condition; `kept_seconds` is the history that each selector needs."""
 
     def __init__(self, text: str) -> None:
         self.kept_seconds: dict[Selector, float] = {}
@@ -114,15 +114,15 @@ class Condition:
             raise ValueError(f"{self._words[0][1]!r} is not understood in {text!r}")
 
     def at(self, moment: Moment) -> Vector:
-        """Return where the condition holds, and the value there."""
+        """Evaluate the condition; return the label sets for which it holds, with their values."""
         found = self._term(moment)
         assert isinstance(found, Mapping)  # noqa: S101 - a condition is about series
         return found
 
-    # --- reading ------------------------------------------------------------------------------
+    # --- parsing ------------------------------------------------------------------------------
 
     def _next(self, *signs: str) -> str | None:
-        """Take the next word if it is one of these, or any if there are none."""
+        """Consume and return the next token if it is in `signs` (any, if empty); else None."""
         if self._words and (
             not signs
             or self._words[0] in [("sign", s) for s in signs]
@@ -218,11 +218,11 @@ def _words(text: str) -> Iterable[tuple[str, str]]:
         at = found.end()
 
 
-# --- what terms do ----------------------------------------------------------------------------
+# --- evaluation -------------------------------------------------------------------------------
 
 
 def _increase(values: list[float], _: float) -> float:
-    # A counter that went back has begun anew.
+    # A counter that decreased was reset, so its new value is the increase.
     return sum(after - before if after >= before else after for before, after in pairwise(values))
 
 
@@ -252,7 +252,8 @@ def _joined(sign: str, on: tuple[str, ...] | None, left: Term, right: Term) -> T
     def join(moment: Moment) -> Value:
         one = left(moment)
         if one == {} and sign != "or":
-            # The usual case, and the right side may have a series for each of many addresses.
+            # An empty left side is the usual case. Skip the right side, which may have thousands of
+            # series.
             return one
         other = right(moment)
         if not isinstance(other, Mapping):

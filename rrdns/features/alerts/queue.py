@@ -1,6 +1,6 @@
-"""The notifications that wait for one hook: retries, and what happens to those that are refused.
+"""The delivery queue of one notification channel, with retries and handling of refusals.
 
-Notifications leave in order, but one that fails never holds up the next, and none is dropped
+Notifications are sent in order, but one that fails never blocks the next, and none is dropped
 without an error in the log.
 """
 
@@ -28,7 +28,8 @@ _log = logging.getLogger("rrdns.alerts")
 FIRST_PAUSE_SECONDS = 10.0
 _LONGEST_PAUSE_SECONDS = 900.0
 MAX_WAITING = 100
-# A notification that keeps failing although a later one was delivered is itself the cause.
+# A notification that keeps failing after a later one was delivered is probably undeliverable, so it
+# is dropped after this many more failures.
 MAX_FAILURES_WHEN_OVERTAKEN = 10
 _SHOW_LOSS_SECONDS = 86_400.0
 
@@ -36,7 +37,7 @@ Message = dict[str, Any]
 
 
 class _Entry:
-    """A waiting notification; `failures` counts since a later one overtook it."""
+    """A queued notification; `failures` counts only after a later one was delivered."""
 
     def __init__(self, message: Message) -> None:
         self.message = message
@@ -67,7 +68,7 @@ class AlertQueue:
 
     @property
     def state(self) -> HookState:
-        """The state for the status; a dropped notification stays in it for a day."""
+        """The channel's state for the status page; a dropped notification shows for a day."""
         count = len(self._entries)
         if self._error is None and time.time() - self._loss_at < _SHOW_LOSS_SECONDS:
             return HookState(self._name, count, self._loss, self._loss_at)
@@ -81,7 +82,7 @@ class AlertQueue:
         self._added.set()
 
     async def test(self, message: Message) -> str | None:
-        """Send a notification past the queue; return the error, None on success."""
+        """Send a notification immediately, bypassing the queue; return the error or None."""
         error = await self._attempt(message)
         if error is not None:
             return str(error)

@@ -1,4 +1,4 @@
-"""Why an alert is there: what a status says of the thing that it is about."""
+"""Finds the cause of an alert in the server's status document."""
 
 from collections.abc import Collection, Mapping
 from typing import Any, Final
@@ -12,9 +12,9 @@ _OF_CHECKS: Final = ("RrdnsBlind", "RrdnsCheckerStale", "RrdnsChecksVoid")
 
 
 class Reasons:
-    """What a status says of nodes, lists of domains, other name servers and the server itself.
+    """Looks up the errors of nodes, domain sources, peers and this server in a status document.
 
-    That the last check passed is a reason only if an alert is `over`.
+    A passing health check is given as the reason only for resolved alerts (`over`).
     """
 
     def __init__(self, status: Document, *, over: bool = False) -> None:
@@ -34,7 +34,7 @@ class Reasons:
         }
 
     def of(self, name: str, labels: Mapping[str, str]) -> str:
-        """Return the reason of an alert with these labels, empty if there is none to tell."""
+        """Return the reason for the alert with this rule name and labels; empty if unknown."""
         place = labels.get("node", ""), labels.get("role", ""), labels.get("address", "")
         if name in _OF_FILES:
             return str(self._status["config"]["last_error"] or "").partition("\n")[0]
@@ -53,7 +53,7 @@ class Reasons:
 
 
 def _other(server: Document, about: str) -> str:
-    """Return how another name server answers otherwise, or why it counts as silent."""
+    """Describe how a peer's answer differs, or why the peer counts as not responding."""
     for one in server["differences"]:
         if about in _subjects(one):
             here, there = one["here"] or "nothing", one["there"] or "nothing"
@@ -62,6 +62,6 @@ def _other(server: Document, about: str) -> str:
 
 
 def _subjects(one: Document) -> Collection[str]:
-    """Return what a difference may be about, in the words of metrics."""
+    """Return the values of the metric label `about` that can refer to this difference."""
     kind = one["kind"]
     return [f"{kind}s", f"{kind} of {one['name']}", *f"{one['here']}, {one['there']}".split(", ")]

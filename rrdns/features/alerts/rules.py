@@ -1,7 +1,7 @@
-"""What operators are told of: the one list of alerts.
+"""The single list of alert rules.
 
-`make docs` writes deploy/prometheus/rules.yml from it, and a server with `alerts` asks the same
-conditions itself (docs/alerts.md).
+`make docs` generates deploy/prometheus/rules.yml from it, and a server with `alerts` configured
+evaluates the same rules itself (docs/alerts.md).
 """
 
 from typing import Final, Literal, NamedTuple
@@ -19,17 +19,17 @@ _SELF_DRAINED: Final = 'rrdns_check_failed{reason="agent_drain"} == 1'
 _NOT_DRAINED: Final = f"{_EXCEPT} rrdns_node_override == 1 {_EXCEPT} {_SELF_DRAINED}"
 _DOWN: Final = f"rrdns_node_healthy == 0 {_NOT_DRAINED}"
 _FAST_CHECK_FAILED: Final = 'rrdns_check_failed{check="fast"}'
-# An outage whose cause changes is not over.
+# Keeps a node's alert from resolving when the node stays down for a different reason.
 _STILL_DOWN: Final = f"{_DOWN} or {_UNCHECKED}"
 _WARNINGS: Final = "rate_limited|greylisted|slow|agent_unreachable|command_warning|inconclusive"
 
 
 class Rule(NamedTuple):
-    """One alert: told when `when` (PromQL) has held for the time `after`.
+    """An alert that fires when the PromQL condition `when` has held for the duration `after`.
 
-    severity page: mail is or may soon be lost, somebody should look now; ticket: in working hours.
-    `runbook` is a place in docs/. While `unsure` holds, nobody can say that the alert is over.
-    `shared`: all servers of a cluster see the same, and one of them tells.
+    Severity "page" means that mail is or may soon be lost; "ticket" can wait for working hours.
+    `runbook` is a path in docs/. The alert cannot resolve while the condition `unsure` holds.
+    `shared` means that all members of a cluster see it, and only one sends the notification.
     """
 
     name: str

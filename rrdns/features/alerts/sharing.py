@@ -1,4 +1,4 @@
-"""Which server of a cluster tells of an alert that all of them see."""
+"""Chooses which cluster member sends the notification for an alert that all members see."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -7,22 +7,22 @@ from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS, Alert
 from rrdns.features.alerts.model import Key, common_name
 from rrdns.web.view import View
 
-# Two servers do not look at the same moment.
+# Allowance for members evaluating the rules at slightly different times.
 _OTHER_SECONDS = 5.0
 
 
 def told_here(alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool]) -> frozenset[str]:
-    """Return the common names of the shared alerts of which a message is known here."""
+    """Return the cluster-wide names of the shared alerts that this server marks as sent."""
     told = (key for key, each in alerts.items() if each.told and is_shared(key[0]))
     return frozenset(map(common_name, told))
 
 
 class Sharing:
-    """The share of this server at one moment; `is_shared` says which rules all servers see.
+    """Decides which alerts this server sends; `is_shared` identifies cluster-wide rules.
 
-    Of the servers that have somebody to tell and check the address that an alert is about, the one
-    that runs longest tells: it knows what was told. One that stays alone tells, too, but not at
-    once: it may have stood still, and another one took its place.
+    The sender is the longest-running member that has a notification channel and monitors the
+    alert's address, because that member knows what was already sent. A member cut off from etcd
+    sends too, but only after a lease period: it may just have been paused while another took over.
     """
 
     def __init__(self, view: View, is_shared: Callable[[str], bool]) -> None:
@@ -34,7 +34,7 @@ class Sharing:
             return
         settings = view.config.cluster
         self._lease_seconds = 0.0 if settings is None else settings.lease_seconds
-        # None: it is not alone.
+        # None while connected; otherwise whether it has been cut off for a lease period.
         self._stays_alone = (
             None
             if cluster.alone_since is None
@@ -45,7 +45,7 @@ class Sharing:
         }
 
     def is_ours(self, key: Key) -> bool:
-        """Return whether this server tells of an alert."""
+        """Return whether this server is responsible for sending an alert."""
         if self._cluster is None or not self._is_shared(key[0]):
             return True
         if self._stays_alone is not None:
@@ -62,17 +62,18 @@ class Sharing:
 
         def knows(name: str) -> bool:
             checked = self._checked.get(name, set())
-            # Those who check nothing in common may be another cluster.
+            # For alerts without an address, skip members with no target in common: they may belong
+            # to another cluster.
             return address in checked if address else not (own and own.isdisjoint(checked))
 
         able = [name for name in cluster.tellers if knows(name)] or cluster.tellers
         return min(able, key=lambda name: (cluster.members[name][0], name), default=None)
 
     def patience_seconds(self, key: Key) -> float:
-        """Return how much later than the others this server thinks that an alert was told.
+        """Return the extra delay before a non-sending member assumes that an alert was sent.
 
-        If the server that tells dies, the next one knows it before. That server may have waited for
-        more to tell.
+        It is long enough to notice first if the sender has died, including the time that the sender
+        may have waited to group alerts.
         """
         if self.is_ours(key):
             return 0.0
@@ -81,10 +82,11 @@ class Sharing:
     def with_those_of_others(
         self, alerts: Mapping[Key, Alert], *, has_returned: bool
     ) -> Mapping[Key, Alert]:
-        """Return the alerts; those that another server told are told.
+        """Return the alerts, with those that another member has sent marked as sent.
 
-        Who tells believes that only when it `has_returned`: the others notice an end later, and an
-        alert that began anew has to be told.
+        For alerts that this server is responsible for, that applies only when it `has_returned` to
+        the cluster. Otherwise a peer that is late to see an alert resolve would suppress its next
+        firing.
         """
         if self._cluster is None or not self._cluster.told:
             return alerts

@@ -1,4 +1,4 @@
-"""Which alerts were told, and what is still to be told: so that a restart repeats nothing."""
+"""Saves alert state and queued notifications, so that a restart repeats and loses nothing."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -10,7 +10,7 @@ from rrdns.store.json_files import restored, write_json
 
 
 class KeptAlerts(NamedTuple):
-    """The alerts that hold, and the messages that wait, by the hook that is to take them."""
+    """The saved alerts, and the undelivered notifications by channel name."""
 
     alerts: Mapping[Key, Alert]
     waiting: Mapping[str, Sequence[dict[str, Any]]]
@@ -42,7 +42,7 @@ class AlertFile:
         write_json(self.path, {"alerts": alerts, "waiting": dict(kept.waiting)})
 
     def load(self) -> KeptAlerts:
-        """Return what was saved; nothing of a broken file."""
+        """Return the saved state, or an empty one if the file is missing or damaged."""
 
         def make(found: Mapping[str, Any]) -> KeptAlerts:
             alerts = [_restored(entry) for entry in found["alerts"]]
@@ -60,7 +60,7 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         float(entry["value"]),
         float(entry["began"]),
         float(entry["held_seconds"]),
-        # Files of earlier versions have none.
+        # Files from older releases lack this field.
         float(entry.get("away_seconds", 0.0)),
         told=None if told is None else str(told),
     )

@@ -1,4 +1,4 @@
-"""The texts of alerts, as Prometheus writes them: with labels and values in their places."""
+"""Expands the Prometheus templates (`$labels`, `$value`) in the texts of alert rules."""
 
 import re
 from typing import Final
@@ -11,7 +11,7 @@ _SCALES: Final = (("G", 1e9), ("M", 1e6), ("k", 1e3))
 
 
 def written(text: str, labels: Labels, value: float) -> str:
-    """Return a rule's text as Prometheus would write it for these labels and this value."""
+    """Fill in a rule's template with these labels and this value, as Prometheus would."""
     known = dict(labels)
 
     def fill(found: re.Match[str]) -> str:
