@@ -1,4 +1,4 @@
-"""The last accepted configuration with all files that it names: what a start falls back to."""
+"""Archives the last accepted configuration and its files, as a fallback for the next start."""
 
 import json
 import os
@@ -20,43 +20,46 @@ _FILE_NAME = "accepted.zip"
 _COUNTS_NAME = "accepted.json"
 _INDEX = "index.json"
 _FORMAT = 1
-# Zone files shrink to a third even so.
+# The fastest compression level; it still shrinks zone files to a third.
 _LEVEL = 1
-# A compressor takes longer to be made than to write down such a file, and there may be very many.
-_SMALL_OCTETS = 1 << 12
-# In the place of a file: an error in every zone file and list, so the rest of a zone is not denied.
+# Files up to this size are stored uncompressed: creating a compressor takes longer than writing
+# them, and there may be very many.
+_SMALL_BYTES = 1 << 12
+# Archived in place of an unreadable file. The line is a syntax error in zone files and domain
+# lists, so that an incomplete zone is never served with false negative answers.
 _UNREADABLE = b"! this file could not be read\n"
 NO_LISTS: Mapping[str, str] = {}
 
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """What was kept: `files` by absolute path, each with its octets and mtime (unix seconds).
+    """The content of the archive.
 
-    `owner` is the user id that wrote it, which says how far it can be trusted.
+    `files` maps each absolute path to the file's bytes and mtime (Unix seconds). `owner` is the
+    user id that wrote the archive; it determines how far the content can be trusted.
     """
 
     owner: int
     files: Mapping[str, tuple[bytes, float]]
 
 
-def _copy(kept: "zipfile.ZipFile", path: str, name: str) -> float:
-    """Copy a file into the archive, and return its time of change."""
+def _copy(archive: "zipfile.ZipFile", path: str, name: str) -> float:
+    """Copy a file into the archive, and return its mtime (0 if it cannot be opened)."""
     import zipfile
 
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except OSError:
-        # The file of one zone may be broken because it cannot be read.
-        kept.writestr(name, _UNREADABLE)
+        # A configuration can be accepted although one of its zone files is unreadable.
+        archive.writestr(name, _UNREADABLE)
         return 0.0
     try:
-        found = os.fstat(descriptor)
-        if found.st_size <= _SMALL_OCTETS:
-            kept.writestr(zipfile.ZipInfo(name), os.read(descriptor, _SMALL_OCTETS))
+        status = os.fstat(descriptor)
+        if status.st_size <= _SMALL_BYTES:
+            archive.writestr(zipfile.ZipInfo(name), os.read(descriptor, _SMALL_BYTES))
         else:
-            kept.write(path, name)
-        return found.st_mtime
+            archive.write(path, name)
+        return status.st_mtime
     finally:
         os.close(descriptor)
 
@@ -66,7 +69,7 @@ def _counts(document: Mapping[str, Any]) -> Counts:
 
 
 class AcceptedFile:
-    """The archive in a state directory."""
+    """The archive accepted.zip of a state directory, and its summary accepted.json."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / _FILE_NAME
@@ -82,12 +85,15 @@ class AcceptedFile:
         lists: Mapping[str, str] = NO_LISTS,
         broken: Collection[str] = (),
     ) -> None:
-        """Keep a configuration's files in place of what was kept; blocks for a while.
+        """Replace the archive with copies of the files in `paths`. Blocks; raises OSError.
 
-        `still` tells, once all are copied, whether they are the ones that were accepted. `counts`
-        stand in a file of their own, which a start reads in no time. Of the `lists` of domains, by
-        their files, only the names are kept: see `ListFiles`. Of `broken` files the older copies
-        stay, since their zones stay as they were. Raises OSError.
+        `still` is called after copying. If it returns False, the files have changed since they were
+        accepted, and the old archive stays. `counts` goes into a separate small file that is quick
+        to read at startup.
+
+        `lists` maps the path of a domain list to the name of its copy in `ListFiles`; only that
+        name is archived. For the paths in `broken`, the previous copies are kept, because their
+        zones are still served from that content.
         """
         import zipfile
 
@@ -98,28 +104,28 @@ class AcceptedFile:
             with os.fdopen(descriptor, "wb") as file:
                 with zipfile.ZipFile(
                     file, "w", zipfile.ZIP_DEFLATED, compresslevel=_LEVEL, strict_timestamps=False
-                ) as kept:
-                    index, elsewhere = {}, {}
+                ) as archive:
+                    index, list_index = {}, {}
                     for number, path in enumerate(paths):
                         if path in lists and self._lists.has(lists[path]):
                             is_there = os.access(path, os.R_OK)
                             mtime = Path(path).stat().st_mtime if is_there else 0
-                            elsewhere[path] = [lists[path], mtime]
+                            list_index[path] = [lists[path], mtime]
                         elif older is not None and path in older.files:
                             data, mtime = older.files[path]
-                            kept.writestr(str(number), data)
+                            archive.writestr(str(number), data)
                             index[str(number)] = [path, mtime]
                         else:
-                            index[str(number)] = [path, _copy(kept, path, str(number))]
-                    about = {"format": _FORMAT, "configuration": configuration}
-                    found = {**about, "files": index, "lists": elsewhere}
-                    kept.writestr(_INDEX, json.dumps(found))
+                            index[str(number)] = [path, _copy(archive, path, str(number))]
+                    header = {"format": _FORMAT, "configuration": configuration}
+                    document = {**header, "files": index, "lists": list_index}
+                    archive.writestr(_INDEX, json.dumps(document))
                 file.flush()
                 os.fsync(file.fileno())
             if still():
                 with guard(self.path).writing():
                     temporary.replace(self.path)
-                write_json(self.counts_path, {**about, **asdict(counts)})
+                write_json(self.counts_path, {**header, **asdict(counts)})
         finally:
             with suppress(OSError):
                 temporary.unlink(missing_ok=True)
@@ -138,10 +144,10 @@ class AcceptedFile:
             json.loads(archive.read(_INDEX))
 
     def counts(self, configuration: str) -> Counts | None:
-        """Return how much a configuration had; None where that is not known."""
+        """Return the counts saved for this configuration file, or None if there are none."""
 
-        def make(found: dict[str, Any]) -> Counts | None:
-            return _counts(found) if found["configuration"] == configuration else None
+        def make(document: dict[str, Any]) -> Counts | None:
+            return _counts(document) if document["configuration"] == configuration else None
 
         try:
             return read_json(self.counts_path, make)
@@ -149,9 +155,9 @@ class AcceptedFile:
             return None
 
     def load(self, configuration: str, some: Collection[str] | None = None) -> Accepted | None:
-        """Return what was kept of a configuration; None where there is nothing that can be read.
+        """Return the archived files of a configuration, or None if there is no usable archive.
 
-        With `some`, only these files are read.
+        If `some` is given, only the files with these paths are read.
         """
         return guard(self.path).load(lambda: self._read(configuration, some))
 
@@ -159,12 +165,12 @@ class AcceptedFile:
         import zipfile
 
         owner = self.path.stat().st_uid
-        with zipfile.ZipFile(self.path) as kept:
-            index = json.loads(kept.read(_INDEX))
+        with zipfile.ZipFile(self.path) as archive:
+            index = json.loads(archive.read(_INDEX))
             if index["format"] != _FORMAT or index["configuration"] != configuration:
                 return None
             files = {
-                str(path): (kept.read(name), float(mtime))
+                str(path): (archive.read(name), float(mtime))
                 for name, (path, mtime) in index["files"].items()
                 if some is None or path in some
             }

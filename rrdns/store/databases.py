@@ -54,7 +54,7 @@ def transaction(path: Path, tables: Sequence[str], version: int) -> Iterator["sq
                 guard(path).note_unreadable(error)
             raise OSError(None, str(error)) from error
         if target != path:
-            # SQLite would apply the journal of a database that was set aside to the new one.
+            # SQLite would apply the leftover journal of a damaged database to the new one.
             path.with_name(f"{path.name}-journal").unlink(missing_ok=True)
             target.replace(path)
             sync_directory(path.parent)

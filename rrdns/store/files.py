@@ -17,8 +17,8 @@ def replace_file(
 
     On return the new content is on the disk. Raises OSError; then the old content is still there,
     unless only the last sync of the directory failed.
-    `mode` has the permissions of the new file, less the umask of the process. The content may
-    depend on the number that the new file has in its file system (its inode).
+    `mode` sets the permissions of the new file, subject to the umask. The content may
+    be a function of the inode number of the new file.
     """
     temporary = path.with_suffix(".tmp")
     try:
@@ -40,7 +40,7 @@ def replace_file(
 
 
 def sync_directory(directory: Path) -> None:
-    """Have the names in a directory on the disk, too; raises OSError."""
+    """Flush a directory's entries to disk, so that a rename is durable; raises OSError."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)
@@ -55,10 +55,10 @@ def sync_directory(directory: Path) -> None:
 def set_aside(path: Path, unix_now: float) -> Path:
     """Rename a file to NAME.bad-TIME and return the new path; raises OSError."""
     stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(unix_now))
-    aside = path.with_name(f"{path.name}.bad-{stamp}")
+    new_path = path.with_name(f"{path.name}.bad-{stamp}")
     number = 1
-    while aside.exists():
+    while new_path.exists():
         number += 1
-        aside = path.with_name(f"{path.name}.bad-{stamp}-{number}")
-    path.rename(aside)
-    return aside
+        new_path = path.with_name(f"{path.name}.bad-{stamp}-{number}")
+    path.rename(new_path)
+    return new_path

@@ -1,7 +1,7 @@
 """Guards state files: one that cannot be read is reported, and never overwritten.
 
 Every load and write of a state file goes through its `Guard`. There is one guard for each path in
-the process, because a cold start reads files before any part of the server exists.
+the process, because a cold start reads files before any component of the server exists.
 """
 
 import errno
@@ -19,7 +19,7 @@ from rrdns.store.files import set_aside
 
 _log = logging.getLogger("rrdns.store")
 
-# These errors say nothing about the file.
+# These errors mean that the process lacks resources, not that the file is damaged.
 _SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOMEM)
 _MAX_CAUSE_CHARACTERS = 200
 
@@ -53,11 +53,12 @@ class Guard:
         self._lock = threading.RLock()
         self._read: Callable[[], object] | None = None
         self._log_event = "event=restore_failed"
-        # Set while the file is the only copy of its content: what is lost without it.
+        # A description of the file's content, for the error message. Set only while the file is
+        # unreadable and is the only copy of that content.
         self._at_stake: str | None = None
-        # The file after this process last read or wrote it.
+        # The file's inode, size and ctime when this process last read or wrote it.
         self._stamp: _Stamp | None = None
-        # The file when its content was found to be damaged, and the error.
+        # The file's stamp when it failed to parse, and the error. Saves parsing it again.
         self._damage: tuple[_Stamp | None, Exception] | None = None
         self._needs_rewrite = self._needs_reread = False
         self._damaged_copies: dict[Path, str] = {}
@@ -76,9 +77,9 @@ class Guard:
     ) -> T | None:
         """Return the result of `read`, or None if the file is missing or `read` raises.
 
-        `at_stake` marks a file that cannot be rebuilt, and names its content. If such a file is
-        unreadable, it stays in place and writes are refused. Any other is set aside before the next
-        write. `read` is called again whenever another program has changed the file.
+        `at_stake` marks a file that cannot be rebuilt, and describes its content. If such a file is
+        unreadable, it stays in place and writes are refused. Any other unreadable file is renamed
+        before the next write. `read` is called again whenever another program has changed the file.
         """
         with self._lock:
             self._read, self._log_event = read, log_event
@@ -97,7 +98,7 @@ class Guard:
 
     @contextmanager
     def writing(self, read: Callable[[], object] | None = None) -> Iterator[None]:
-        """Enclose a write. Raises UnreadableFileError if it would destroy an unreadable file.
+        """Wrap a write. Raises UnreadableFileError if it would destroy an unreadable file.
 
         `read` verifies a file that may never have been loaded.
         """
@@ -113,14 +114,14 @@ class Guard:
                     self._stamp = _stamp(self.path)
 
     def inspect(self) -> None:
-        """Check the file on disk; `follow_up` acts on the result."""
+        """Check whether the file has changed or is damaged; `follow_up` acts on the result."""
         with self._lock:
             self._protect()
             if self.is_blocked:
                 self._needs_reread = self._error_of_read() is None
 
     async def follow_up(self) -> None:
-        """Call the owner's callbacks that are due; to be called on the event loop."""
+        """Call `reread` and `rewrite` if they are needed; must run on the event loop."""
         if self._needs_reread and self.reread is not None:
             await self.reread()
         if self._needs_rewrite and self.rewrite is not None:
@@ -129,7 +130,7 @@ class Guard:
 
     def note_unreadable(self, error: Exception) -> None:
         """Record and log that the file cannot be read."""
-        # An OSError can end without a change of the file, so it is not remembered.
+        # An OSError can go away while the file stays the same, so it is not cached.
         self._damage = None if isinstance(error, OSError) else (_stamp(self.path), error)
         cause = _cause(error)
         if cause != self.read_error:
@@ -139,7 +140,7 @@ class Guard:
             _log.log(level, "%s file=%s: %s", self._log_event, self.path, message)
 
     def problems(self, name: str) -> Iterator[StateFileProblem]:
-        """Yield the file's problems under this name; does not block."""
+        """Yield the file's current problems, each labelled with `name`; does not block."""
         if self.read_error is not None:
             yield StateFileProblem(name, "unreadable", self._unreadable_message())
         elif (write_error := self.write_error) is not None:
@@ -157,7 +158,7 @@ class Guard:
             yield StateFileProblem(name, "set_aside", message)
 
     def _protect(self) -> None:
-        """Detect changes by other programs, and set aside a damaged file that can be rebuilt."""
+        """Detect changes by other programs, and rename a damaged file that can be rebuilt."""
         self._damaged_copies = {
             copy: cause for copy, cause in self._damaged_copies.items() if os.path.lexists(copy)
         }

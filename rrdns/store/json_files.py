@@ -1,4 +1,4 @@
-"""Files of JSON in the state directory: an object each, with the number of its format."""
+"""Reads and writes the JSON files of the state directory: one object with a format version."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -14,27 +14,27 @@ T = TypeVar("T")
 
 
 def write_json(path: Path, document: Mapping[str, Any]) -> None:
-    """Replace a file, as a whole or not at all. Raises OSError."""
+    """Replace a JSON file atomically. Raises OSError."""
     with guard(path).writing(lambda: read_json(path, dict)):
         replace_file(path, as_text(document))
 
 
 def as_text(document: Mapping[str, Any]) -> str:
-    """Return a document as it is written."""
+    """Return a document as JSON text, with the format version added."""
     return json.dumps({"format": _FORMAT, **document})
 
 
 def read_json(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
-    """Return what `make` makes of a document, None if there is no file.
+    """Parse a JSON file and return `make(document)`, or None if the file does not exist.
 
-    Raises OSError, or ValueError with what is wrong in it; `make` may raise whatever broken data
-    leads to.
+    Raises OSError, or ValueError if the content is invalid. `make` need not validate the document:
+    the usual exceptions from malformed data are converted to ValueError.
     """
     try:
-        found = json.loads(path.read_bytes())
-        if found.pop("format") != _FORMAT:
+        document = json.loads(path.read_bytes())
+        if document.pop("format") != _FORMAT:
             raise ValueError(f"its format is not {_FORMAT}")
-        return make(found)
+        return make(document)
     except FileNotFoundError:
         return None
     except (ValueError, LookupError, TypeError, AttributeError, RecursionError) as error:
@@ -42,5 +42,5 @@ def read_json(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
 
 
 def restored(path: Path, make: Callable[[dict[str, Any]], T]) -> T | None:
-    """Like `read_json`, for a file that can be rebuilt; an unreadable one is reported as None."""
+    """Like `read_json`, for a file that can be rebuilt: if unreadable, log it and return None."""
     return guard(path).load(lambda: read_json(path, make))

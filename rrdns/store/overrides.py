@@ -1,4 +1,4 @@
-"""The file of overrides: written before an override is confirmed, read at the start."""
+"""Persists overrides: the file is written before an override is confirmed, and read at startup."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -10,7 +10,7 @@ from rrdns.selection.select import Overrides
 from rrdns.store.guard import guard
 from rrdns.store.json_files import read_json, write_json
 
-# In the year 5138; functions that read times stop at the year 9999.
+# A Unix time in the year 5138. Larger values are rejected because datetime ends at the year 9999.
 _MAX_TIME = 1e11
 _KEYS = {"node", "role", "state", "since", "until", "reason"}
 
@@ -52,10 +52,10 @@ class OverrideFile:
         return overrides or {}
 
 
-def _overrides(found: Mapping[str, Any]) -> dict[Place, Override]:
-    if set(found) != {"overrides"}:
+def _overrides(document: Mapping[str, Any]) -> dict[Place, Override]:
+    if set(document) != {"overrides"}:
         raise ValueError("it is no file of overrides")
-    return dict(map(_entry, found["overrides"]))
+    return dict(map(_entry, document["overrides"]))
 
 
 def _entry(entry: Mapping[str, Any]) -> tuple[Place, Override]:

@@ -1,4 +1,4 @@
-"""Keeps a file of the state directory as new as the state, whatever the disk does."""
+"""Saves state to a file after each change, in a thread, and retries when the write fails."""
 
 import asyncio
 import logging
@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 
 def log_trouble(path: Path, trouble: str | None) -> None:
-    """Log why a file cannot be written, or with None that it can be written again."""
+    """Log why a file cannot be written or, if the error is None, that writing works again."""
     if trouble is None:
         _log.info("event=save_works_again file=%s", path)
     else:
@@ -28,12 +28,13 @@ def log_trouble(path: Path, trouble: str | None) -> None:
 
 
 class Saver(Generic[T]):
-    """Writes what `take` returns after each change; to be used on one event loop.
+    """Saves the value that `take` returns after each change; to be used on one event loop.
 
-    `write` runs in a thread, because a disk may hang. If it raises, it is tried again, and `log`
-    gets the first failure and the recovery. `saved` is what was written last, `trouble` what is
-    wrong at the moment. Between two writes is a pause, and with `regular_seconds` there is also a
-    write without a change.
+    `write` runs in a thread, because a disk may hang. If it raises, it is retried, and `log` is
+    called for the first failure and for the recovery. Writes are at least `pause_seconds` apart.
+    With `regular_seconds`, the file is also written at that interval when nothing has changed.
+
+    `saved` is the last value written, and `trouble` is the current write error, if any.
     """
 
     def __init__(
@@ -57,25 +58,25 @@ class Saver(Generic[T]):
         self._retry_seconds = _RETRY_SECONDS
         self._in_thread = run_in_thread
         self._changed = asyncio.Event()
-        self._is_open = False
+        self._is_dirty = False
         self._waiting: list[asyncio.Future[str | None]] = []
-        # A thread whose disk hung may wake after a newer one has written.
+        # A thread that was stuck on the disk must not overwrite the result of a newer write.
         self._writing = threading.Lock()
         self._taken = self._written = 0
 
     def start(self, stack: AsyncExitStack) -> None:
-        """Write from now on; the last write is at the end."""
+        """Start the task that saves; closing `stack` stops it and writes pending changes."""
         task = asyncio.create_task(self._run(), name=f"save-{self.path.name}")
         stack.push_async_callback(self._finish, task)
         guard(self.path).rewrite = self.note_change
 
     def note_change(self) -> None:
-        """Have the present state written soon."""
-        self._is_open = True
+        """Mark the state as changed, so that it is written soon."""
+        self._is_dirty = True
         self._changed.set()
 
     async def save(self) -> str | None:
-        """Return None once the present state is on the disk, or why it is not."""
+        """Wait until the current state is written; return None, or the error message."""
         done: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
         self._waiting.append(done)
         self.note_change()
@@ -83,7 +84,7 @@ class Saver(Generic[T]):
 
     async def _finish(self, task: "asyncio.Task[None]") -> None:
         task.cancel()
-        if self._is_open or self._regular_seconds is not None:
+        if self._is_dirty or self._regular_seconds is not None:
             await self._save()
 
     async def _run(self) -> None:
@@ -97,65 +98,65 @@ class Saver(Generic[T]):
 
     async def _save(self) -> None:
         self._changed.clear()
-        await self._keep(self._take())
+        await self._save_value(self._take())
 
-    async def _keep(self, value: T) -> None:
+    async def _save_value(self, value: T) -> None:
         self._taken += 1
         count = len(self._waiting)
-        trouble = await self._in_thread(self._write_down, value, self._taken)
-        if trouble is None:
-            self.saved, self._is_open = value, self._changed.is_set()
-        before, self.trouble = self.trouble, trouble
-        guard(self.path).write_error = trouble
-        if trouble != before:
-            self._log(self.path, trouble)
-        answered, self._waiting = self._waiting[:count], self._waiting[count:]
-        for each in answered:
+        error = await self._in_thread(self._write_if_newer, value, self._taken)
+        if error is None:
+            self.saved, self._is_dirty = value, self._changed.is_set()
+        before, self.trouble = self.trouble, error
+        guard(self.path).write_error = error
+        if error != before:
+            self._log(self.path, error)
+        waiters, self._waiting = self._waiting[:count], self._waiting[count:]
+        for each in waiters:
             if not each.done():
-                each.set_result(trouble)
+                each.set_result(error)
 
-    def _write_down(self, value: T, number: int) -> str | None:
+    def _write_if_newer(self, value: T, number: int) -> str | None:
         with self._writing:
             if number > self._written:
                 try:
                     self._write(value)
                 except Exception as error:
-                    # Also what nobody expects must not end the task that saves.
+                    # Even an unexpected exception must not end the task that saves.
                     return getattr(error, "strerror", None) or repr(error)
                 self._written = number
         return None
 
 
-async def _at_once() -> None:
+async def _no_wait() -> None:
     pass
 
 
 class BackgroundSaver(Saver[Callable[[], None] | None]):
-    """For large files: they are written in spare time, and the end begins no write.
+    """A saver for large files: it writes at low priority, and starts no write at shutdown.
 
-    `take` is called once `settled` has returned. It returns what writes the file, or None if the
-    file is new enough.
+    Before each write it awaits `settled` and then calls `take`, which returns a function that
+    writes the file, or None if the file is up to date.
     """
 
     def __init__(
         self,
         path: Path,
         take: Callable[[], Callable[[], None] | None],
-        settled: Callable[[], Awaitable[None]] = _at_once,
+        settled: Callable[[], Awaitable[None]] = _no_wait,
     ) -> None:
         super().__init__(path, take, lambda write: write and write(), pause_seconds=0.0)
         self._retry_seconds, self._in_thread = _RETRY_LARGE_SECONDS, in_background
         self._settled = settled
-        self._under_way: asyncio.Task[None] | None = None
+        self._current_write: asyncio.Task[None] | None = None
 
     async def _finish(self, task: "asyncio.Task[None]") -> None:
         task.cancel()
-        if self._under_way is not None:
-            await asyncio.wait({self._under_way})
+        if self._current_write is not None:
+            await asyncio.wait({self._current_write})
 
     async def _save(self) -> None:
         await self._settled()
         self._changed.clear()
         if (write := self._take()) is not None:
-            self._under_way = asyncio.create_task(self._keep(write))
-            await asyncio.shield(self._under_way)
+            self._current_write = asyncio.create_task(self._save_value(write))
+            await asyncio.shield(self._current_write)

@@ -1,7 +1,7 @@
-"""The file of serials: what was served of each zone last, so that a restart continues after it.
+"""Persists the last SOA serial of each zone, so that serials keep increasing after a restart.
 
-Beside it is a log: one changed zone among a hundred thousand costs a line there. It belongs to one
-version of the file, and counts for no other.
+Changes are appended to a log next to the file, so one changed zone among a hundred thousand costs
+one line. The log names the version of the file that it extends, and is ignored for any other.
 """
 
 import json
@@ -18,21 +18,26 @@ from rrdns.store.guard import guard
 from rrdns.store.json_files import as_text, restored
 from rrdns.table.serials.numbering import Numbered
 
-# The log may be as long as the file, or this long.
-_SHORT_OCTETS = 1 << 16
-# No disk takes longer than this to write the file.
+# The file is rewritten once the log is larger than both the file and this size.
+_SHORT_LOG_BYTES = 1 << 16
+# The longest that writing the file is assumed to take. A later ctime means that it was restored.
 _SLOW_SECONDS = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class Serials:
-    """What was served: zones and profiles by their names, the catalog's serial and fingerprint.
+    """The serials that were last served.
 
-    `gone` has the last serials of names that are not answered any more, `members` what
-    `transfer.profilemembers` makes of the domains. `is_followed`: secondaries
-    could transfer zones.
-    `is_complete`: a server that ended cleanly wrote this as its last word. `is_copy`: the
-    file is not the one that a server wrote, but was restored from somewhere.
+    Attributes:
+        zones: The serial and fingerprints of each zone, by name.
+        profiles: The same for each profile.
+        catalog: The serial and fingerprint of the catalog zone.
+        gone: The last serials of zones that are no longer served.
+        members: For each profile, a fingerprint of the domains that use it.
+        is_followed: Whether secondaries were allowed to transfer zones.
+        is_complete: Whether the file was written at a clean shutdown.
+        is_copy: Whether later serials may have been served, because the file was restored from a
+            copy or its log is unreadable.
     """
 
     zones: Mapping[str, Numbered] = field(default_factory=dict)
@@ -51,16 +56,17 @@ class SerialFile:
     def __init__(self, directory: Path) -> None:
         self.path = directory / "serials.json"
         self._log = directory / "serials.log"
-        # What the first line of the log says of the file; None: it has to be written whole.
+        # The inode and write time of the file, which are the first line of the log. None means that
+        # the file must be rewritten before anything is appended.
         self._version: list[float] | None = None
         self._log_bytes = 0
 
     def save(self, serials: Serials) -> None:
-        """Replace the file, as a whole or not at all. Raises OSError."""
+        """Replace the file atomically, and remove the log. Raises OSError."""
         content = {
             "complete": serials.is_complete,
-            "zones": _written(serials.zones),
-            "profiles": _written(serials.profiles),
+            "zones": _to_json(serials.zones),
+            "profiles": _to_json(serials.profiles),
             "catalog": serials.catalog,
             "followed": serials.is_followed,
             "members": {**serials.members},
@@ -82,22 +88,23 @@ class SerialFile:
     def append(
         self, changed: Serials, removed: Collection[str], returned: Collection[Name]
     ) -> bool:
-        """Write down some zones, and all that is no zone; return False if the whole is to be saved.
+        """Append changes to the log; return False if the caller must call `save` instead.
 
-        `changed` has the zones that changed, and names that are gone now. `removed` has those that
-        are no zones any more, and `returned` those that are not gone any more. Raises OSError.
+        In `changed`, `zones` and `gone` hold only new or changed entries; its other fields are
+        complete. `removed` has the names to delete from `zones`, and `returned` the names to delete
+        from `gone`. Raises OSError.
         """
         if self._version is None:
             return False
         try:
-            if self._log_bytes > max(self.path.stat().st_size, _SHORT_OCTETS):
+            if self._log_bytes > max(self.path.stat().st_size, _SHORT_LOG_BYTES):
                 return False
         except FileNotFoundError:
             return False
         gone = {to_text(name): serial for name, serial in changed.gone.items()}
         line = {
-            "zones": _written(changed.zones) | dict.fromkeys(removed),
-            "profiles": _written(changed.profiles),
+            "zones": _to_json(changed.zones) | dict.fromkeys(removed),
+            "profiles": _to_json(changed.profiles),
             "catalog": changed.catalog,
             "followed": changed.is_followed,
             "members": {**changed.members},
@@ -108,7 +115,7 @@ class SerialFile:
         version, self._version = self._version, None
         with guard(self._log).writing(), self._log.open("ab") as file:
             if file.tell() != self._log_bytes:
-                # Earlier lines were lost.
+                # The log was truncated or replaced, so earlier lines are lost.
                 return False
             begin = "" if file.tell() else f"{json.dumps(version)}\n"
             file.write(f"{begin}{json.dumps(line)}\n".encode())
@@ -119,59 +126,59 @@ class SerialFile:
         return True
 
     def load(self) -> Serials:
-        """Return what the file has; nothing where it is missing or broken."""
+        """Return the saved serials with the log applied; empty if the file is missing or broken."""
         # The log needs its guard even if the file is missing or broken.
         guard(self._log).load(self._read_log)
-        return restored(self.path, self._made) or Serials()
+        return restored(self.path, self._from_document) or Serials()
 
-    def _made(self, found: dict[str, Any]) -> Serials:
+    def _from_document(self, document: dict[str, Any]) -> Serials:
         log = guard(self._log)
         version, *lines = log.load(self._read_log) or [None]
-        if version == [found["inode"], found["written"]]:
+        if version == [document["inode"], document["written"]]:
             for line in lines:
-                _follow(found, line)
+                _apply_log_line(document, line)
         # Without the log, later serials than these may have been served.
         is_outdated = log.read_error is not None
-        catalog = found["catalog"]
-        # Older releases wrote none of these.
-        floors, signing = found.get("floors", ({}, {})), found.get("signing", (None, None))
-        gone = found.get("gone", {})
+        catalog = document["catalog"]
+        # Files written by older releases lack these keys.
+        floors, signing = document.get("floors", ({}, {})), document.get("signing", (None, None))
+        gone = document.get("gone", {})
         return Serials(
-            _read(found["zones"], floors[0], signing[0]),
-            _read(found["profiles"], floors[1], signing[1]),
+            _from_json(document["zones"], floors[0], signing[0]),
+            _from_json(document["profiles"], floors[1], signing[1]),
             None if catalog is None else (int(catalog[0]), int(catalog[1])),
             {from_text(name): int(serial) for name, serial in gone.items()},
-            {str(name): int(number) for name, number in found.get("members", {}).items()},
-            bool(found.get("followed")),
-            bool(found["complete"]) and not is_outdated,
-            is_outdated or self._is_copy(int(found["inode"]), float(found["written"])),
+            {str(name): int(number) for name, number in document.get("members", {}).items()},
+            bool(document.get("followed")),
+            bool(document["complete"]) and not is_outdated,
+            is_outdated or self._is_copy(int(document["inode"]), float(document["written"])),
         )
 
     def _read_log(self) -> list[Any]:
         """Return the lines of the log; the first one is the version of the file that it extends."""
-        # A crash may leave a part of the last line.
+        # A crash may have left the last line incomplete.
         *lines, torn = self._log.read_bytes().split(b"\n")
         if torn[:1] not in b"[{":
             raise ValueError("its last line is damaged")
         return [json.loads(line) for line in lines]
 
     def _is_copy(self, inode: int, written_at: float) -> bool:
-        # A restored file is another one in its file system, or was changed after it was written.
-        found = self.path.stat()
-        return found.st_ino != inode or found.st_ctime - written_at > _SLOW_SECONDS
+        # A restored file has a different inode, or a ctime well after it was written.
+        status = self.path.stat()
+        return status.st_ino != inode or status.st_ctime - written_at > _SLOW_SECONDS
 
 
-def _follow(found: dict[str, Any], line: Mapping[str, Any]) -> None:
-    """Change what the file has as a line of its log says."""
-    found["complete"] = False
-    found.update({key: line[key] for key in ("profiles", "catalog", "followed", "members")})
+def _apply_log_line(document: dict[str, Any], line: Mapping[str, Any]) -> None:
+    """Apply one line of the log to the parsed content of serials.json, in place."""
+    document["complete"] = False
+    document.update({key: line[key] for key in ("profiles", "catalog", "followed", "members")})
     for key in ("floors", "signing"):
-        zones, _ = found[key]
+        zones, _ = document[key]
         for name in line["zones"]:
             zones.pop(name, None)
-        found[key] = [{**zones, **line[key][0]} if line[key][0] else zones, line[key][1]]
+        document[key] = [{**zones, **line[key][0]} if line[key][0] else zones, line[key][1]]
     for key in ("zones", "gone"):
-        entries = found.setdefault(key, {})
+        entries = document.setdefault(key, {})
         for name, value in line[key].items():
             if value is None:
                 entries.pop(name, None)
@@ -179,20 +186,20 @@ def _follow(found: dict[str, Any], line: Mapping[str, Any]) -> None:
                 entries[name] = value
 
 
-def _written(found: Mapping[str, Numbered]) -> dict[str, list[int | str]]:
-    return {name: [each.serial, each.contents, each.addresses] for name, each in found.items()}
+def _to_json(entries: Mapping[str, Numbered]) -> dict[str, list[int | str]]:
+    return {name: [each.serial, each.contents, each.addresses] for name, each in entries.items()}
 
 
-def _floors(found: Mapping[str, Numbered]) -> dict[str, int]:
-    return {name: each.floor for name, each in found.items() if each.floor}
+def _floors(entries: Mapping[str, Numbered]) -> dict[str, int]:
+    return {name: each.floor for name, each in entries.items() if each.floor}
 
 
-def _signing(found: Mapping[str, Numbered]) -> dict[str, str]:
-    return {name: each.signing for name, each in found.items() if each.signing}
+def _signing(entries: Mapping[str, Numbered]) -> dict[str, str]:
+    return {name: each.signing for name, each in entries.items() if each.signing}
 
 
-def _read(
-    found: Mapping[str, Any], floors: Mapping[str, Any], signing: Mapping[str, Any] | None
+def _from_json(
+    entries: Mapping[str, Any], floors: Mapping[str, Any], signing: Mapping[str, Any] | None
 ) -> dict[str, Numbered]:
     return {
         name: Numbered(
@@ -202,5 +209,5 @@ def _read(
             int(floors.get(name, 0)),
             None if signing is None else str(signing.get(name, "")),
         )
-        for name, (serial, contents, addresses) in found.items()
+        for name, (serial, contents, addresses) in entries.items()
     }

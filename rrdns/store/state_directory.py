@@ -1,4 +1,4 @@
-"""Checks the state directory at the start."""
+"""Checks at startup that the state directory is writable, and locks it."""
 
 import fcntl
 import logging
@@ -15,29 +15,30 @@ _held: set[int] = set()
 
 
 def open_directory(directory: str | None) -> Path | None:
-    """Return the directory for the state files, None if there is none.
+    """Return the directory for the state files, or None if no state is kept.
 
-    An unusable directory is logged, and the server starts all the same: existing files can still be
-    read, and every later write is tried. Without the default directory nothing is kept.
+    An unusable directory is logged, but the server still starts: existing files can be read, and
+    every later write is attempted. If the default directory is missing, or is empty and not
+    writable, no state is kept.
     """
     if directory is None:
         return None
     path = Path(directory)
     probe = path / f".write-{os.getpid()}"
     try:
-        # The file needs some content: a full disk may still have room for an empty file.
+        # The file needs some content: creating an empty file may succeed on a full disk.
         probe.write_bytes(b"probe\n")
     except OSError as error:
         advice = "create it for this user, or set it to null to keep nothing"
-        said = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
+        message = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
         if (
             isinstance(error, FileNotFoundError | PermissionError)
             and directory == DEFAULT_STATE_DIRECTORY
             and not _may_hold_state(path)
         ):
-            _log.warning("event=nothing_kept: nothing will be kept for a restart: %s", said)
+            _log.warning("event=nothing_kept: nothing will be kept for a restart: %s", message)
             return None
-        _log.error("event=state_directory_trouble: nothing is kept for a restart: %s", said)
+        _log.error("event=state_directory_trouble: nothing is kept for a restart: %s", message)
         return path
     finally:
         _remove(probe)
@@ -54,19 +55,20 @@ def _may_hold_state(directory: Path) -> bool:
 
 @contextmanager
 def held(directory: Path) -> Iterator[None]:
-    """Let other servers know that this one keeps its files there; log an error if one does so."""
+    """Lock the state directory for the block; log an error if another server has locked it."""
     try:
-        # No file is open for writing: the disk could not be made read-only.
+        # Lock the directory itself: a lock file open for writing would prevent remounting the file
+        # system read-only.
         descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     except OSError:
-        # That it cannot be used is told already.
+        # `open_directory` has already logged that the directory is unusable.
         yield
         return
     _held.add(descriptor)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
-        # Some file systems know no such locks.
+        # Other errors are ignored: some file systems do not support flock.
         if isinstance(error, BlockingIOError):
             _log.error(
                 "event=state_directory_trouble: another server uses %s, too, and each replaces what"
@@ -80,13 +82,13 @@ def held(directory: Path) -> Iterator[None]:
         os.close(descriptor)
 
 
-def _let_go() -> None:
-    """Keep no lock in a child, which may end after the next start of the server."""
+def _close_locks() -> None:
+    """Close the lock descriptors in a forked child, which may outlive a restart of the server."""
     while _held:
         os.close(_held.pop())
 
 
-os.register_at_fork(after_in_child=_let_go)
+os.register_at_fork(after_in_child=_close_locks)
 
 
 def _remove(probe: Path) -> None:

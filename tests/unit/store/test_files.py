@@ -112,10 +112,10 @@ def test_files_that_are_set_aside_do_not_replace_each_other(tmp_path: Path) -> N
     for content in ("one", "two", "three"):
         path.write_text(content)
         found.append(set_aside(path, NOW))
-    assert [aside.name for aside in found] == [
+    assert [copy.name for copy in found] == [
         "a.json.bad-20251124T160000Z",
         "a.json.bad-20251124T160000Z-2",
         "a.json.bad-20251124T160000Z-3",
     ]
-    assert [aside.read_text() for aside in found] == ["one", "two", "three"]
+    assert [copy.read_text() for copy in found] == ["one", "two", "three"]
     assert not path.exists()

@@ -64,7 +64,7 @@ def test_a_change_is_a_line_beside_the_file(
     # The log of another version of the file does not count.
     log.write_bytes(b"[1, 2.0]" + lines[lines.index(b"\n") :])
     assert SerialFile(tmp_path).load().zones == {**many, **KEPT.zones}
-    monkeypatch.setattr("rrdns.store.serials._SHORT_OCTETS", 10)
+    monkeypatch.setattr("rrdns.store.serials._SHORT_LOG_BYTES", 10)
     file.save(Serials())
     assert not log.exists()
     assert file.append(Serials(many), (), ())
