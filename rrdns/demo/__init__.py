@@ -1,4 +1,4 @@
 """The demo: a server on loopback with three small SMTP nodes behind it.
 
-`stage` runs the demo; `node` is the program of one node.
+`runner` runs the demo; `node` is the program of one node.
 """

@@ -29,7 +29,7 @@ REPLIES = {
 PROBE_RECIPIENT = b"<probe@"
 # The reply of Postfix when its milter is gone.
 FILTER_DEAD = "451 4.7.1 Service unavailable - try again later\r\n"
-# Parts of GTUBE and of EICAR, which may come in base64.
+# Substrings of the GTUBE and EICAR test messages; EICAR may be base64-encoded.
 SAMPLE_MARKS = (b"GTUBE-STANDARD", b"EICAR-STANDARD", base64.b64encode(b"X5O!P%@AP"))
 
 
@@ -53,7 +53,7 @@ class DemoNode:
         self._writers: set[asyncio.StreamWriter] = set()
 
     async def open(self) -> None:
-        """Listen on all addresses, unless it does already. Raises OSError."""
+        """Listen on all addresses; does nothing if already listening. Raises OSError."""
         attempts_left = 1 if self.port else ATTEMPTS
         while not self._servers:
             attempts_left -= 1
@@ -106,7 +106,7 @@ class DemoNode:
                 if verb == "QUIT":
                     break
         except (ConnectionError, ValueError):
-            # The peer has reset the connection, or sent a line without end.
+            # The peer has reset the connection, or sent an overlong line.
             pass
         finally:
             self._writers.discard(writer)
@@ -133,7 +133,7 @@ async def _run(node: DemoNode) -> None:
             loop.remove_reader(sys.stdin.fileno())
             commands.put_nowait("end")
 
-    # Ctrl-C in a terminal reaches all processes of the demo; the parent ends the nodes in command.
+    # Ctrl-C reaches all processes of the demo. Ignore it here: the parent stops the nodes.
     loop.add_signal_handler(signal.SIGINT, lambda: None)
     loop.add_signal_handler(signal.SIGUSR1, commands.put_nowait, "close")
     loop.add_signal_handler(signal.SIGUSR2, commands.put_nowait, "open")
@@ -159,7 +159,7 @@ async def _run(node: DemoNode) -> None:
 
 
 def main(arguments: list[str]) -> int:
-    """Run a node from its command line's arguments; the exit code is 1 if it cannot listen."""
+    """Run a node with these command-line arguments; return exit code 1 if it cannot listen."""
     name, port, *addresses = arguments
     try:
         asyncio.run(_run(DemoNode(name, int(port), addresses)))

@@ -43,9 +43,9 @@ class NodeProcess(NamedTuple):
 def run(port: int, http_port: int, smtp_port: int) -> None:
     """Run the demo until Ctrl-C or SIGTERM; a port of 0 means any free one.
 
-    Raises StartError if a port is taken. In the end it removes all its processes and files.
+    Raises StartError if a port is in use. All processes and files of the demo are removed on exit.
     """
-    signal.signal(signal.SIGTERM, _leave)
+    signal.signal(signal.SIGTERM, _exit_on_signal)
     listen = [IPV4, IPV6] if _has_ipv6() else [IPV4]
     port = port or _free_port(listen)
     http_port = http_port or _free_port([IPV4])
@@ -59,13 +59,13 @@ def run(port: int, http_port: int, smtp_port: int) -> None:
         asyncio.run(_serve(path, text))
 
 
-def _leave(_number: int, _frame: object) -> NoReturn:
+def _exit_on_signal(_number: int, _frame: object) -> NoReturn:
     sys.exit(0)
 
 
 async def _serve(path: Path, text: str) -> None:
     def announce(_line: str) -> None:
-        # Closing the terminal ends the demo; for a server SIGHUP means a reload.
+        # Closing the terminal (SIGHUP) must end the demo, not reload it as it would a server.
         signal.signal(signal.SIGHUP, lambda *_: signal.raise_signal(signal.SIGTERM))
         write_trust_anchor(path.parent)
         click.echo(text)
@@ -127,7 +127,7 @@ domains:
 
 
 def write_trust_anchor(directory: Path) -> None:
-    """Write the key of the demo's zone as delv wants it, since no parent zone has a DS."""
+    """Write the demo zone's key as a trust anchor for delv, since no parent zone has a DS."""
     (file,) = directory.glob("keys/*.key")
     record = file.read_text().splitlines()[-1]
     key = record.partition(" IN DNSKEY ")[2].split(" ")
@@ -201,7 +201,7 @@ def _has_ipv6() -> bool:
 
 
 def _check_http(port: int) -> None:
-    """Raise StartError if HTTP's port is taken: a server would start without its pages."""
+    """Raise StartError if the HTTP port is in use; the server itself would start without HTTP."""
     try:
         socket.create_server((IPV4, port)).close()
     except OSError as error:
