@@ -1,4 +1,4 @@
-"""The client of the control socket: one request, and a clear line for each possible error."""
+"""The HTTP client for the control socket; turns each failure into a one-line error message."""
 
 import errno
 import grp
@@ -34,16 +34,16 @@ STATUS_TIMEOUT_SECONDS = 10.0
 RELOAD_TIMEOUT_SECONDS = 120.0
 # A change may wait some seconds for a slow disk.
 CHANGE_TIMEOUT_SECONDS = 30.0
-_DOMAINS_AT_ONCE = 100_000
-# `control` in a file that is not YAML.
+_DOMAINS_PER_PAGE = 100_000
+# Finds the value of `control` in a configuration file that does not parse as YAML.
 _CONTROL = re.compile(r"""^[^#\n]*\bcontrol:\s*["']?([^"'#,}\s]+)""", re.MULTILINE)
-_NOBODY = "no server runs at"
-# The replies of a server that has no such path, or not with this method.
+_NO_SERVER = "no server runs at"
+# The replies of a server that does not know the requested path or method.
 _UNKNOWN = [
     (status, {"error": status.phrase})
     for status in (HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED)
 ]
-_NOBODY_THERE = (errno.ENOENT, errno.ECONNREFUSED, errno.ENOTDIR)
+_NO_SERVER_ERRNOS = (errno.ENOENT, errno.ECONNREFUSED, errno.ENOTDIR)
 
 
 class Server(NamedTuple):
@@ -64,36 +64,36 @@ class Reply(NamedTuple):
 def find_server(path: str, *, warn: bool = True) -> Server:
     """Return the control socket of the server that runs with a configuration file.
 
-    Reads nothing else from the file, so it works while the file has errors, and quickly with many
-    domains. Where the file cannot be read, or is not YAML, the server that runs with it is found
-    nevertheless, and a warning says so. Without one, raises UnreadableError or ConfigError.
+    Only the socket's settings are read, so this is fast with many domains and works while the rest
+    of the file has errors. If the file is unreadable or not YAML, likely sockets are tried and a
+    warning is printed. If none has a matching server, raises UnreadableError or ConfigError.
     """
     try:
         document, problems = read_document(path, _read(path))
         if problems and not document.tree:
             raise ConfigError(problems)
     except RrdnsError as error:
-        found = next(filter(_runs, _likely(path)), None)
-        if found is None:
+        running = next(filter(_runs, _candidates(path)), None)
+        if running is None:
             raise
         if warn:
             warn_of_file(error)
-        return found
+        return running
     settings = document.tree.get("server")
     socket = _text(settings, "control") or DEFAULT_CONTROL
-    server = Server(path, _beside(path, socket), _text(settings, "control_group"))
+    server = Server(path, _socket_path(path, socket), _text(settings, "control_group"))
     if not Path(server.socket).exists():
-        # Another `control` counts from the next start.
-        return next(filter(_runs, _likely(path)), server)
+        # `control` may have been edited; a running server keeps its old socket until it restarts.
+        return next(filter(_runs, _candidates(path)), server)
     return server
 
 
-def _beside(path: str, socket: str) -> str:
+def _socket_path(path: str, socket: str) -> str:
     return str(Path(path).absolute().parent / socket)
 
 
 def warn_of_file(error: RrdnsError) -> None:
-    """Say that the running server is asked, because the configuration on the disk is no help."""
+    """Warn that the configuration file is unusable, and that the running server is queried."""
     first, *_ = str(error).splitlines()
     click.echo(f"warning: {first}", err=True)
     click.echo("warning: the server runs on with what it read before; it is asked", err=True)
@@ -107,31 +107,31 @@ def _read(path: str) -> str:
         raise UnreadableError(f"cannot read the configuration {path}: {reason}") from None
 
 
-def _likely(path: str) -> Iterator[Server]:
-    """Yield where a server with this file may be found, whatever is left of it."""
+def _candidates(path: str) -> Iterator[Server]:
+    """Yield candidate control sockets for a configuration file, even if it is broken or missing."""
     try:
         text = Path(path).read_text(encoding="utf-8", errors="replace")
     except OSError:
         text = ""
-    for found in _CONTROL.finditer(text):
-        yield Server(path, _beside(path, found[1]), None)
+    for match in _CONTROL.finditer(text):
+        yield Server(path, _socket_path(path, match[1]), None)
     yield Server(path, DEFAULT_CONTROL, None)
     yield from (Server(path, socket, None) for socket in control_sockets())
 
 
 def _runs(server: Server) -> bool:
-    """Return whether a server runs there, and with the configuration that is meant."""
+    """Return whether a server answers on the socket and uses the same configuration file."""
     try:
-        found = fetch(server, "/api/v1/targets")
+        targets = fetch(server, "/api/v1/targets")
     except ControlError:
         return False
-    return Path(found["path"]).resolve() == Path(server.config_path).resolve()
+    return Path(targets["path"]).resolve() == Path(server.config_path).resolve()
 
 
 def quoted(word: str) -> str:
-    """Return a word as a part of a URL.
+    """Percent-encode a command-line argument for use in a URL.
 
-    Octets that the locale does not know arrive as they were typed.
+    Bytes that are invalid in the locale's encoding are passed on unchanged.
     """
     return quote(word, safe="*:", errors="surrogateescape")
 
@@ -143,19 +143,19 @@ def _text(settings: Tree, key: str) -> str | None:
 
 def fetch_status(server: Server, timeout_seconds: float = STATUS_TIMEOUT_SECONDS) -> dict[str, Any]:
     """Return the document of `/api/v1/status`; raises ControlError."""
-    return _wanted(server, _request(server, "GET", "/api/v1/status", timeout_seconds))
+    return _body_or_raise(server, _request(server, "GET", "/api/v1/status", timeout_seconds))
 
 
 def fetch(server: Server, path: str) -> dict[str, Any]:
-    """Return the document at a path; raises ControlError."""
-    return _wanted(server, _request(server, "GET", path, RELOAD_TIMEOUT_SECONDS))
+    """GET an API path and return its JSON document; raises ControlError."""
+    return _body_or_raise(server, _request(server, "GET", path, RELOAD_TIMEOUT_SECONDS))
 
 
 def domains(server: Server) -> Iterator[dict[str, Any]]:
     """Yield the entry of each domain that the server answers for; raises ControlError."""
     after = ""
     while True:
-        page = fetch(server, f"/api/v1/domains?limit={_DOMAINS_AT_ONCE}{after}")
+        page = fetch(server, f"/api/v1/domains?limit={_DOMAINS_PER_PAGE}{after}")
         yield from page["domains"]
         if page["next"] is None:
             return
@@ -165,56 +165,56 @@ def domains(server: Server) -> Iterator[dict[str, Any]]:
 def change(
     server: Server, method: str, path: str, body: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
-    """Ask the server for a change; raises ControlError with its message if it refuses."""
-    return _wanted(server, _request(server, method, path, RELOAD_TIMEOUT_SECONDS, body))
+    """Send a request that changes the server's state; raises ControlError if it is refused."""
+    return _body_or_raise(server, _request(server, method, path, RELOAD_TIMEOUT_SECONDS, body))
 
 
 def post_reload(server: Server, *, accept: bool = False) -> Reply:
     """Ask the server to reload and wait for the result; raises ControlError.
 
-    With `accept` it takes lists that lost many domains. However long it takes, the answer is waited
-    for while the server runs.
+    With `accept`, the server also applies lists that lost many domains. There is no timeout as long
+    as the server keeps answering status requests.
     """
     body = {"accept": True} if accept else None
     return _request(server, "POST", "/api/v1/reload", RELOAD_TIMEOUT_SECONDS, body, is_long=True)
 
 
 def put_override(server: Server, pattern: str, body: Mapping[str, str]) -> dict[str, Any]:
-    """Ask the server to override all places that a pattern matches; return its reply.
+    """Override the state of all nodes that match a NODE[/ROLE] pattern; return the reply.
 
     Raises ControlError with the server's message if it refuses.
     """
     name, slash, role = pattern.partition("/")
     path = f"/api/v1/nodes/{quoted(name)}{slash}{quoted(role)}"
-    return _wanted(server, _request(server, "PUT", path, CHANGE_TIMEOUT_SECONDS, body))
+    return _body_or_raise(server, _request(server, "PUT", path, CHANGE_TIMEOUT_SECONDS, body))
 
 
 def fetch_explanation(server: Server, name: str, rrtype: str) -> dict[str, Any]:
     """Return the document of `/api/v1/explain`; raises ControlError."""
     path = f"/api/v1/explain?name={quoted(name)}&type={quoted(rrtype)}"
-    return _wanted(server, _request(server, "GET", path, STATUS_TIMEOUT_SECONDS))
+    return _body_or_raise(server, _request(server, "GET", path, STATUS_TIMEOUT_SECONDS))
 
 
 def fetch_comparison(server: Server, others: Iterable[str]) -> dict[str, Any]:
-    """Return how other name servers answer, those of the configuration without `others`."""
-    asked = "&".join(f"server={quoted(other)}" for other in others)
-    return fetch(server, f"/api/v1/compare?{asked}")
+    """Return a comparison with the name servers in `others`, or else with the configured peers."""
+    query = "&".join(f"server={quoted(other)}" for other in others)
+    return fetch(server, f"/api/v1/compare?{query}")
 
 
 def fetch_signed(server: Server, name: str | None) -> dict[str, Any]:
     """Return `/api/v1/dnssec`, of one zone or of all; raises ControlError."""
     path = "/api/v1/dnssec" + ("" if name is None else f"/{quoted(name)}")
-    return _wanted(server, _request(server, "GET", path, STATUS_TIMEOUT_SECONDS))
+    return _body_or_raise(server, _request(server, "GET", path, STATUS_TIMEOUT_SECONDS))
 
 
-def post_signed(server: Server, name: str, verb: str, *, confirmed: bool) -> dict[str, Any]:
-    """Ask the server to change the keys of a zone; raises ControlError."""
-    path = f"/api/v1/dnssec/{quoted(name)}/{verb}"
+def post_signed(server: Server, name: str, command: str, *, confirmed: bool) -> dict[str, Any]:
+    """POST a key command for a signed zone to `/api/v1/dnssec`; raises ControlError."""
+    path = f"/api/v1/dnssec/{quoted(name)}/{command}"
     body = {"confirmed": confirmed}
-    return _wanted(server, _request(server, "POST", path, CHANGE_TIMEOUT_SECONDS, body))
+    return _body_or_raise(server, _request(server, "POST", path, CHANGE_TIMEOUT_SECONDS, body))
 
 
-def _wanted(server: Server, reply: Reply) -> dict[str, Any]:
+def _body_or_raise(server: Server, reply: Reply) -> dict[str, Any]:
     if reply.status == HTTPStatus.OK and isinstance(reply.body, dict):
         return reply.body
     if (reply.status, reply.body) in _UNKNOWN:
@@ -237,7 +237,7 @@ def _request(
     *,
     is_long: bool = False,
 ) -> Reply:
-    # Not by aiohttp, which takes longer to import than most commands to be carried out.
+    # Use http.client: importing aiohttp takes longer than most commands take to run.
     connection = HTTPConnection("rrdns")
     connection.sock = socket(AF_UNIX, SOCK_STREAM)
     connection.sock.settimeout(timeout_seconds)
@@ -257,7 +257,7 @@ def _request(
         raise ControlError(f"the server at {server.socket} broke off: {error}") from None
     except OSError as error:
         why = why_unreachable(server, error)
-        raise (NotRunningError if why.startswith(_NOBODY) else ControlError)(why) from None
+        raise (NotRunningError if why.startswith(_NO_SERVER) else ControlError)(why) from None
     finally:
         connection.close()
 
@@ -266,11 +266,11 @@ def why_unreachable(server: Server, error: OSError) -> str:
     """Return a line with the reason why the connection failed, and what to do."""
     if error.errno == errno.ENOENT and server.socket in control_sockets():
         return f"the server runs, but somebody deleted {server.socket}: restart the server"
-    if error.errno in _NOBODY_THERE:
+    if error.errno in _NO_SERVER_ERRNOS:
         start = f"rrdns serve -c {server.config_path}"
         if runs_the_server():
             start = "systemctl start rrdns (and journalctl -u rrdns tells why it ended)"
-        return f"{_NOBODY} {server.socket}; start it with: {start}"
+        return f"{_NO_SERVER} {server.socket}; start it with: {start}"
     if error.errno in (errno.EACCES, errno.EPERM):
         group = _group_of(server.socket) or server.group
         whom = f"its group, {group}" if group else "its group"

@@ -1,4 +1,4 @@
-"""A table for a terminal, and the one of the other name servers."""
+"""Terminal tables that several commands share: the plain style, and the table of peers."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -12,7 +12,7 @@ _COLOURS = {"same": "green", "differs": "red", "silent": "red"}
 
 
 def plain_table(*columns: str) -> Table:
-    """Return a table without lines, for these columns."""
+    """Return an empty, borderless table with these column headers."""
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="bold")
     for column in columns:
         # On a narrow terminal only the last column becomes narrower.
@@ -21,7 +21,7 @@ def plain_table(*columns: str) -> Table:
 
 
 def others_table(servers: Sequence[Mapping[str, Any]]) -> Table:
-    """Return a row for each difference of another name server, and one for each server without."""
+    """Return the table of peer name servers: a row per difference, or one row if there is none."""
     table = plain_table("OTHER SERVER", "STATE", "KIND", "NAME", "ANSWERED HERE", "ANSWERED THERE")
     for server in servers:
         endpoint = str(Endpoint(server["address"], server["port"]))

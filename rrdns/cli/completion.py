@@ -1,4 +1,4 @@
-"""The verb that prints a shell's completion script, and the completion of arguments."""
+"""The `rrdns completion` command, and the shell completion of arguments."""
 
 from itertools import chain, islice
 
@@ -39,10 +39,10 @@ def completion(ctx: click.Context, shell: str) -> None:
               rrdns completion fish > ~/.config/fish/completions/rrdns.fish
     """
     root = ctx.find_root()
-    found = get_completion_class(shell)
-    if found is None:  # pragma: no cover - click has all of SHELLS
+    completion_class = get_completion_class(shell)
+    if completion_class is None:  # pragma: no cover - click has all of SHELLS
         raise click.UsageError(f"no completion for {shell}")
-    click.echo(found(root.command, {}, "rrdns", "_RRDNS_COMPLETE").source())
+    click.echo(completion_class(root.command, {}, "rrdns", "_RRDNS_COMPLETE").source())
 
 
 def complete_nodes(
@@ -60,19 +60,19 @@ def complete_nodes(
 def complete_places(
     ctx: click.Context, _parameter: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
-    """Return the places for overrides: nodes, hosts with own addresses, and roles after a /."""
+    """Complete the target of an override: a node, a host with its own addresses, or NAME/ROLE."""
     from rrdns.selection.overrides import known_roles
 
     config = _config(ctx)
-    known = {} if config is None else known_roles(config)
+    roles_by_node = {} if config is None else known_roles(config)
     name, slash, _ = incomplete.partition("/")
     if slash:
-        words = {f"{name}/{role}": role for role in known.get(name, ())}
+        words = {f"{name}/{role}": role for role in roles_by_node.get(name, ())}
     else:
-        words = {node: ", ".join(roles) for node, roles in known.items()}
+        words = {node: ", ".join(roles) for node, roles in roles_by_node.items()}
     return [
-        CompletionItem(word, help=told)
-        for word, told in words.items()
+        CompletionItem(word, help=description)
+        for word, description in words.items()
         if word.startswith(incomplete)
     ]
 
@@ -80,7 +80,7 @@ def complete_places(
 def complete_names(
     ctx: click.Context, _parameter: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
-    """Return hosts, zones and the first filtered domains that start with what was typed."""
+    """Return the host, zone and domain names that start with the typed text, up to a limit."""
     from rrdns.model.names import to_text
 
     config = _config(ctx)
@@ -88,14 +88,14 @@ def complete_names(
         return []
     names = chain((host.name for host in config.hosts()), config.zones, config.domains)
     texts = (to_text(name).removesuffix(".") for name in names)
-    found = dict.fromkeys(islice((t for t in texts if t.startswith(incomplete)), _MAX_NAMES))
-    return [CompletionItem(name) for name in found]
+    matches = dict.fromkeys(islice((t for t in texts if t.startswith(incomplete)), _MAX_NAMES))
+    return [CompletionItem(name) for name in matches]
 
 
 def complete_types(
     _ctx: click.Context, _parameter: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
-    """Return the record types that start with what was typed."""
+    """Return the record types that start with the typed text."""
     return [CompletionItem(name) for name in _TYPES if name.startswith(incomplete.upper())]
 
 

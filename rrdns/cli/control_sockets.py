@@ -1,4 +1,4 @@
-"""The control sockets of the servers that run on this machine, as the kernel knows them."""
+"""Finds the control sockets of the rrdns servers on this machine through /proc."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -8,9 +8,9 @@ _LISTENING = "00010000"  # SO_ACCEPTCON
 
 
 def control_sockets(processes: Path = Path("/proc")) -> Iterator[str]:
-    """Yield the Unix sockets on which other rrdns servers listen, also those without a file.
+    """Yield the paths of the Unix sockets on which rrdns servers listen, even deleted ones.
 
-    A user sees only his own servers, and root all.
+    Users see only their own servers; root sees all.
     """
     for process in processes.glob("[0-9]*"):
         with suppress(OSError):
@@ -18,7 +18,8 @@ def control_sockets(processes: Path = Path("/proc")) -> Iterator[str]:
             if b"serve" in words and any(b"rrdns" in word for word in words):
                 open_files = {str(file.readlink()) for file in (process / "fd").iterdir()}
                 for line in (process / "net/unix").read_text(errors="surrogateescape").splitlines():
-                    # Number, references, protocol, flags, type, state, inode, path.
+                    # The columns are: number, references, protocol, flags, type, state, inode,
+                    # path.
                     fields = line.split(maxsplit=7)
                     is_listening = len(fields) == 8 and fields[3] == _LISTENING
                     if is_listening and f"socket:[{fields[6]}]" in open_files:

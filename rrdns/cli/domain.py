@@ -1,4 +1,4 @@
-"""The verb for filtered domains: add, remove, list, show them; take a list that was held back."""
+"""The `rrdns domain` commands: add, remove, list and show domains; accept a held-back list."""
 
 import sys
 import time
@@ -13,7 +13,7 @@ from rrdns.model.errors import RefusedError, UnreadableError
 from rrdns.model.texts import in_utf_8, printable, without_comment
 from rrdns.web.words import age_text
 
-# The most names in one request.
+# The maximum number of names in one request.
 _BULK = 100_000
 
 
@@ -58,12 +58,12 @@ def add(path: str, names: tuple[str, ...], profile: str | None, listed: str | No
         body: dict[str, Any] = {"names": wanted[start : start + _BULK]}
         if profile is not None:
             body["profile"] = profile
-        done = client.change(server, "PUT", "/api/v1/domains", body)
-        click.echo(f"{done['added']} added, {done['present']} there already")
-        for each in done["refused"]:
+        reply = client.change(server, "PUT", "/api/v1/domains", body)
+        click.echo(f"{reply['added']} added, {reply['present']} there already")
+        for each in reply["refused"]:
             click.echo(f"{printable(each['name'])}: {each['error']}", err=True)
-        _warn(done)
-        refused += len(done["refused"])
+        _warn(reply)
+        refused += len(reply["refused"])
     if refused:
         sys.exit(EXIT_REFUSED)
 
@@ -99,19 +99,19 @@ def remove(path: str, names: tuple[str, ...], profile: str | None) -> None:
         try:
             if profile is not None and (has := client.fetch(server, place)["profile"]) != profile:
                 raise RefusedError(f"{name}: it has the profile {has}")
-            done = client.change(server, "DELETE", place)
+            reply = client.change(server, "DELETE", place)
         except RefusedError as error:
             click.echo(str(error), err=True)
             refused = True
             continue
-        click.echo(f"{name}: {'removed' if done['removed'] else 'was not there'}")
-        _warn(done)
+        click.echo(f"{name}: {'removed' if reply['removed'] else 'was not there'}")
+        _warn(reply)
     if refused:
         sys.exit(EXIT_REFUSED)
 
 
-def _warn(done: dict[str, Any]) -> None:
-    for line in done.get("warnings", ()):
+def _warn(reply: dict[str, Any]) -> None:
+    for line in reply.get("warnings", ()):
         click.echo(f"warning: {line}", err=True)
 
 
@@ -141,21 +141,21 @@ def show(path: str, name: str) -> None:
     Example: rrdns domain show customer.test
     """
     server = client.find_server(path)
-    found = client.fetch(server, f"/api/v1/domains/{client.quoted(name)}")
-    click.echo(f"domain:  {found['domain']}")
-    click.echo(f"profile: {found['profile']}")
-    click.echo(f"source:  {', '.join(found['sources'])}")
-    if zone := found.get("zone"):
+    entry = client.fetch(server, f"/api/v1/domains/{client.quoted(name)}")
+    click.echo(f"domain:  {entry['domain']}")
+    click.echo(f"profile: {entry['profile']}")
+    click.echo(f"source:  {', '.join(entry['sources'])}")
+    if zone := entry.get("zone"):
         click.echo(f"zone:    {_zone_text(zone)}")
         for line in filter(None, (zone["trouble"], *zone["remarks"])):
             click.echo(f"  {line}")
     click.echo("answer:")
-    for line in client.fetch_explanation(server, found["domain"], "MX")["answer"]:
+    for line in client.fetch_explanation(server, entry["domain"], "MX")["answer"]:
         click.echo(f"  {line}")
 
 
 def _zone_text(zone: dict[str, Any]) -> str:
-    """Return one line about a whole zone."""
+    """Return one line with the state, source, serial and age of a hosted zone."""
     words = [f"{zone['state']}, from {zone['origin']}"]
     if zone["serial"] is not None:
         words.append(f"serial {zone['serial']}")

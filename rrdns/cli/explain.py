@@ -1,4 +1,4 @@
-"""The verb that explains the answer to a query: from the server, or from the file."""
+"""The `rrdns explain` command: explains an answer, from the running server or offline."""
 
 import click
 

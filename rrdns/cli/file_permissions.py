@@ -1,4 +1,4 @@
-"""Files that a server reads when it needs them, and those that its own user cannot read."""
+"""Warns about files that the server will need but that are missing or unreadable for its user."""
 
 import os
 import pwd
@@ -15,18 +15,18 @@ _SERVICE_USER = "rrdns"
 
 
 def read_later(config: Config) -> list[str]:
-    """Return the files with secrets, and the programs, that a start does not read."""
-    found = [
+    """Return the secret files and commands that the server opens on demand, not at startup."""
+    files = [
         file
         for source in config.sources.others
         if isinstance(source.origin, Kind)
         for file in source.origin.files
     ]
-    found += [each for each in config.alerts.command[:1] if "/" in each]
+    files += [each for each in config.alerts.command[:1] if "/" in each]
     if config.cluster is not None:
         etcd = config.cluster.etcd
-        found += filter(None, (etcd.ca, etcd.certificate, etcd.key, etcd.password_file))
-    return [*found, *filter(None, [config.alerts.headers_file])]
+        files += filter(None, (etcd.ca, etcd.certificate, etcd.key, etcd.password_file))
+    return [*files, *filter(None, [config.alerts.headers_file])]
 
 
 def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:
@@ -40,7 +40,7 @@ def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:
 
 
 def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
-    """Yield a warning for each file that only root can read, where a server will not be root.
+    """Yield a warning for each file that the service's user cannot read; only when run as root.
 
     `named` is the configuration's `server.user`.
     """
@@ -51,7 +51,7 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
         user = pwd.getpwnam(name)
         groups = os.getgrouplist(name, user.pw_gid)
     except KeyError:
-        # systemd makes the user when the service starts (DynamicUser).
+        # systemd creates the user only when the service starts (DynamicUser).
         user, groups = None, []
     for file in files:
         path = Path(file).resolve()
@@ -63,15 +63,15 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
             )
 
 
-def _may(path: Path, others: int, user: pwd.struct_passwd | None, groups: list[int]) -> bool:
-    """Return whether a user has a permission; `others` is its bit for everybody."""
+def _may(path: Path, other_bit: int, user: pwd.struct_passwd | None, groups: list[int]) -> bool:
+    """Return whether a user has a permission, given as its "other" mode bit, such as S_IROTH."""
     try:
-        found = path.stat()
+        status = path.stat()
     except OSError:
-        # What is missing is told elsewhere.
+        # Missing files are reported by `missing`.
         return True
-    if user is not None and found.st_uid == user.pw_uid:
-        return bool(found.st_mode & others << 6)
-    if found.st_gid in groups:
-        return bool(found.st_mode & others << 3)
-    return bool(found.st_mode & others)
+    if user is not None and status.st_uid == user.pw_uid:
+        return bool(status.st_mode & other_bit << 6)
+    if status.st_gid in groups:
+        return bool(status.st_mode & other_bit << 3)
+    return bool(status.st_mode & other_bit)

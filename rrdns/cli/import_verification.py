@@ -1,4 +1,4 @@
-"""Reads an imported configuration back, and finds what it would answer otherwise than its zones."""
+"""Verifies an import: loads the generated configuration and compares it with the zone files."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -17,7 +17,7 @@ from rrdns.zonefile.rdata import parse_rdata, rdata_text
 from rrdns.zonefile.records_file import parse_zone_file
 
 _FILE = "rrdns.yaml"
-# What a configuration needs and zones without mail hosts do not bring.
+# A placeholder: a configuration needs a node, and zones without mail hosts produce none.
 _A_NODE = "nodes: {server1: {primary: 192.0.2.1}}\n"
 
 
@@ -27,13 +27,13 @@ class _Answer(NamedTuple):
 
 
 def differences(text: str, zones: Sequence[ImportedZone]) -> Iterator[str]:
-    """Yield a line for each thing that the configuration answers otherwise than the zones."""
+    """Yield a line for each error in the YAML `text`, and each RRset that differs from `zones`."""
     config, errors = _read(text)
     yield from errors
     if config is None:
         return
     for zone in zones:
-        answered = {
+        served = {
             (owner + zone.apex, rrtype): answer
             for (owner, rrtype), answer in _answers(config.zones[zone.apex].contents).items()
         }
@@ -42,8 +42,8 @@ def differences(text: str, zones: Sequence[ImportedZone]) -> Iterator[str]:
             for owner, types in zone.rrsets.items()
             for rrtype, rrset in types.items()
         }
-        for owner, rrtype in dict.fromkeys((*wanted, *answered)):
-            here, there = answered.get((owner, rrtype)), wanted.get((owner, rrtype))
+        for owner, rrtype in dict.fromkeys((*wanted, *served)):
+            here, there = served.get((owner, rrtype)), wanted.get((owner, rrtype))
             if difference := _difference(rrtype, here, there):
                 yield f"differs: {to_text(owner)} {type_text(rrtype)}: {difference}"
 
@@ -81,7 +81,7 @@ def _answer(rrset: RRset) -> _Answer:
 
 
 def _answers(contents: Contents) -> dict[tuple[bytes, int], _Answer]:
-    found = {
+    answers = {
         (owner, rrtype): _answer(rrset)
         for owner, types in contents.rrsets.items()
         for rrtype, rrset in types.items()
@@ -90,12 +90,12 @@ def _answers(contents: Contents) -> dict[tuple[bytes, int], _Answer]:
     numbers = (soa.serial, soa.refresh_seconds, soa.retry_seconds, soa.expire_seconds)
     rdata = soa.mname + soa.rname
     rdata += b"".join(number.to_bytes(4, "big") for number in (*numbers, soa.minimum_seconds))
-    found[b"", SOA] = _answer(RRset(SOA, soa.ttl_seconds, (rdata,)))
+    answers[b"", SOA] = _answer(RRset(SOA, soa.ttl_seconds, (rdata,)))
     for owner, host in contents.hosts.items():
         for family in Family:
             packed: dict[Name, Name] = {
                 member.target.packed: member.target.packed for member in host.considered(family)
             }
             if packed:
-                found[owner, family.rrtype] = _Answer(host.ttl_of(family.rrtype), packed)
-    return found
+                answers[owner, family.rrtype] = _Answer(host.ttl_of(family.rrtype), packed)
+    return answers

@@ -1,4 +1,4 @@
-"""The verb that turns zone files into a configuration, and compares the answers of both."""
+"""The `rrdns import-zone` command: converts zone files to a configuration, and verifies it."""
 
 import re
 import sys
@@ -26,7 +26,8 @@ from rrdns.zonefile.rdata import rdata_text
 from rrdns.zonefile.reader import FileRRset, ZoneText
 
 EXIT_DIFFERENT = 1
-# SIG and NXT (RFC 2535) are what RRSIG and NSEC were once; 65534 is what BIND notes about signing.
+# Record types that DNSSEC signing generates. SIG (24) and NXT (30) are the predecessors of RRSIG
+# and NSEC (RFC 2535); BIND keeps its signing state in type 65534.
 _SIGNING = frozenset({
     24, 30, 65534, *(TYPE_NUMBERS[mnemonic] for mnemonic in (
         "RRSIG", "NSEC", "NSEC3", "NSEC3PARAM", "DNSKEY", "CDS", "CDNSKEY", "ZONEMD")),
@@ -77,17 +78,17 @@ def import_zone(files: tuple[Path, ...], apex: Name | None, hosts: tuple[Name, .
     if unchecked := [to_text(name) for name in unchecked_hosts(zones, chosen)]:
         _note(
             "the addresses of these stay as they are, without checks; if they are those of filters,"
-            f" name them with --host: {_some(unchecked)}"
+            f" name them with --host: {_abridged_names(unchecked)}"
         )
-    found = [f"left out: {each}" for _, specials in read for each in specials]
-    found += differences(text, zones)
-    _tell(found)
-    if found:
+    mismatches = [f"left out: {each}" for _, specials in read for each in specials]
+    mismatches += differences(text, zones)
+    _report(mismatches)
+    if mismatches:
         sys.exit(EXIT_DIFFERENT)
 
 
 def _host(zones: Sequence[ImportedZone], host: Name) -> Name:
-    """Return the whole name of a host, which may be given without its zone."""
+    """Return the absolute name of a --host argument, which may be relative to one of the zones."""
     for name in (host, *(host[:-1] + zone.apex for zone in zones)):
         if any(zone.may_be_host(name) for zone in zones):
             return name
@@ -99,33 +100,36 @@ def _host(zones: Sequence[ImportedZone], host: Name) -> Name:
 
 
 def _read(file: Path, wanted: Name | None) -> tuple[ZoneText, Name | None]:
-    """Return a file, and the name of its zone as far as the file or the operator says it."""
-    found = read_zone_file(file, wanted)
-    named = named_after(str(file)) if found.nameless else None
+    """Parse a zone file; also return the zone name set by --zone or guessed from the file name."""
+    parsed = read_zone_file(file, wanted)
+    named = named_after(str(file)) if parsed.nameless else None
     if named is None or len(labels(named)) < _LABELS:
-        return found, wanted
+        return parsed, wanted
     _note(f"{file} does not name its zone: it is {to_text(named)} by the file's name")
     return read_zone_file(file, named), named
 
 
 def _zone(
-    found: ZoneText, wanted: Name | None, file: Path
+    parsed: ZoneText, wanted: Name | None, file: Path
 ) -> tuple[ImportedZone, Sequence[Problem]]:
-    """Return a zone, and what is left out although its server answers with it."""
-    specials = [problem for _, problem in found.specials]
-    problems = [each for each in found.problems if each not in specials]
+    """Convert a parsed file to a zone; also return its provider-specific records as problems.
+
+    Those records are not imported, although the old provider serves them.
+    """
+    specials = [problem for _, problem in parsed.specials]
+    problems = [each for each in parsed.problems if each not in specials]
     errors = [each for each in problems if each.severity is Severity.ERROR]
-    if found.nameless:
+    if parsed.nameless:
         raise RrdnsError(f"{file} does not name its zone: say which it is, as --zone example.com")
     if errors:
         raise ConfigError(errors)
-    _tell(map(str, (*problems, *found.remarks)))
-    apex = wanted or found.apex
+    _report(map(str, (*problems, *parsed.remarks)))
+    apex = wanted or parsed.apex
     if apex is None:
         raise RrdnsError(f"{file} has no SOA: it is no whole zone")
     rrsets: dict[Name, dict[int, RRset]] = {}
     sets: dict[Prefix, dict[int, RRset]] = {}
-    for each in _kept(found.rrsets, apex, file):
+    for each in _importable(parsed.rrsets, apex, file):
         if each.rrset.rrtype == SOA and each.owner == apex:
             rrsets[apex] = {SOA: replace(each.rrset, rdatas=each.rrset.rdatas[:1])}
             if len(each.rrset.rdatas) > 1:
@@ -133,7 +137,7 @@ def _zone(
         else:
             sets.setdefault(prefix(each.owner, apex), {})[each.rrset.rrtype] = each.rrset
     fitting, left = answerable(apex, sets)
-    _tell(f"{file}: {each}" for each in left)
+    _report(f"{file}: {each}" for each in left)
     for owner, types in fitting.items():
         if types:
             rrsets.setdefault(owner + apex, {}).update(_with_usual_ttls(types))
@@ -143,9 +147,9 @@ def _zone(
         _note(f"{file}: a TTL of 1 means automatic there: it is {_USUAL_SECONDS} now")
     own = rrsets.get(apex, {})
     if SOA not in own:
-        raise RrdnsError(_without_soa(apex, found.apex, file))
+        raise RrdnsError(_without_soa(apex, parsed.apex, file))
     if NS not in own:
-        # Some providers leave out of an export what cannot be changed there.
+        # Some providers omit the apex NS records from an export, since users cannot edit them.
         server = soa_of(own[SOA]).mname
         own[NS] = RRset(NS, own[SOA].ttl_seconds, (server,))
         shown = to_text(server)
@@ -154,7 +158,7 @@ def _zone(
 
 
 def _with_usual_ttls(types: Mapping[int, RRset]) -> Mapping[int, RRset]:
-    """Return RRsets without the TTL that Cloudflare exports for its automatic one."""
+    """Return the RRsets with TTL 1, which Cloudflare exports for "automatic", replaced by 300."""
     return {
         rrtype: replace(rrset, ttl_seconds=_USUAL_SECONDS)
         if rrset.ttl_seconds == _AUTOMATIC
@@ -171,8 +175,8 @@ def _without_soa(apex: Name, owner: Name | None, file: Path) -> str:
     return f"{shown}: is that the zone? --zone names another"
 
 
-def _kept(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator[FileRRset]:
-    """Yield what a configuration can hold, and tell of the rest."""
+def _importable(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator[FileRRset]:
+    """Yield the RRsets to import; skip DNSSEC and out-of-zone records with a note on stderr."""
     signed, outside, doubled = False, [], []
     for each in rrsets:
         if each.rrset.rrtype in _SIGNING:
@@ -189,9 +193,11 @@ def _kept(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator[FileR
             " refuse unsigned answers: sign here too, or have the DS removed first"
         )
     if outside:
-        _note(f"{file}: left out, since outside the zone {to_text(apex)}: {_some(outside)}")
+        _note(
+            f"{file}: left out, since outside the zone {to_text(apex)}: {_abridged_names(outside)}"
+        )
     if doubled:
-        _note(f"{file}: is a dot missing at the end of these names? {_some(doubled)}")
+        _note(f"{file}: is a dot missing at the end of these names? {_abridged_names(doubled)}")
 
 
 def _check_distinct(zones: Sequence[ImportedZone]) -> None:
@@ -202,15 +208,15 @@ def _check_distinct(zones: Sequence[ImportedZone]) -> None:
             raise RrdnsError(f"{zone.source} and {other.source} are both {to_text(zone.apex)}")
 
 
-# --- what is told -----------------------------------------------------------------------------
+# --- messages --------------------------------------------------------------------------------
 
 
 def _note(text: str) -> None:
     click.echo(text, err=True)
 
 
-def _tell(lines: Iterable[str]) -> None:
-    """Print lines; of many that differ in names and numbers only the first, and how many."""
+def _report(lines: Iterable[str]) -> None:
+    """Print lines on stderr; collapse many that differ only in names or numbers into one."""
     alike: dict[str, list[str]] = {}
     for line in lines:
         alike.setdefault(_DETAIL.sub("", line), []).append(line)
@@ -221,5 +227,5 @@ def _tell(lines: Iterable[str]) -> None:
             _note("\n".join(same))
 
 
-def _some(names: Sequence[str]) -> str:
+def _abridged_names(names: Sequence[str]) -> str:
     return abridged(list(dict.fromkeys(names)), _ALIKE)

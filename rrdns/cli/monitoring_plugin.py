@@ -10,15 +10,15 @@ from rrdns.web.headline import headline, others
 from rrdns.web.node_concerns import filters
 
 UNKNOWN = 3
-# What agents of monitoring systems pass on.
-_MOST_CHARACTERS = 900
+# Monitoring agents truncate longer output.
+_MAX_CHARACTERS = 900
 
 
 def check(fetch: Callable[[], dict[str, Any]]) -> tuple[int, str]:
     """Return the exit code and the line for the status that `fetch` returns."""
     try:
         document = fetch()
-        return _judged(document, time.time())
+        return _evaluate(document, time.time())
     except NotRunningError as error:
         return Level.CRITICAL, _line("CRITICAL", str(error))
     except RrdnsError as error:
@@ -32,24 +32,27 @@ def unknown(why: str) -> tuple[int, str]:
     return UNKNOWN, _line("UNKNOWN", why)
 
 
-def _judged(document: dict[str, Any], now: float) -> tuple[int, str]:
-    first = headline(document, now)
-    concerns = sorted((*first.concerns, *others(document)), key=lambda each: -each.level)
-    text = "; ".join([first.flow, *(each.text for each in concerns)])
-    known = filters(document["nodes"])
-    working = sum(not each.is_down for each in known)
-    answered = sum(node["in_rotation"] for node in document["nodes"])
+def _evaluate(document: dict[str, Any], now: float) -> tuple[int, str]:
+    summary = headline(document, now)
+    concerns = sorted((*summary.concerns, *others(document)), key=lambda each: -each.level)
+    text = "; ".join([summary.flow, *(each.text for each in concerns)])
+    nodes = filters(document["nodes"])
+    working = sum(not each.is_down for each in nodes)
+    in_rotation = sum(node["in_rotation"] for node in document["nodes"])
     # LABEL=VALUE;WARN;CRIT;MIN;MAX, and "3:" is an alert below 3.
-    numbers = (
-        f"filters={working};{len(known)}:;1:;0;{len(known)}"
-        f" addresses={answered};;;0;{len(document['nodes'])} domains={document['domains']};;;0"
+    performance_data = (
+        f"filters={working};{len(nodes)}:;1:;0;{len(nodes)}"
+        f" addresses={in_rotation};;;0;{len(document['nodes'])} domains={document['domains']};;;0"
     )
-    return first.level, f"{_line(first.level.name, text)} | {numbers}"
+    return summary.level, f"{_line(summary.level.name, text)} | {performance_data}"
 
 
 def _line(word: str, text: str) -> str:
-    """Return a line in which nothing of others ends it, or begins the numbers."""
+    """Return the plugin's output line, with `text` truncated and sanitized.
+
+    A line break in `text` would end the line, and a "|" would start the performance data.
+    """
     plain = "".join(char if char.isprintable() else " " for char in text).replace("|", "/")
-    if len(plain) > _MOST_CHARACTERS:
-        plain = f"{plain[:_MOST_CHARACTERS]}..."
+    if len(plain) > _MAX_CHARACTERS:
+        plain = f"{plain[:_MAX_CHARACTERS]}..."
     return f"RRDNS {word} - {plain}"

@@ -1,4 +1,4 @@
-"""The verb that overrides the probes: it takes a node out of the answers, or into them."""
+"""The `rrdns node` command: overrides the health checks to force a node down or up."""
 
 import shlex
 import sys
@@ -19,16 +19,17 @@ from rrdns.model.settings import Endpoint
 from rrdns.model.similar_names import near_names
 from rrdns.web.words import age_text
 
-# Nobody takes a node out for less than a TTL: who says so without a unit meant another one.
+# A `--for` value without a unit, up to this number, gets a warning: nobody drains a node for less
+# than a TTL, so minutes or hours were probably meant.
 _SHORT_SECONDS = 60
 _SHOWN = 4
 
 
 class State(click.Choice[str]):
-    """One of the states; a word that is none is answered with the nearest."""
+    """The state argument of `rrdns node`; suggests the closest state for a typo."""
 
     def get_invalid_choice_message(self, value: object, ctx: click.Context | None) -> str:
-        """Return what to say of a word that is no state."""
+        """Return click's error message, with a "Did you mean" hint if a state is similar."""
         near = near_names(str(value), map(str, self.choices))
         hint = f" Did you mean {near[0]}?" if near else ""
         return super().get_invalid_choice_message(value, ctx) + hint
@@ -69,7 +70,7 @@ def node(
         try:
             _override(path, state, name, duration, reason)
         except RefusedError as error:
-            # One typing error must not keep the other nodes in the answers.
+            # A typo in one name must not stop the other nodes from being overridden.
             refused.append(str(error))
     if refused:
         raise RefusedError("\n".join(dict.fromkeys(refused)))
@@ -80,27 +81,27 @@ def node(
 
 def _override(path: str, state: str, name: str, duration: str | None, reason: str | None) -> None:
     request = {"state": state, "for": duration, "reason": reason}
-    done = client.put_override(
+    reply = client.put_override(
         client.find_server(path),
         name,
         {key: value for key, value in request.items() if value is not None},
     )
-    for line in _changed(done["changed"], time.time()):
+    for line in _changed(reply["changed"], time.time()):
         click.echo(line)
-    if not done["changed"]:
+    if not reply["changed"]:
         click.echo(f"nothing to lift: there is no override on {name}")
-    # The others are to do the same.
+    # An override applies to this server only, so print the command to run on its peers.
     command = shlex.join(["rrdns", "node", *_arguments(state, name, duration, reason)])
-    for each in done.get("other_servers", ()):
+    for each in reply.get("other_servers", ()):
         server = Endpoint(each["address"], each["port"])
         does = "gives no answer" if each["state"] == "silent" else "still answers otherwise"
         click.echo(f"{server} {does}: run there: {command}")
-    # A script knows what it does.
-    if (servers := done.get("name_servers")) and sys.stdout.isatty():
+    # The reminder is for interactive use; scripts do not need it.
+    if (servers := reply.get("name_servers")) and sys.stdout.isatty():
         click.echo(
             f"each name server needs this ({abridged(servers, _SHOWN)}): run there: {command}"
         )
-    for line in done["warnings"]:
+    for line in reply["warnings"]:
         click.echo(f"warning: {line}", err=True)
 
 

@@ -1,4 +1,4 @@
-"""Options and arguments that several verbs share."""
+"""Options and argument types that several commands share."""
 
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -20,9 +20,9 @@ def _remember(ctx: click.Context, _parameter: click.Parameter, value: str | None
 
 
 def config_option(**settings: Any) -> Callable[[Function], Function]:
-    """Decorate a verb (or the group of all) with `-c FILE`; the path becomes the context's object.
+    """Add `-c FILE` to a command or group; the path is stored in `ctx.obj`.
 
-    The `-c` after the verb replaces the one before it, because it is read later.
+    A `-c` after the command replaces one before it, because it is parsed later.
     """
     text = "Configuration file; before or after the command."
     return click.option(
@@ -48,15 +48,15 @@ class DomainName(click.ParamType[names.Name]):
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> names.Name:
         """Return the wire name; invalid text is a usage error."""
-        # Imported late: the library behind it takes as long as a quick verb.
+        # Imported late: loading the IDNA library takes as long as a quick command takes to run.
         from rrdns.config.hostnames import absolute
 
         if isinstance(value, bytes):
             return value
         try:
-            # Octets that the locale does not know may still be UTF-8.
-            octets = str(value).encode("utf-8", "surrogateescape")
-            text = octets.decode("utf-8", "replace")
+            # Bytes that are invalid in the locale's encoding may still be valid UTF-8.
+            raw = str(value).encode("utf-8", "surrogateescape")
+            text = raw.decode("utf-8", "replace")
             if "://" in text:
                 raise ValueError(f"{text!r} is a web address: write the name alone")
             return absolute(text)
@@ -65,15 +65,15 @@ class DomainName(click.ParamType[names.Name]):
 
 
 class CustomerName(DomainName):
-    """The name of a customer's domain, as the configuration's `domains` takes it.
+    """A customer's domain, validated like an entry of `domains` in the configuration.
 
-    A web or mail address stands for its domain.
+    A URL or an email address is accepted too, and reduced to its domain.
     """
 
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> names.Name:
-        """Return the wire name; what is no domain is a usage error."""
+        """Return the name in wire format; an invalid domain is a usage error."""
         from urllib.parse import urlsplit
 
         from rrdns.config.lists.domains import parse_texts

@@ -1,4 +1,4 @@
-"""The verb that prints the MX records a customer has to publish."""
+"""The `rrdns records` command: prints the MX records that a customer has to publish."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -61,9 +61,11 @@ def records(
         policy = None if profile is None else config.mta_sts.get(profile.name)
         if policy is None:
             raise RrdnsError(f"{to_text(name)} has no MTA-STS policy: add mta_sts to its profile")
-        leads = [(to_text(each + name), "CNAME", to_text(to)) for each, to in policy.leads.items()]
-        found = [{"name": owner, "type": rrtype, "value": to} for owner, rrtype, to in leads]
-        _show(form, {"domain": to_text(name), "records": found}, "TARGET", leads)
+        aliases = [
+            (to_text(each + name), "CNAME", to_text(to)) for each, to in policy.leads.items()
+        ]
+        entries = [{"name": owner, "type": rrtype, "value": to} for owner, rrtype, to in aliases]
+        _show(form, {"domain": to_text(name), "records": entries}, "TARGET", aliases)
         return
     if profile is None:
         ttl_seconds, exchanges = DEFAULT_TTL_SECONDS, exchanges_of_hosts(config.hosts())
@@ -87,7 +89,7 @@ def _show(
     rows: Sequence[tuple[str, ...]],
     ttl_seconds: int = DEFAULT_TTL_SECONDS,
 ) -> None:
-    """Print records in a form; each row has the owner, the type and the parts of the data."""
+    """Print records as zone, plain or json; each row is (owner, type, *RDATA fields)."""
     if form == "json":
         click.echo(json.dumps(document, indent=2))
     elif form == "zone":
@@ -106,14 +108,14 @@ def _profile_for(
 ) -> Profile | None:
     if name is not None:
         if name not in config.profiles:
-            known = ", ".join(config.profiles) or "none"
-            raise RrdnsError(f"{config.path} has no profile {name!r}; it has: {known}")
+            names = ", ".join(config.profiles) or "none"
+            raise RrdnsError(f"{config.path} has no profile {name!r}; it has: {names}")
         return config.profiles[name]
-    found = None if domain is None else config.profile_of(domain)
+    profile = None if domain is None else config.profile_of(domain)
     first = next(iter(config.profiles.values()), None)
-    if found is None and domain is not None and first is not None:
-        found = config.profiles.get(profile_elsewhere(path, config, domain) or "")
-        if found is None:
+    if profile is None and domain is not None and first is not None:
+        profile = config.profiles.get(profile_elsewhere(path, config, domain) or "")
+        if profile is None:
             text = to_text(domain)
             click.echo(f"{text} is not configured: records of profile {first.name!r}", err=True)
-    return found or first
+    return profile or first

@@ -1,4 +1,4 @@
-"""Verbs that talk to a running server over its control socket: `status` and `reload`."""
+"""The commands `rrdns status` and `rrdns reload`, which use the server's control socket."""
 
 import json
 import sys
@@ -12,15 +12,15 @@ from rrdns.cli.options import EXIT_REFUSED, config_option
 from rrdns.model.errors import ControlError
 
 WATCH_SECONDS = 1.0
-# Agents of monitoring systems wait for ten seconds, and say nothing of the reason then.
+# The timeout of --check. Monitoring agents give up after ten seconds, without showing a reason.
 CHECK_SECONDS = 7.0
 
 
 class _Status(click.Command):
-    """Ends with 3 for a wrong option beside --check: 2 would say that the server is in trouble."""
+    """Makes a usage error with --check exit with 3 (UNKNOWN); click's 2 would mean CRITICAL."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Return what is left of the arguments."""
+        """Parse the arguments as usual; with --check, print a usage error as a plugin line."""
         is_check = "--check" in args
         try:
             return super().parse_args(ctx, args)
@@ -116,17 +116,17 @@ def reload(path: str, accept: bool) -> None:
     \b
     Example: rrdns reload -c /etc/rrdns/rrdns.yaml
     """
-    # The server tells what is wrong with the file.
+    # No warning here: the server's reply reports the errors in the file.
     server = client.find_server(path, warn=False)
     reply = client.post_reload(server, accept=accept)
     if reply.status == HTTPStatus.OK:
-        done = reply.body if isinstance(reply.body, dict) else {}
+        body = reply.body if isinstance(reply.body, dict) else {}
         click.echo("reloaded: the new configuration is in force")
-        for line in done.get("changes") or ["nothing is different"]:
+        for line in body.get("changes") or ["nothing is different"]:
             click.echo(f"  {line}")
-        for line in done.get("warnings", ()):
+        for line in body.get("warnings", ()):
             click.echo(line, err=True)
-        errors = done.get("errors", ())
+        errors = body.get("errors", ())
         for line in errors:
             click.echo(line, err=True)
         if errors:

@@ -1,4 +1,4 @@
-"""Whether systemd runs the server here, so that messages name the usual way."""
+"""Detects whether systemd manages rrdns here, so that messages can suggest systemctl."""
 
 from pathlib import Path
 

@@ -28,7 +28,7 @@ Document = dict[str, Any]
 
 # The width in a pipe, where nothing may be cut off: wider than any row.
 PIPE_COLUMNS = 400
-# Columns that a narrow terminal does without, the first one first, and what the last one needs.
+# The columns to drop on a narrow terminal, in this order, and the minimum width of the last column.
 SPARE_COLUMNS = ("LEADS", "SINCE", "LAST RESULT")
 LAST_CHARACTERS = 12
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
@@ -37,7 +37,7 @@ COLOURS = {"up": "green", "down": "red", "unknown": "yellow"}
 
 def console() -> Console:
     """Return a console on stdout: colours on a terminal, plain text elsewhere."""
-    # Text of others is no markup: [fd00::1] would be a tag, and vanish.
+    # Markup is off: rich would take an address such as [fd00::1] for a tag, and drop it.
     plain = Console(highlight=False, markup=False, emoji=False)
     if not plain.is_terminal:
         plain.width = PIPE_COLUMNS
@@ -56,39 +56,39 @@ def show(screen: Console, tables: RenderableType) -> None:
 
 
 def render(document: Document, now: float, height: int | None = None) -> RenderableType:
-    """Return the tables of a status document; `now` is the Unix time that ages are counted to.
+    """Return the tables of a status document; ages are relative to the Unix time `now`.
 
-    With `height` they fit into that number of lines: those in trouble come first, and the rest is
-    counted.
+    With `height`, the output fits into that number of lines: unhealthy addresses and hosts come
+    first, and the omitted ones are only counted.
     """
     head = [
-        *_first(document, now),
+        *_summary(document, now),
         *_headlines(document, now),
         *_sources(document),
         *_hooks(document),
     ]
-    most_nodes = most_hosts = None
+    max_nodes = max_hosts = None
     if height is not None:
-        # Less the headers of tables, blank lines, and two lines about the rest.
-        room = height - 8 - len(head) - len(document.get("overrides", ()))
+        # 8 lines go to table headers, blank lines, and the two "and N more" lines.
+        free_lines = height - 8 - len(head) - len(document.get("overrides", ()))
         if secondaries := document.get("secondaries"):
-            room -= 2 + len(secondaries)
-        most_hosts = max(2, min(len(document["hosts"]), room // 3))
-        most_nodes = max(2, room - most_hosts)
+            free_lines -= 2 + len(secondaries)
+        max_hosts = max(2, min(len(document["hosts"]), free_lines // 3))
+        max_nodes = max(2, free_lines - max_hosts)
     return Group(
         *head,
         Text(),
         *_overrides(document, now),
-        *_nodes(document, now, most_nodes),
+        *_nodes(document, now, max_nodes),
         Text(),
-        *_hosts(document, most_hosts),
+        *_hosts(document, max_hosts),
         *_secondaries(document, now),
-        *_others(document),
+        *_peers(document),
     )
 
 
-def _first(document: Document, now: float) -> Iterable[Text]:
-    """Yield whether mail flows, and what is wrong."""
+def _summary(document: Document, now: float) -> Iterable[Text]:
+    """Yield the summary line (whether mail is flowing), then a line for each concern."""
     first = headline(document, now)
     colour = _LEVELS[first.level]
     yield Text(f"{first.flow} ({ADVICE[first.level]})", f"bold {colour}")
@@ -123,14 +123,14 @@ def _headlines(document: Document, now: float) -> Iterable[Text]:
 
 
 def _hooks(document: Document) -> Iterable[Text]:
-    """Yield the ways on which nobody can be told."""
+    """Yield a line for each notification channel that is failing."""
     for hook in document.get("alerts", {}).get("hooks", ()):
         if hook["trouble"]:
             yield Text(f"notification by {hook['hook']} failed: {hook['trouble']}", "red")
 
 
 def _sources(document: Document) -> Iterable[Text]:
-    """Yield what is wrong with lists of domains; their last good ones stay in force."""
+    """Yield a line for each problem of a domain source; its last good list stays active."""
     for source in document.get("sources", ()):
         name = source["source"]
         if why := source["held_back"]:
@@ -141,8 +141,8 @@ def _sources(document: Document) -> Iterable[Text]:
             yield Text(f"{name}: {count} names are left out: {source['first_odd']}", "yellow")
 
 
-class _Fitting:
-    """A table that leaves out columns where a terminal has no room for all."""
+class _AdaptiveTable:
+    """A table that drops columns when the terminal is too narrow for all of them."""
 
     def __init__(self, rows: Sequence[Mapping[str, RenderableType]]) -> None:
         self._rows = rows
@@ -190,11 +190,11 @@ def _overrides(document: Document, now: float) -> Iterable[RenderableType]:
 def _nodes(document: Document, now: float, most: int | None) -> Iterable[RenderableType]:
     nodes, leads = document["nodes"], _leads(document)
     if most is not None and len(nodes) > most:
-        nodes = sorted(nodes, key=_is_well)[:most]
+        nodes = sorted(nodes, key=_is_healthy)[:most]
     cluster = document.get("cluster")
-    yield _Fitting([_node(node, cluster, leads, now) for node in nodes])
+    yield _AdaptiveTable([_node(node, cluster, leads, now) for node in nodes])
     if more := len(document["nodes"]) - len(nodes):
-        hidden = _in_trouble(document["nodes"]) - _in_trouble(nodes)
+        hidden = _count_unhealthy(document["nodes"]) - _count_unhealthy(nodes)
         yield Text(f"and {more} more addresses, {hidden or 'none'} of them in trouble")
 
 
@@ -215,11 +215,11 @@ def _node(
     }
 
 
-def _in_trouble(nodes: Iterable[Document]) -> int:
-    return sum(not _is_well(node) for node in nodes)
+def _count_unhealthy(nodes: Iterable[Document]) -> int:
+    return sum(not _is_healthy(node) for node in nodes)
 
 
-def _is_well(node: Document) -> bool:
+def _is_healthy(node: Document) -> bool:
     return node["state"] == "up" and node["in_rotation"] and not node["override"]
 
 
@@ -237,7 +237,7 @@ def _last(node: Document, now: float) -> str:
         return checks or "not probed yet"
     milliseconds = sum(last["seconds"].values()) * 1000
     text = f"{result_text(last)} ({milliseconds:.0f} ms, {_age(last['at'], now)} ago)"
-    # A narrow terminal cuts off the end, which must not be a warning.
+    # Put warnings first, because a narrow terminal cuts off the end.
     parts = (checks, text) if node.get("warnings") and not node["failed"] else (text, checks)
     return "; ".join(filter(None, parts))
 
@@ -279,7 +279,7 @@ def _secondaries(document: Document, now: float) -> Iterable[RenderableType]:
     yield table
 
 
-def _others(document: Document) -> Iterable[RenderableType]:
+def _peers(document: Document) -> Iterable[RenderableType]:
     if servers := document.get("other_servers"):
         yield Text()
         yield others_table(servers)
@@ -291,15 +291,15 @@ def _host_state(host: Document) -> Text:
 
 
 def _leads(document: Document) -> dict[str, tuple[int, int]]:
-    """Return for each address how often it led, and the number of answers of its hosts."""
-    found: dict[str, tuple[int, int]] = {}
+    """Return for each address how often it was listed first, and its hosts' total of answers."""
+    counts: dict[str, tuple[int, int]] = {}
     for host in document["hosts"]:
         leads = leads_of(host)
         total = sum(leads.values())
         for address, count in leads.items():
-            own, others = found.get(address, (0, 0))
-            found[address] = own + count, others + total
-    return found
+            own, others = counts.get(address, (0, 0))
+            counts[address] = own + count, others + total
+    return counts
 
 
 def _share(counts: tuple[int, int]) -> str:

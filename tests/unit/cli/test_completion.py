@@ -19,7 +19,7 @@ def _complete(config_path: Path, *words: str) -> list[str]:
     return [item.value for item in found]
 
 
-def test_verbs_come_up(config_path: Path) -> None:
+def test_commands_come_up(config_path: Path) -> None:
     assert _complete(config_path, "re") == ["reload", "records"]
 
 

@@ -42,7 +42,7 @@ def test_all_nodes_of_a_site_leave_with_one_command(rrdns: Rrdns, stub: ControlS
     result = rrdns("node", "down", "server1", "servr3", "server2")
     assert (result.exit_code, result.stderr) == (1, f"{error}\n")
     assert result.stdout.splitlines() == lines
-    # A slip is noticed before anything is changed.
+    # A typo is noticed before anything is changed.
     assert rrdns("node", "down", "server1", "/primary").exit_code == 1
     assert len(stub.bodies) == 5
 

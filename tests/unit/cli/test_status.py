@@ -103,25 +103,25 @@ def test_reload_prints_the_errors_of_a_refusal(rrdns: Rrdns, stub: ControlStub) 
     assert result.stderr.splitlines() == [*errors, "refused: the old configuration stays in force"]
 
 
-@pytest.mark.parametrize("verb", ["status", "reload"])
-def test_an_odd_answer_is_told(rrdns: Rrdns, stub: ControlStub, verb: str) -> None:
+@pytest.mark.parametrize("command", ["status", "reload"])
+def test_an_unexpected_reply_is_reported(rrdns: Rrdns, stub: ControlStub, command: str) -> None:
     stub.replies = {
         ("GET", "/api/v1/status"): (500, {"error": "no"}),
         ("POST", "/api/v1/reload"): (500, {"error": "no"}),
     }
-    result = rrdns(verb)
+    result = rrdns(command)
     assert result.exit_code == 1
     (line,) = result.stderr.splitlines()
     assert "answered 500" in line
 
 
-@pytest.mark.parametrize("verb", ["status", "reload"])
+@pytest.mark.parametrize("command", ["status", "reload"])
 def test_no_server_is_told_in_one_line_with_how_to_start_it(
-    rrdns: Rrdns, config_path: Path, verb: str, monkeypatch: pytest.MonkeyPatch
+    rrdns: Rrdns, config_path: Path, command: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # This machine may have the package installed.
     monkeypatch.setattr(client, "runs_the_server", lambda: False)
-    result = rrdns(verb)
+    result = rrdns(command)
     assert (result.exit_code, result.stdout) == (1, "")
     socket_path = config_path.parent / "control.sock"
     assert result.stderr == (
