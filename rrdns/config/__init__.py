@@ -1,5 +1,5 @@
-"""The configuration's language: text in, Config out.
+"""Parses and validates the configuration: YAML text in, `Config` out.
 
-Only this room imports yaml and idna. `rrdns.config.files.loader` reads the files and passes in
-the parsers of RDATA and zone files, which are in the room `dns`.
+Only this package imports yaml and idna. `rrdns.config.files.loader` reads the files and passes in
+the parsers for RDATA and zone files, which live in other packages.
 """

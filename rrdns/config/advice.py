@@ -25,7 +25,7 @@ _SHOWN = 3
 def advise(
     document: Document, root: RootModel, nodes: Sequence[Node], hosts: Sequence[Host]
 ) -> tuple[Problem, ...]:
-    """Return warnings about a configuration without errors."""
+    """Return warnings about likely mistakes in a configuration that has no errors."""
     report = Report(document)
     check_usage(report, nodes, root.zones, hosts)
     check_weights(report, nodes, hosts)
@@ -66,7 +66,7 @@ def _check_durations(report: Report) -> None:
 
 
 def _check_spf(report: Report) -> None:
-    """Warn of SPF records that allow only the addresses that are answered at the moment."""
+    """Warn about SPF records with `mx`, which authorizes only the nodes currently in rotation."""
     for path, scalar in scalars(report.document.tree):
         if _SPF_BY_MX.fullmatch(scalar.text):
             message = (
@@ -77,17 +77,17 @@ def _check_spf(report: Report) -> None:
 
 
 def _check_examples(report: Report, root: RootModel) -> None:
-    """Warn about example addresses that were left among real ones."""
-    found = list(_addresses(root))
-    left = [(path, address) for path, address in found if is_example(address)]
-    if left and any(not is_example(address) for _, address in found):
-        shown = abridged([address for _, address in left], _SHOWN)
+    """Warn about documentation addresses (RFC 5737, RFC 3849) left among real ones."""
+    addresses = list(_addresses(root))
+    examples = [(path, address) for path, address in addresses if is_example(address)]
+    if examples and any(not is_example(address) for _, address in addresses):
+        shown = abridged([address for _, address in examples], _SHOWN)
         message = f"left from an example: {shown} can belong to nobody (RFC 5737, RFC 3849)"
-        report.warning(report.at(*left[0][0]), message)
+        report.warning(report.at(*examples[0][0]), message)
 
 
 def _addresses(root: RootModel) -> Iterator[tuple[Path, str]]:
-    """Yield the addresses in the answers, without those of this machine."""
+    """Yield the non-loopback addresses of nodes, name servers and hosts, with their YAML paths."""
     lists: list[tuple[Path, list[str]]] = []
     for name, node in root.nodes.items():
         lists += [(("nodes", name, role), addresses) for role, addresses in node.roles.items()]

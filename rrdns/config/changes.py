@@ -20,17 +20,18 @@ _SHOWN = 5
 # Settings that a reload changes; the rest of `server` takes effect at the next start.
 LIVE_SETTINGS = frozenset({"identity", "version", "cookie_secrets", "watch", "http_hosts"})
 _KEYS = {"log_level": "log.level", "log_format": "log.format"}
-# Sections with settings alone, whose values may be secret.
+# Sections for which only the names of changed keys are reported: the values may be secret.
 _SECTIONS = ("dnssec", "transfers", "audit", "cluster", "alerts")
 
 
 def changes(
     old: Config, new: Config, has_lost_its_key: Callable[[Name], bool] = lambda _: False
 ) -> list[str]:
-    """Return the differences, one line for each kind of thing.
+    """Describe the differences, with one line for each category (nodes, zones, domains, ...).
 
-    It compares every domain, unless both configurations share one mapping of domains. Those that
-    were there before and have lost the key that signed them are told.
+    Every domain is compared, unless both configurations share one mapping of domains.
+    `has_lost_its_key` says whether a domain's DNSSEC key has changed; such domains get a warning
+    line.
     """
     return list(_changes(old, new, has_lost_its_key))
 
@@ -41,22 +42,22 @@ def needs_restart(old: ServerSettings, new: ServerSettings) -> list[str]:
 
 
 def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool]) -> Iterator[str]:
-    yield from _told("nodes", _by_name(old.nodes), _by_name(new.nodes))
-    yield from _told("zones", *_zones(old.zones, new.zones), to_text)
-    yield from _told("hosts", _hosts(old), _hosts(new))
-    yield from _told("profiles", _profiles(old), _profiles(new))
+    yield from _describe("nodes", _by_name(old.nodes), _by_name(new.nodes))
+    yield from _describe("zones", *_zones(old.zones, new.zones), to_text)
+    yield from _describe("hosts", _hosts(old), _hosts(new))
+    yield from _describe("profiles", _profiles(old), _profiles(new))
     yield from _domains(old, new, has_lost_its_key)
     limits = list(_different(old.limits, new.limits))
     if limits:
         yield f"limits: {', '.join(limits)} changed"
     if old.probe_concurrency != new.probe_concurrency:
         yield "health: concurrency changed"
-    yield from _told("sources of domains", _sources(old), _sources(new))
+    yield from _describe("sources of domains", _sources(old), _sources(new))
     for section in _SECTIONS:
         before, now = getattr(old, section), getattr(new, section)
         if before != now:
             keys = ["all of it"] if None in (before, now) else [*_different(before, now)]
-            # That is told of `alerts`.
+            # `cluster.tells` is derived from `alerts`, which gets its own line.
             if keys != ["tells"]:
                 yield f"{section}: {', '.join(keys)} changed"
     if old.other_servers != new.other_servers:
@@ -75,7 +76,7 @@ def _different(old: Any, new: Any) -> Iterator[str]:
             yield _KEYS.get(field.name, field.name.removesuffix("_seconds"))
 
 
-def _told(
+def _describe(
     what: str,
     old: Mapping[Key, object],
     new: Mapping[Key, object],
@@ -94,7 +95,7 @@ def _told(
         yield f"{what}: {'; '.join(words)}"
 
 
-# --- what is compared -------------------------------------------------------------------------
+# --- comparable values ------------------------------------------------------------------------
 
 
 def _by_name(nodes: Iterable[Any]) -> dict[str, object]:
@@ -104,23 +105,24 @@ def _by_name(nodes: Iterable[Any]) -> dict[str, object]:
 def _zones(
     old: Mapping[Name, Zone], new: Mapping[Name, Zone]
 ) -> tuple[dict[Name, object], dict[Name, object]]:
-    """Return the contents of the zones that may differ, in each of the two."""
+    """Return an old and a new mapping from apex to a comparable value, for changed zones only."""
     packed = [packed_zones(zones) for zones in (old, new)]
-    found: tuple[dict[Name, object], dict[Name, object]] = {}, {}
+    values: tuple[dict[Name, object], dict[Name, object]] = {}, {}
     for apex in changed_zones(old, new):
         if apex in packed[0] and apex in packed[1]:
-            # A hundred thousand of them may change at once, with their profile.
+            # Compare packed zones without unpacking them: a change to a profile may affect a
+            # hundred thousand at once.
             is_same = say_the_same(packed[0][apex], packed[1][apex])
-            found[0][apex], found[1][apex] = True, is_same
+            values[0][apex], values[1][apex] = True, is_same
             continue
-        for zones, told in zip((old, new), found, strict=True):
+        for zones, side in zip((old, new), values, strict=True):
             if apex in zones:
-                told[apex] = _static(zones[apex].contents)
-    return found
+                side[apex] = _static(zones[apex].contents)
+    return values
 
 
 def _sources(config: Config) -> dict[str, object]:
-    # The zones of primaries are told as zones.
+    # Ignore each primary's list of zones: those changes are reported under "zones".
     feeds = {feed.name: replace(feed, zones=()) for feed in config.intake.feeds}
     return {**{source.name: source for source in config.sources.others}, **feeds}
 
@@ -130,7 +132,7 @@ def _profiles(config: Config) -> dict[str, object]:
 
 
 def _static(contents: Contents) -> object:
-    # The serial rises with every file that was touched. That alone is not a change.
+    # Ignore the serial: it rises whenever a file is touched, which alone is not a change.
     return replace(contents.soa, serial=0), contents.rrsets
 
 

@@ -1,4 +1,4 @@
-"""The file of cookie secrets: 32 hexadecimal digits a line, as BIND and Knot write them too."""
+"""Parses the file of DNS cookie secrets: 32 hex digits per line, the format of BIND and Knot."""
 
 import re
 
@@ -9,9 +9,9 @@ _SECRET = re.compile(rb"[0-9A-Fa-f]{32}")
 
 
 def read_secrets(report: Report, place: Place, file: SourceFile) -> tuple[bytes, ...]:
-    """Return the secrets of a file; the first one signs, and '#' starts a comment.
+    """Return the secrets in a file; the first one signs cookies, and '#' starts a comment.
 
-    Errors have the number of the line but not its text, which may be half of a secret.
+    Errors give the line number but not the text, which may contain part of a secret.
     """
     if file.failure is not None:
         report.error(place, f"cannot read {file.shown}: {file.failure}")

@@ -1,4 +1,4 @@
-"""YAML text to plain data, with the line and column of each part.
+"""Parses YAML text into plain data, keeping the line and column of each value.
 
 Each scalar keeps its source text. YAML 1.1 reads ``no`` as false and ``1:30`` as 90; here the
 schema decides what a scalar means, and keys always stay text.
@@ -21,7 +21,7 @@ Path = tuple[str | int, ...]
 
 MAX_DEPTH = 32
 MAX_ALIASED = 10_000
-# What libyaml refuses, with a worse message.
+# Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
@@ -37,7 +37,7 @@ class Scalar:
 
 @dataclass(frozen=True, slots=True)
 class Broken:
-    """The value of a part that has a reported problem, so that nothing reports it again."""
+    """Replaces a value whose error has been reported, so that later checks do not repeat it."""
 
 
 Tree = Any
@@ -45,9 +45,9 @@ Tree = Any
 
 
 class Document:
-    """A file's tree, and the places of its parts.
+    """A parsed YAML file: its tree of values, and their positions in the text.
 
-    `unsure` are the top-level keys in which some part could not be read; ``""`` means all keys.
+    `unsure` has the top-level keys under which a value could not be read; ``""`` means all keys.
     """
 
     def __init__(self, file: str, root: yaml.Node | None) -> None:
@@ -58,25 +58,26 @@ class Document:
         self._index: dict[int, dict[str, tuple[yaml.Node, yaml.Node]]] = {}
 
     def locate(self, path: Path) -> tuple[int, int, Path]:
-        """Return the line and column of a path, from 1, and how much of the path the file has.
+        """Return the 1-based line and column of a path, and its longest prefix that exists.
 
-        A scalar has its own place, a mapping or list that of its key, if it has one.
+        The position of a scalar is its own; that of a mapping or list is its key's, if it has a
+        key.
         """
         node = mark = self._root
-        known: list[str | int] = []
+        existing: list[str | int] = []
         for step in path:
             if step == 0 and isinstance(step, int) and not isinstance(node, yaml.SequenceNode):
-                continue  # a single value in the place of a list
+                continue  # a single value is accepted as a list of one
             key, child = self._child(node, step)
             if child is None:
                 break
             node = child
             mark = child if key is None or isinstance(child, yaml.ScalarNode) else key
-            known.append(step)
-        return (*_mark(mark), tuple(known))
+            existing.append(step)
+        return (*_mark(mark), tuple(existing))
 
     def locate_key(self, path: Path) -> tuple[int, int]:
-        """Return the line and column of a path's last key, or of the nearest part that exists."""
+        """Return the line and column of a path's last key, or of its nearest existing ancestor."""
         node = self._root
         for step in path[:-1]:
             if step != 0 or isinstance(node, yaml.SequenceNode):
@@ -122,8 +123,10 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
     if bad:
         line = text.count("\n", 0, bad.start()) + 1
         column = bad.start() - (text.rfind("\n", 0, bad.start()) + 1) + 1
-        found = "a NUL byte" if bad[0] == "\0" else f"the control character U+{ord(bad[0]):04X}"
-        return document, [Problem(file, line, column, "", f"{found} cannot stand here: remove it")]
+        character = "a NUL byte" if bad[0] == "\0" else f"the control character U+{ord(bad[0]):04X}"
+        return document, [
+            Problem(file, line, column, "", f"{character} cannot stand here: remove it")
+        ]
     try:
         too_deep = _too_deep(file, text)
         if too_deep:
@@ -132,7 +135,8 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
         root = yaml.compose(text, Loader=_Loader)
     except yaml.MarkedYAMLError as error:
         if "nesting depth" in str(error.problem) and error.problem_mark is not None:
-            # libyaml refuses 1,000 levels before it returns the first one; fewer can be read.
+            # libyaml fails at 1,000 levels of nesting before it yields any event. Parse the text up
+            # to that point, so that our own depth check reports the error.
             return read_document(file, text[: error.problem_mark.index])
         return document, [_syntax_problem(file, text, error)]
     if root is None:
@@ -212,9 +216,9 @@ class _Converter:
             return dict(self._pairs(node, path))
         kind = node.tag.removeprefix(_TAG)
         if isinstance(node, yaml.ScalarNode) and kind in _SCALARS:
-            slip = None if node.style else odd_value(node.value)
-            if slip is not None:
-                return self._broken(node, path, slip)
+            hint = None if node.style else odd_value(node.value)
+            if hint is not None:
+                return self._broken(node, path, hint)
             return None if kind == "null" else Scalar(node.value, kind)
         if kind == "merge":
             return self._broken(node, path, "put << in quotes if it is meant as text")
@@ -230,8 +234,8 @@ class _Converter:
                 self._broken(key, path, "merge keys (<<) are not supported: write the keys out")
             elif key.value == "" and not key.style:
                 self._broken(key, path, 'the key is missing: write "" (in quotes) for the apex')
-            elif not key.style and (slip := odd_key(key.value)):
-                self._broken(key, path, slip)
+            elif not key.style and (hint := odd_key(key.value)):
+                self._broken(key, path, hint)
             elif key.value in first:
                 message = f"this key stands twice (first on line {first[key.value]}): remove one"
                 self._broken(key, (*path, key.value), message)

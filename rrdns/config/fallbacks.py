@@ -1,4 +1,4 @@
-"""Fallbacks: the host whose addresses are answered when another host has too few."""
+"""Reads and validates `fallback`: the host that stands in when a host lacks healthy addresses."""
 
 from collections.abc import Mapping
 
@@ -10,7 +10,7 @@ from rrdns.model.targets import Family
 
 
 class Fallbacks:
-    """Collects fallbacks with their places; they are checked when all hosts are known."""
+    """Collects the `fallback` settings, and validates them once all hosts are known."""
 
     def __init__(self, report: Report) -> None:
         self.report = report
@@ -30,8 +30,8 @@ class Fallbacks:
         return name
 
     def check(self, hosts: Mapping[Name, Host]) -> None:
-        """Report fallbacks to a missing host, in a cycle, or to a host without a common family."""
-        told: set[Name] = set()
+        """Report fallbacks that name no host, form a cycle, or share no address family."""
+        reported: set[Name] = set()
         for name, place in self._places.items():
             host = hosts[name]
             fallback = hosts.get(host.fallback or b"")
@@ -43,8 +43,8 @@ class Fallbacks:
                 self.report.error(place, message, needs=["zones"])
                 continue
             cycle = _cycle(host, hosts)
-            if cycle and told.isdisjoint(cycle):
-                told.update(cycle)
+            if cycle and reported.isdisjoint(cycle):
+                reported.update(cycle)
                 chain = ", then ".join(to_text(other) for other in (*cycle[1:], name))
                 message = f"a cycle, {to_text(name)} falls back to {chain}: remove one fallback"
                 self.report.error(place, message)

@@ -1,4 +1,4 @@
-"""The types of fields in the schema: a reader of `scalars` for each."""
+"""The field types of the schema, each annotated with its reader from `scalars`."""
 
 from collections.abc import Callable
 from typing import Annotated, Any
@@ -12,7 +12,7 @@ from rrdns.model.zones import MAX_TTL_SECONDS
 
 
 def listed(value: Any) -> Any:
-    """Return a single value as a list."""
+    """Wrap a single value in a list; return a list unchanged."""
     return value if isinstance(value, list) else [value]
 
 
@@ -22,16 +22,16 @@ def some(empty: Any, what: str = "name server") -> Callable[[Any, Read], Any]:
     def validate(value: Any, handler: Read) -> Any:
         if isinstance(value, Broken):
             return empty
-        found = handler(value)
-        if not found:
+        items = handler(value)
+        if not items:
             raise ValueError(f"is empty: at least one {what} is needed")
-        return found
+        return items
 
     return validate
 
 
 def read_by(reader: scalars.Reader) -> Any:
-    """Return what makes a key's values those of a reader, in an `Annotated`."""
+    """Return the `Annotated` metadata that makes the schema parse a field with `reader`."""
     return PlainValidator(reader)
 
 

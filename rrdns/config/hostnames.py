@@ -30,7 +30,7 @@ _LABEL = re.compile(rb"[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?", re.IGNORECASE)
 
 
 class ForbiddenNameError(ValueError):
-    """IDNA 2008 forbids a label; some registries sold such names before."""
+    """A label is invalid under IDNA 2008, although some registries once sold such names."""
 
 
 def to_ascii(written: str) -> str:
@@ -42,20 +42,20 @@ def to_ascii(written: str) -> str:
         return written
     import idna
 
-    done = []
+    ascii_labels = []
     for label in written.translate(_DOTS).split("."):
         if label.isascii():
-            done.append(label)
+            ascii_labels.append(label)
             continue
         if len(label) > MAX_LABEL_OCTETS:
             raise ValueError(f"{shown(written)} has a label longer than {MAX_LABEL_OCTETS} octets")
         try:
-            done.append(idna.encode(label, uts46=True).decode())
+            ascii_labels.append(idna.encode(label, uts46=True).decode())
         except (idna.IDNAError, UnicodeError) as error:
             raise ForbiddenNameError(
                 f"{shown(written)} is not a valid internationalised name: {error}"
             ) from None
-    return ".".join(done)
+    return ".".join(ascii_labels)
 
 
 def absolute(written: str) -> Name:
@@ -84,7 +84,7 @@ def from_value(written: str, apex: Name | None) -> Name:
 
 
 def value_as_written(written: str, apex: Name | None) -> bytes:
-    """Return the same with its capitals, as RDATA has it."""
+    """Like `from_value`, but preserve the case of the name, for use in RDATA."""
     ascii_text = to_ascii(written)
     if "." in ascii_text:
         name = as_written(ascii_text)
@@ -108,7 +108,7 @@ def spf_include(value: Tree) -> Name:
 
 
 def host_name(value: Tree) -> Name:
-    """Read the whole name of a host."""
+    """Read a fully qualified host name."""
     return check_hostname(from_value(text(value), None))
 
 
@@ -120,11 +120,11 @@ def helo(value: Tree) -> str:
     return _host_or_literal(text(value))
 
 
-def _host_or_literal(found: str) -> str:
-    if found.startswith("[") and found.endswith("]"):
-        any_address(found[1:-1].removeprefix("IPv6:"))
-        return found
-    return to_text(check_hostname(absolute(found))).removesuffix(".")
+def _host_or_literal(written: str) -> str:
+    if written.startswith("[") and written.endswith("]"):
+        any_address(written[1:-1].removeprefix("IPv6:"))
+        return written
+    return to_text(check_hostname(absolute(written))).removesuffix(".")
 
 
 def recipient(value: Tree) -> str:
@@ -132,12 +132,14 @@ def recipient(value: Tree) -> str:
 
     RFC 5321, sections 4.1.2 and 4.5.1. The probe sends it without escaping, like `helo`.
     """
-    found = text(value)
-    if found.lower() == "postmaster":
-        return found
-    local, at, domain = found.rpartition("@")
+    written = text(value)
+    if written.lower() == "postmaster":
+        return written
+    local, at, domain = written.rpartition("@")
     if not at or not _LOCAL_PART.fullmatch(local) or len(local) > _MAX_LOCAL_PART_OCTETS:
-        raise ValueError(f"{shown(found)} is no mail address: write it like postmaster@example.com")
+        raise ValueError(
+            f"{shown(written)} is no mail address: write it like postmaster@example.com"
+        )
     return f"{local}@{_host_or_literal(domain)}"
 
 

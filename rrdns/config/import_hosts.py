@@ -1,4 +1,4 @@
-"""Which names of imported zones are hosts of filtering nodes."""
+"""Guesses which names in imported zones are MX hosts whose addresses should become nodes."""
 
 import re
 from collections.abc import Sequence
@@ -7,12 +7,12 @@ from rrdns.config.import_zone import ImportedZone
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, MX, A
 
-# The first label of a host that takes mail, in wire format.
+# Matches a wire-format name whose first label suggests a mail host, such as mx1 or smtp.
 _LIKE_MX = re.compile(rb".(?:mx|mail|smtp|mta|relay|filter|inbound|spam)[0-9-]*[^a-z]", re.DOTALL)
 
 
 def has_several(zones: Sequence[ImportedZone], host: Name) -> bool:
-    """Return whether a name can be a host of several nodes: an A or AAAA for each."""
+    """Return whether a name is a possible host with more than one A or AAAA record."""
     return any(
         zone.may_be_host(host)
         and any(
@@ -25,10 +25,11 @@ def has_several(zones: Sequence[ImportedZone], host: Name) -> bool:
 
 
 def chosen_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
-    """Return the names that are most likely those of filtering nodes.
+    """Return the names whose addresses most likely belong to filtering nodes.
 
-    These are the MX exchanges. A filter's own mail may go to one server, though, while the MX hosts
-    of its customers have several addresses each: then it is these.
+    Normally these are the MX exchanges. But a provider's own mail may go to a single server, while
+    its customers use other hosts. So if no exchange has several addresses, names like mx1 that have
+    several are preferred.
     """
     exchanges = mail_hosts(zones)
     if any(has_several(zones, host) for host in exchanges):
@@ -38,7 +39,7 @@ def chosen_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
 
 
 def unchecked_hosts(zones: Sequence[ImportedZone], hosts: Sequence[Name]) -> list[Name]:
-    """Return the other names that may be hosts: MX exchanges, and those with several addresses."""
+    """Return the MX exchanges and names with several addresses that are not among `hosts`."""
     names = dict.fromkeys((*mail_hosts(zones), *(name for zone in zones for name in zone.rrsets)))
     exchanges = set(mail_hosts(zones)).difference(hosts)
     return [
@@ -58,5 +59,5 @@ def mail_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
             for rdata in (types[MX].rdatas if MX in types else ())
         }
     )
-    found = dict.fromkeys(exchange for _, exchange in records)
-    return [name for name in found if any(zone.may_be_host(name) for zone in zones)]
+    exchanges = dict.fromkeys(exchange for _, exchange in records)
+    return [name for name in exchanges if any(zone.may_be_host(name) for zone in zones)]

@@ -1,4 +1,4 @@
-"""Zones to a configuration that answers the same, as text.
+"""Generates the YAML of a configuration that serves the same records as imported zones.
 
 The addresses of MX hosts become nodes; everything else becomes static records. The RRsets are
 parsed already, and the function that writes RDATA is an argument.
@@ -38,7 +38,7 @@ class ImportedZone:
     source: str
 
     def may_be_host(self, name: Name) -> bool:
-        """Return whether a name has addresses for nodes here and is not delegated away."""
+        """Return whether a name has only valid unicast addresses here, and is not delegated."""
         types = self.rrsets.get(name, {})
         above = [name[offset:] for offset in suffix_offsets(name)]
         cuts = above[: above.index(self.apex)] if self.apex in above else above
@@ -53,9 +53,9 @@ class ImportedZone:
 def configuration(
     zones: Sequence[ImportedZone], hosts: Sequence[Name], rdata_text: RdataText
 ) -> str:
-    """Return a configuration that answers as the zones do, with health checks for `hosts`.
+    """Return YAML that serves the zones' records, with health checks for `hosts`.
 
-    Each of `hosts` must have addresses in one of them. Without hosts it has no nodes.
+    Each host must have addresses in one of the zones. Without hosts, the result has no nodes.
     """
     homes = {host: next(zone for zone in zones if zone.may_be_host(host)) for host in hosts}
     groups = {host: _addresses(home.rrsets[host]) for host, home in homes.items()}
@@ -120,21 +120,24 @@ def _nodes(
     for group in groups.values():
         distinct.setdefault(frozenset(group), group)
     roles = {
-        found: _ROLES[number] if number < len(_ROLES) else f"role{number + 1}"
-        for number, found in enumerate(distinct)
+        address_set: _ROLES[number] if number < len(_ROLES) else f"role{number + 1}"
+        for number, address_set in enumerate(distinct)
     }
     nodes: dict[str, dict[str, list[str]]] = {}
     columns = [_by_position(group) for group in distinct.values()]
     disjoint = sum(map(len, distinct)) == len(frozenset().union(*distinct))
     if disjoint and len({len(column) for column in columns}) == 1 and len(columns[0]) > 1:
-        # Sets of equal size without a common address: the first of each belong to one machine, etc.
+        # The address sets are disjoint and equally large: assume that the n-th address of each set
+        # belongs to the n-th machine.
         for number, row in enumerate(zip(*columns, strict=True), start=1):
             nodes[f"server{number}"] = dict(zip(roles.values(), row, strict=True))
     else:
-        for found, column in zip(distinct, columns, strict=True):
+        for address_set, column in zip(distinct, columns, strict=True):
             for addresses in column:
                 node = next((n for n, had in nodes.items() if addresses in had.values()), None)
-                nodes.setdefault(node or f"server{len(nodes) + 1}", {})[roles[found]] = addresses
+                nodes.setdefault(node or f"server{len(nodes) + 1}", {})[roles[address_set]] = (
+                    addresses
+                )
     return roles, nodes
 
 
@@ -190,7 +193,7 @@ def _nameservers(apex: Name, zone: Mapping[Name, Types], hosts: Iterable[Name]) 
     for rdata in zone[apex][NS].rdatas:
         name = rdata.lower()
         here = _takes_addresses(apex, zone, hosts, name)
-        # A short name has the zone's own letters behind it, and one with dots is a whole one.
+        # Only a single label can be written relative to the zone: a name with a dot is absolute.
         shown = prefix_to_text(prefix(rdata, apex)) if is_below(rdata, apex) else "."
         shown = to_text(rdata) if "." in shown else shown
         yield f"{_scalar(shown)}: {_flow(list(_addresses(zone[name]) if here else ()))}"
@@ -199,14 +202,17 @@ def _nameservers(apex: Name, zone: Mapping[Name, Types], hosts: Iterable[Name]) 
 def _takes_addresses(
     apex: Name, zone: Mapping[Name, Types], hosts: Iterable[Name], name: Name
 ) -> bool:
-    """Return whether a name server's addresses fit in `nameservers`: they have the zone's TTL."""
-    found = [zone.get(name, {}).get(rrtype) for rrtype in (A, AAAA)]
+    """Return whether a name server's addresses can be written under `nameservers`.
+
+    It must be inside the zone and not a host, and its addresses must have the TTL of the NS RRset.
+    """
+    rrsets = [zone.get(name, {}).get(rrtype) for rrtype in (A, AAAA)]
     ttl_seconds = zone[apex][NS].ttl_seconds
     return (
         is_below(name, apex)
         and name not in hosts
-        and any(found)
-        and all(rrset is None or rrset.ttl_seconds == ttl_seconds for rrset in found)
+        and any(rrsets)
+        and all(rrset is None or rrset.ttl_seconds == ttl_seconds for rrset in rrsets)
     )
 
 
@@ -236,10 +242,10 @@ def _record(rrset: RRset, rdata_text: RdataText) -> dict[str, object]:
 
 
 def joined(rrtype: int, rdata: bytes) -> bytes:
-    """Return the RDATA of a text with its strings cut as a configuration cuts them.
+    """Return TXT RDATA split again into strings of 255 bytes, as the configuration splits it.
 
-    Only those of SPF, DKIM and DMARC, which readers join (RFC 7208, section 3.3; RFC 6376, section
-    3.6.2.2). Tools that make keys cut them anywhere.
+    Only SPF, DKIM and DMARC records ("v=...") are changed. Receivers concatenate their strings (RFC
+    7208, section 3.3; RFC 6376, section 3.6.2.2), and key generators split them anywhere.
     """
     if rrtype not in _TEXTS or rdata[1:3] != b"v=":
         return rdata
@@ -260,12 +266,12 @@ def _value(rrtype: int, rdata: bytes, rdata_text: RdataText) -> str:
     if rrtype not in _TEXTS:
         return rdata_text(rrtype, rdata)
     text = _plain_text(joined(rrtype, rdata))
-    # RFC 3597's form keeps octets that a configuration would write or cut otherwise.
+    # Use the generic form of RFC 3597 if plain text would not reproduce the same bytes.
     return f"\\# {len(rdata)} {rdata.hex()}" if text is None else text
 
 
 def _plain_text(rdata: bytes) -> str | None:
-    """Return the text of a TXT record that a configuration cuts into the same strings again."""
+    """Return TXT RDATA as plain text, or None if that text would not parse to the same RDATA."""
     text = b""
     for string in _strings(rdata):
         if len(text) % _STRING_OCTETS or (text and not string):

@@ -1,6 +1,6 @@
-"""Warnings for valid configurations that break mail, and errors for MX without an address.
+"""Warns about valid configurations that break mail, and rejects an MX without an address.
 
-It checks finished contents, so records from all sources get the same checks.
+It checks the finished zone contents, so records from all sources get the same checks.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -16,15 +16,16 @@ from rrdns.model.zones import Contents, Profile, Zone
 _ALL = ("nodes", "zones", "profiles", "domains")
 
 OUTSIDE, ADDRESS, ALIAS, NOTHING = "outside", "address", "alias", "nothing"
-# Nobody knows yet: the zone has not come from its primary, or its file is broken.
+# The zone's content is not available: not yet transferred from its primary, or its file is broken.
 UNKNOWN = "unknown"
 
 
 @dataclass(frozen=True)
 class World:
-    """The names that this server answers for; `whole` are the whole zones of domains.
+    """All zones and domains that this server serves, for looking up MX and NS targets.
 
-    `written` has those of the `domains` that the configuration itself names, None for all.
+    `whole` has the hosted zones, from zone files or primaries. `written` has the domains that are
+    listed in the configuration file itself; None means all of them.
     """
 
     zones: Mapping[Name, Contents]
@@ -36,25 +37,26 @@ class World:
         return apex in self.zones or apex in self.domains or apex in self.whole
 
     def contents(self, apex: Name) -> Contents | None:
-        """Return what is answered in a zone or domain, None for any other name."""
+        """Return the records of the zone or domain at `apex`, or None if there is none."""
         if apex in self.zones:
             return self.zones[apex]
         found = self.whole.get(apex) or self.domains.get(apex)
         return None if found is None else found.contents
 
     def look(self, name: Name) -> str:
-        """Return what an address query for `name` finds, as one of the words above."""
+        """Classify an address query for `name`: OUTSIDE, ADDRESS, ALIAS, NOTHING or UNKNOWN."""
         apex = self._apex_of(name)
         contents = None if apex is None else self.contents(apex)
         if apex is None or contents is None:
             return OUTSIDE
-        found = _look(contents, name[: len(name) - len(apex)])
-        return UNKNOWN if found == NOTHING and contents.is_partial else found
+        outcome = _look(contents, name[: len(name) - len(apex)])
+        return UNKNOWN if outcome == NOTHING and contents.is_partial else outcome
 
     def is_written(self, name: Name) -> bool:
-        """Return whether the configuration itself has what is above a name.
+        """Return whether the zone or domain that contains a name is defined in the YAML itself.
 
-        A list or a zone file that somebody else writes must not make it invalid.
+        Otherwise a finding is only a warning: an external list or zone file must not be able to
+        invalidate the configuration.
         """
         apex = self._apex_of(name)
         if apex in self.zones:
@@ -91,7 +93,7 @@ def lint(
 ) -> None:
     """Report all findings in zones, profiles and nodes."""
     node_names = {node.name.lower().encode() for node in nodes}
-    # With errors, parts are missing and the counts may be too low.
+    # After errors some records are missing, so skip the warnings about too few MX or NS.
     complete = not report.failed
     for made in (*zones, *profiles):
         for places, rdatas in _exchanges(report, made):
@@ -138,17 +140,17 @@ def _lint_mx(
             message = f"an MX must name a host, not the address {shown.removesuffix('.')}"
             report.error(place, message)
             continue
-        found = world.look(name)
-        tell = report.error if world.is_written(name) else report.warning
-        if found == OUTSIDE:
+        outcome = world.look(name)
+        add_problem = report.error if world.is_written(name) else report.warning
+        if outcome == OUTSIDE:
             message = f"{shown} is outside the zones of this server: mail to it bypasses the filter"
             report.warning(place, message, needs=_ALL)
-        elif found == ALIAS:
+        elif outcome == ALIAS:
             message = f"{shown} is a CNAME: an MX must name a host (RFC 2181, section 10.3)"
-            tell(place, message)
-        elif found == NOTHING:
+            add_problem(place, message)
+        elif outcome == NOTHING:
             message = f"{shown} has no address in this server's zones: add it under hosts"
-            tell(place, message, needs=_ALL)
+            add_problem(place, message, needs=_ALL)
         if parts[0] in node_names:
             message = (
                 f"{shown} is named like the node {parts[0].decode()}: an MX host should stand for"

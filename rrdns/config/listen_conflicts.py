@@ -1,4 +1,4 @@
-"""Sockets of one server that would keep each other from being bound, or that are missing."""
+"""Checks the listen addresses for conflicts, and for a missing address family."""
 
 from collections.abc import Iterable, Sequence
 
@@ -7,7 +7,7 @@ from rrdns.model.settings import Endpoint
 
 
 def check_overlaps(report: Report, listen: Sequence[Endpoint], http: Endpoint | None) -> None:
-    """Report sockets that keep each other from being bound, as another server would."""
+    """Report DNS and HTTP listen addresses that overlap, so that binding one would fail."""
     for index, endpoint in enumerate(listen):
         place = report.at("server", "listen", index)
         if endpoint in listen[:index]:
@@ -25,22 +25,27 @@ def check_overlaps(report: Report, listen: Sequence[Endpoint], http: Endpoint | 
 def check_families(
     report: Report, listen: Sequence[Endpoint], nameservers: Iterable[Sequence[str]]
 ) -> None:
-    """Warn where name servers have addresses of a family that the server does not listen on.
+    """Warn if name servers have addresses of a family that the server does not listen on.
 
-    `nameservers` has the addresses of each. Of IPv4 one is enough, because all resolvers use it.
+    `nameservers` has the addresses of each name server. Missing IPv4 is reported if any of them has
+    an IPv4 address, because all resolvers use IPv4; missing IPv6 only if all have IPv6.
     """
     families = {":" in endpoint.address for endpoint in listen}
-    known = [{":" in address for address in addresses} for addresses in nameservers if addresses]
-    if families == {True} and (not known or any(False in each for each in known)):
+    server_families = [
+        {":" in address for address in addresses} for addresses in nameservers if addresses
+    ]
+    if families == {True} and (
+        not server_families or any(False in each for each in server_families)
+    ):
         anywhere = next((each for each in listen if each.address == "::"), None)
-        if known or anywhere is not None:
+        if server_families or anywhere is not None:
             port = listen[0].port
             message = (
                 f"{anywhere or listen[0]} takes IPv6 only, and most resolvers ask over IPv4: add"
                 f' "0.0.0.0:{port}", or the address itself'
             )
             report.warning(report.at("server", "listen"), message)
-    elif families == {False} and known and all(True in each for each in known):
+    elif families == {False} and server_families and all(True in each for each in server_families):
         message = (
             "all name servers have IPv6 addresses, and this server listens on IPv4 only: add"
             f' "[::]:{listen[0].port}", or the address itself'
@@ -51,6 +56,6 @@ def check_families(
 def _overlap(one: Endpoint, other: Endpoint) -> bool:
     """Return whether two endpoints have an address in common; IPv6 sockets take no IPv4."""
     same_family = (":" in one.address) == (":" in other.address)
-    every = {"0.0.0.0", "::"}  # noqa: S104 - told of, not listened on
+    every = {"0.0.0.0", "::"}  # noqa: S104 - only compared, never bound
     same_address = one.address == other.address or bool({one.address, other.address} & every)
     return one.port == other.port and same_family and same_address

@@ -1,4 +1,4 @@
-"""Warnings about names typed as people know them: whole, as web addresses, with a port."""
+"""Warns about names that are valid but probably mistyped: URLs, ports, a repeated zone name."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -9,13 +9,13 @@ from rrdns.config.record_values import names_in, presentation
 from rrdns.config.report import Report
 from rrdns.model.names import ROOT, Name, to_text
 
-# What people write around the name of a host.
+# Patterns for text that is often pasted along with a host name.
 _SCHEME = re.compile(r"^(?:[a-z]+:)?//+", re.IGNORECASE)
 _INCLUDE = re.compile(r"^(?:.*\s)?[+?~-]?include:", re.IGNORECASE)
 _TEXT = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _MORE = re.compile(r"[/:,;\s]")
 _ADDRESS = re.compile(r"[0-9]+(?:\.[0-9]+){3}")
-# Enough words for a value of any type.
+# A dummy value with enough fields for any record type, to test whether a type contains names.
 _WORDS = "x " * 9
 _TARGETS = ("target", "targetname", "exchange", "value", "replacement")
 
@@ -33,7 +33,7 @@ def scalars(tree: Tree, path: Path = ()) -> Iterator[tuple[Path, Scalar]]:
 
 
 def check_handwriting(report: Report) -> None:
-    """Warn of names that are valid, but hardly what was meant."""
+    """Warn about names and values that are valid, but probably not what was meant."""
     tree = report.document.tree
     for section in ("zones", "profiles"):
         for name, zone in tree.get(section, {}).items():
@@ -68,7 +68,7 @@ def _check_key(report: Report, path: Path, key: str, apex: Name | None) -> None:
 
 
 def _check_record(report: Report, path: Path, model: Tree) -> None:
-    """Look at the names in the values of a record."""
+    """Warn about mistyped host names and invalid SPF in the values of one record."""
     if not isinstance(model, dict) or not isinstance(model.get("type"), Scalar):
         return
     mnemonic = model["type"].text.upper()
@@ -99,7 +99,7 @@ def _check_spf(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
 
 
 def _check_name(report: Report, path: Path, word: str, name: str | None = None) -> None:
-    """Warn if a word, or the `name` in it, is not that of a host."""
+    """Warn if `word`, or its substring `name` if given, contains more than a host name."""
     meant = _meant(word if name is None else name)
     if meant not in (word, name):
         message = f"{word!r} is no name of a host: write {meant}"
@@ -107,9 +107,9 @@ def _check_name(report: Report, path: Path, word: str, name: str | None = None) 
 
 
 def _meant(word: str) -> str:
-    """Return the name of a host without what stands around it.
+    """Strip a URL scheme, user, port, path or quotes from a host name.
 
-    A slash alone is right: parts of reverse zones are called so (RFC 2317).
+    A slash alone is kept, because classless reverse zones have one in their names (RFC 2317).
     """
     name = _SCHEME.sub("", word, count=1)
     is_path = re.search(r"\.[^.]*/[^.]*\.?$", name) is not None

@@ -1,4 +1,4 @@
-"""One value of a static record in octoDNS's form, to presentation format (RFC 1035, section 5.1).
+"""Converts a record value from octoDNS's form to presentation format (RFC 1035, section 5.1).
 
 octoDNS writes the fields of some types as a mapping and all other values as text. As everywhere in
 the configuration, a name without a dot is relative to the zone and a name with a dot is absolute.
@@ -18,8 +18,9 @@ _MX = re.compile(r"(?:0|[1-9][0-9]{0,4}) \S+")
 _GENERIC = re.compile(r"\\# [0-9]+( [0-9A-Fa-f]+)*")  # RFC 3597, section 5
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|\S+')
 _BARE = re.compile(r'[^\s;()"]+')
-# SPF, DKIM, DMARC and the like: receivers read only ASCII (RFC 7208, section 4.5). Word processors
-# and web pages put other blanks, dashes and quotes into them, and characters that nobody sees.
+# Matches SPF, DKIM, DMARC and similar records, which must be ASCII (RFC 7208, section 4.5).
+# `_TYPED` undoes the typographic spaces, dashes, quotes and invisible characters that word
+# processors and web pages put into them.
 _MACHINE_READ = re.compile(r"\W*v=(?:spf1|dkim1|dmarc1|stsv1|tlsrptv1|bimi1)\b", re.IGNORECASE)
 _TYPED = str.maketrans(
     {
@@ -35,23 +36,23 @@ _PREFERENCE = whole_number(0, 0xFFFF)
 Apex = Name | None
 
 
-def exchange(found: str, apex: Apex) -> bytes:
-    """Return the name of an MX exchange with its capitals; ``.`` is a null MX (RFC 7505).
+def exchange(written: str, apex: Apex) -> bytes:
+    """Parse the name of an MX exchange, preserving case; ``.`` is a null MX (RFC 7505).
 
     Raises ValueError for an address (RFC 5321, section 5.1) and for an invalid host name.
     """
     try:
-        ipaddress.ip_address(found.strip("[]").removesuffix("."))
+        ipaddress.ip_address(written.strip("[]").removesuffix("."))
     except ValueError:
         pass
     else:
-        raise ValueError(f"an MX must name a host, not the address {found}")
-    name = value_as_written(found, apex)
+        raise ValueError(f"an MX must name a host, not the address {written}")
+    name = value_as_written(written, apex)
     return name if name == ROOT else check_hostname(name)
 
 
 def quoted(octets: bytes) -> str:
-    """Return a character-string in quotes, with special octets escaped."""
+    """Return a character-string in quotes, with special bytes escaped."""
     return '"' + "".join(
         f"\\{octet:03d}"
         if not 0x20 <= octet < 0x7F
@@ -63,10 +64,10 @@ def quoted(octets: bytes) -> str:
 
 
 def _bare(value: Tree, _apex: Apex) -> str:
-    found = text(value)
-    if not _BARE.fullmatch(found):
-        raise ValueError(f"{shown(found)} cannot stand here")
-    return found
+    written = text(value)
+    if not _BARE.fullmatch(written):
+        raise ValueError(f"{shown(written)} cannot stand here")
+    return written
 
 
 def _name(value: Tree, apex: Apex) -> str:
@@ -85,12 +86,12 @@ def _ipv6(value: Tree, _apex: Apex) -> str:
     return _of_version(6, text(value))
 
 
-def _of_version(version: int, found: str) -> str:
-    if found.startswith("\\#"):
-        return found
-    parsed = any_address(found)
+def _of_version(version: int, written: str) -> str:
+    if written.startswith("\\#"):
+        return written
+    parsed = any_address(written)
     if parsed.version != version:
-        raise ValueError(f"{found} is not an IPv{version} address")
+        raise ValueError(f"{written} is not an IPv{version} address")
     return str(parsed)
 
 
@@ -109,15 +110,15 @@ def _metres(value: Tree, apex: Apex) -> str:
 def _parameters(value: Tree, apex: Apex) -> str:
     if not isinstance(value, dict):
         raise ValueError("must be a mapping of parameters, such as {alpn: [h2]}")
-    done = []
+    words = []
     for key, parameter in value.items():
         name = _bare(Scalar(key, "str"), apex)
         if parameter is None:
-            done.append(name)
+            words.append(name)
         else:
             items = parameter if isinstance(parameter, list) else [parameter]
-            done.append(f"{name}={quoted(','.join(text(item) for item in items).encode())}")
-    return " ".join(done)
+            words.append(f"{name}={quoted(','.join(text(item) for item in items).encode())}")
+    return " ".join(words)
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +183,7 @@ _NAMES_AT: dict[str, dict[int, Callable[[Tree, Apex], str]]] = {
 
 
 def same_key(mnemonic: str, written: str) -> str:
-    """Return a value in presentation format by which equal ones are found: names have no case."""
+    """Return a key for finding duplicate values; lowercased if the record type contains names."""
     return written.lower() if mnemonic in _NAMES_AT else written
 
 
@@ -199,17 +200,19 @@ def presentation(mnemonic: str, value: Tree, apex: Apex) -> str:
     """
     if isinstance(value, dict):
         return _of_mapping(mnemonic, value, apex)
-    found = text(value)
+    written = text(value)
     if mnemonic in ("TXT", "SPF"):
-        return _of_text(found)
+        return _of_text(written)
     if mnemonic in _ADDRESSES:
         return _ADDRESSES[mnemonic](value, apex)
     names = _NAMES_AT.get(mnemonic)
-    if names is None or found.startswith("\\#"):
-        return found
-    words = _TOKEN.findall(found)
+    if names is None or written.startswith("\\#"):
+        return written
+    words = _TOKEN.findall(written)
     if mnemonic == "MX" and (not _MX.fullmatch(" ".join(words)) or int(words[0]) > 0xFFFF):
-        raise ValueError(f"{shown(found)} is no preference and host, such as '10 mx1.example.com.'")
+        raise ValueError(
+            f"{shown(written)} is no preference and host, such as '10 mx1.example.com.'"
+        )
     for index, read in names.items():
         if index < len(words):
             words[index] = read(Scalar(words[index], "str"), apex)
@@ -226,7 +229,7 @@ def _of_mapping(mnemonic: str, value: dict[str, Tree], apex: Apex) -> str:
             raise ValueError(
                 f"unknown key {key}: {mnemonic} has {', '.join(field.keys[0] for field in fields)}"
             )
-    done = []
+    words = []
     for field in fields:
         present = [key for key in field.keys if key in value]
         if len(present) > 1:
@@ -234,23 +237,23 @@ def _of_mapping(mnemonic: str, value: dict[str, Tree], apex: Apex) -> str:
         if not present and field.default is None:
             raise ValueError(f"{field.keys[0]} is missing: {mnemonic} needs it")
         try:
-            done.append(field.read(value[present[0]], apex) if present else field.default or "")
+            words.append(field.read(value[present[0]], apex) if present else field.default or "")
         except ValueError as error:
             raise ValueError(f"{present[0]}: {error}") from None
-    return " ".join(done).strip()
+    return " ".join(words).strip()
 
 
-def _of_text(found: str) -> str:
-    if _GENERIC.fullmatch(found):
-        return found
-    # A text in several lines of YAML ends in a line end.
-    found = found.removesuffix("\n")
-    if _MACHINE_READ.match(found):
-        found = found.translate(_TYPED).strip()
-    if len(found) > 1 and found.startswith('"') and found.endswith('"'):
-        # octoDNS also accepts the chunks of a long text.
-        found = found[1:-1].replace('" "', "")
-    octets = found.replace("\\;", ";").encode()
+def _of_text(written: str) -> str:
+    if _GENERIC.fullmatch(written):
+        return written
+    # A YAML block scalar ends in a newline, which is not part of the value.
+    written = written.removesuffix("\n")
+    if _MACHINE_READ.match(written):
+        written = written.translate(_TYPED).strip()
+    if len(written) > 1 and written.startswith('"') and written.endswith('"'):
+        # As in octoDNS, a long text may be given as quoted chunks: "one" "two".
+        written = written[1:-1].replace('" "', "")
+    octets = written.replace("\\;", ";").encode()
     return " ".join(
         quoted(octets[start : start + _CHUNK_OCTETS])
         for start in range(0, max(len(octets), 1), _CHUNK_OCTETS)

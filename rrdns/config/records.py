@@ -27,13 +27,13 @@ from rrdns.model.zones import RRset
 
 RdataParser = Callable[[int, str, Name], bytes]
 
-# Types that may exist beside a CNAME: those that signing makes (RFC 4035, section 2.5).
+# The types of which a name may have only one record.
 _SINGLE = {CNAME: "CNAME", DNAME: "DNAME"}
 
 
 @dataclass(slots=True)
 class Rrsets:
-    """The RRsets that were collected, with the place of each."""
+    """Collects the RRsets of one zone or profile, and where each was defined."""
 
     report: Report
     sets: dict[Prefix, dict[int, RRset]] = field(default_factory=dict)
@@ -55,7 +55,7 @@ class Rrsets:
         self.sets.setdefault(owner, {})[rrset.rrtype] = rrset
 
     def check(self, hosts: Mapping[Prefix, Host]) -> None:
-        """Report records that cannot exist beside a host or a CNAME."""
+        """Report records that conflict with a host, a CNAME or a DNAME."""
         for (owner, rrtype), place in self.places.items():
             if owner in hosts and rrtype in (A, AAAA, CNAME):
                 message = (
@@ -102,7 +102,7 @@ def _shown(owner: Prefix) -> str:
 
 @dataclass(frozen=True)
 class RecordReader:
-    """Reads `records` of zones and profiles; `parse_rdata` knows each type's RDATA."""
+    """Reads the `records` of zones and profiles; `parse_rdata` converts text to wire format."""
 
     report: Report
     parse_rdata: RdataParser
@@ -199,7 +199,7 @@ def _record_type(text: str, owner: Prefix) -> int:
 
 
 def refuse_signing(rrtype: int) -> None:
-    """Raise ValueError for a type whose records only signing makes."""
+    """Raise ValueError for a record type that only DNSSEC signing may generate."""
     if rrtype in SIGNING_TYPES:
         raise ValueError(
             f"{type_text(rrtype)} is made by signing: remove this record, and set dnssec: true"

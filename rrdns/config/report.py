@@ -9,7 +9,7 @@ from rrdns.model.errors import Problem, Severity
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A place in the configuration, which has a path, or in a file that the configuration names."""
+    """A position for error messages; `path` is the YAML path, and empty in other files."""
 
     file: str
     line: int
@@ -21,10 +21,10 @@ class Place:
 
 
 class Report:
-    """The problems found so far.
+    """Collects the problems found in a configuration.
 
-    `unsure` has the sections in which a part with an error was left out. Something that seems to
-    be missing there may be in that part, so a problem that `needs` such a section is not reported.
+    `unsure` has the top-level sections from which an invalid value was dropped. A problem that
+    `needs` such a section is suppressed, because it may only be a consequence of that first error.
     """
 
     def __init__(self, document: Document, unsure: Iterable[str] = ()) -> None:
@@ -33,7 +33,7 @@ class Report:
         self.problems: list[Problem] = []
 
     def at(self, *path: str | int) -> Place:
-        """Return the place of a path, or of its longest part that the file has."""
+        """Return the position of a YAML path, or of its longest prefix that exists."""
         line, column, known = self.document.locate(path)
         return Place(self.document.file, line, column, path_text(known))
 
@@ -51,7 +51,7 @@ class Report:
         self._add(place, message, Severity.WARNING, needs)
 
     def info(self, place: Place, message: str) -> None:
-        """Add a finding that is not a fault."""
+        """Add an informational note."""
         self._add(place, message, Severity.INFO, ())
 
     def _add(self, place: Place, message: str, severity: Severity, needs: Iterable[str]) -> None:
@@ -66,7 +66,7 @@ class Report:
         return any(problem.severity is Severity.ERROR for problem in self.problems)
 
     def sorted(self) -> list[Problem]:
-        """Return the problems: the configuration's first, then file by file, each by line."""
+        """Return the problems sorted by file and line, with the configuration file first."""
         order = {self.document.file: 0}
         for problem in self.problems:
             order.setdefault(problem.file, len(order))

@@ -1,4 +1,4 @@
-"""Checks that the roles of nodes and hosts fit together."""
+"""Warns about mismatches between the roles that nodes have and the roles that hosts use."""
 
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -22,7 +22,7 @@ _DURATION = re.compile(r"((?:0|[1-9][0-9]{0,9})(?:\.[0-9]{1,6})?)(ms|s|m|h|d)?")
 _UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 _PERCENT = re.compile(r"(0|[1-9][0-9]{0,2})%")
 _ENDPOINT = re.compile(r"(?:\[([^\]]*)\]|([^:\[\]]*)):([0-9]{1,5})")
-# What other programs take for addresses.
+# Wildcards and names that other programs accept, and the address to suggest for each.
 _MEANT = {"": "0.0.0.0", "*": "0.0.0.0", "localhost": "127.0.0.1"}  # noqa: S104
 _WORD = re.compile(r"[A-Za-z0-9_](?:[A-Za-z0-9._-]*[A-Za-z0-9_])?")
 
@@ -56,36 +56,36 @@ def text(value: Tree) -> str:
 
 
 def bounded_text(octets: int) -> Reader:
-    """Return a reader of text of 1 to `octets` octets of UTF-8."""
+    """Return a reader of non-empty text of at most `octets` bytes in UTF-8."""
 
     def read(value: Tree) -> str:
-        found = text(value)
-        if not 1 <= len(found.encode()) <= octets:
+        written = text(value)
+        if not 1 <= len(written.encode()) <= octets:
             raise ValueError(f"must be text of 1 to {octets} octets")
-        return found
+        return written
 
     return read
 
 
 def file_path(value: Tree) -> str:
     """Read the path of a file or directory."""
-    found = text(value)
-    if not found or "\0" in found or "://" in found:
+    written = text(value)
+    if not written or "\0" in written or "://" in written:
         raise ValueError("must be the path of a file; it is empty, a web address, or has a NUL")
-    return found
+    return written
 
 
 def word(value: Tree) -> str:
     """Read the name of a node, role, pool or profile: letters, digits, ``.``, ``_``, ``-``."""
-    found = text(value)
-    if not is_word(found):
-        raise ValueError(f"{shown(found)} is no name: use letters, digits, '.', '_' and '-'")
-    return found
+    written = text(value)
+    if not is_word(written):
+        raise ValueError(f"{shown(written)} is no name: use letters, digits, '.', '_' and '-'")
+    return written
 
 
-def is_word(found: str) -> bool:
+def is_word(written: str) -> bool:
     """Return whether text can name a node, role, pool or profile."""
-    return bool(_WORD.fullmatch(found))
+    return bool(_WORD.fullmatch(written))
 
 
 def choice(*words: str) -> Reader:
@@ -128,7 +128,7 @@ def whole_number(low: int, high: int) -> Reader:
 
 
 def one_of(word_: str, otherwise: Reader) -> Reader:
-    """Return a reader that gives None for one word and uses another reader for the rest."""
+    """Return a reader that yields None for the keyword `word_`, and else calls `otherwise`."""
 
     def read(value: Tree) -> Any:
         if isinstance(value, Scalar) and value.text == word_:
@@ -156,7 +156,7 @@ def duration(low: float, high: float) -> Reader:
 
 
 def whole_seconds(low: int, high: int) -> Reader:
-    """Return a reader of durations that DNS counts in whole seconds."""
+    """Return a reader of durations that must be whole seconds, such as TTLs."""
 
     def read(value: Tree) -> int:
         seconds = _seconds(value)
@@ -210,25 +210,27 @@ def address(value: Tree) -> str:
     return checked_address(_scalar("an IP address", value))
 
 
-def checked_address(found: str) -> str:
+def checked_address(written: str) -> str:
     """Return the canonical text of a unicast address; raises ValueError for anything else."""
-    parsed = any_address(found)
+    parsed = any_address(written)
     if parsed.is_unspecified or parsed.is_multicast or str(parsed) == "255.255.255.255":
-        raise ValueError(f"{found} is not the address of one machine")
+        raise ValueError(f"{written} is not the address of one machine")
     return str(parsed)
 
 
-def any_address(found: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
-    """Parse an address without a zone index, including those that only a socket can have."""
+def any_address(written: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
+    """Parse any IP address, even a wildcard; rejects zone indexes and IPv4-mapped addresses."""
     try:
-        parsed = ipaddress.ip_address(found)
+        parsed = ipaddress.ip_address(written)
     except ValueError:
-        raise ValueError(f"{shown(found)} is not an IP address{lone_address(found)}") from None
+        raise ValueError(f"{shown(written)} is not an IP address{lone_address(written)}") from None
     if isinstance(parsed, ipaddress.IPv6Address):
         if parsed.ipv4_mapped:
-            raise ValueError(f"{found} is an IPv4 address in disguise: write {parsed.ipv4_mapped}")
+            raise ValueError(
+                f"{written} is an IPv4 address in disguise: write {parsed.ipv4_mapped}"
+            )
         if parsed.scope_id:
-            raise ValueError(f"{found} has a zone index, which is not supported: remove it")
+            raise ValueError(f"{written} has a zone index, which is not supported: remove it")
     return parsed
 
 
@@ -242,30 +244,30 @@ def source_address(version: int) -> Reader:
     """Return a reader of an address of one family."""
 
     def read(value: Tree) -> str:
-        found = address(value)
-        if ipaddress.ip_address(found).version != version:
-            raise ValueError(f"must be an IPv{version} address, not {found}")
-        return found
+        written = address(value)
+        if ipaddress.ip_address(written).version != version:
+            raise ValueError(f"must be an IPv{version} address, not {written}")
+        return written
 
     return read
 
 
 def network(value: Tree) -> str:
     """Read a network such as 192.0.2.0/24; returns canonical text."""
-    found = _scalar("a network such as 192.0.2.0/24", value)
+    written = _scalar("a network such as 192.0.2.0/24", value)
     try:
-        return str(ipaddress.ip_network(found))
+        return str(ipaddress.ip_network(written))
     except ValueError:
         pass
     try:
-        meant = ipaddress.ip_network(found, strict=False)
+        meant = ipaddress.ip_network(written, strict=False)
     except ValueError:
-        raise ValueError(f"{shown(found)} is not a network such as 192.0.2.0/24") from None
-    raise ValueError(f"{found} has bits set after its prefix: write {meant}")
+        raise ValueError(f"{shown(written)} is not a network such as 192.0.2.0/24") from None
+    raise ValueError(f"{written} has bits set after its prefix: write {meant}")
 
 
 def quorum(value: Tree) -> Quorum:
-    """Read how many votes take an address out: a word, or a number of them."""
+    """Read the votes needed to mark an address down: any, majority, all, or a number."""
     if isinstance(value, Scalar) and value.text in (ANY, MAJORITY, ALL):
         return value.text
     if isinstance(value, Scalar) and re.fullmatch("[1-9][0-9]?", value.text):
@@ -274,34 +276,36 @@ def quorum(value: Tree) -> Quorum:
 
 
 def resolver(value: Tree) -> Endpoint:
-    """Read where a resolver is: an address, with or without a port; the port is 53 by default."""
-    found = _scalar("the address of a server such as 192.0.2.53 or 192.0.2.53:5353", value)
+    """Read a resolver's address, with an optional port that defaults to 53."""
+    written = _scalar("the address of a server such as 192.0.2.53 or 192.0.2.53:5353", value)
     try:
-        return Endpoint(checked_address(found), 53)
+        return Endpoint(checked_address(written), 53)
     except ValueError:
-        if _ENDPOINT.fullmatch(found):
+        if _ENDPOINT.fullmatch(written):
             return endpoint(value)
         raise
 
 
 def endpoint(value: Tree) -> Endpoint:
     """Read ``ADDRESS:PORT`` or ``[ADDRESS]:PORT``."""
-    found = _scalar('an address and port such as "192.0.2.53:53" or "[2001:db8::53]:53"', value)
+    written = _scalar('an address and port such as "192.0.2.53:53" or "[2001:db8::53]:53"', value)
     if isinstance(value, Scalar) and value.kind == "bool":
-        raise ValueError(f"must be an address and port, or null for none, not {found}")
-    match = _ENDPOINT.fullmatch(found)
+        raise ValueError(f"must be an address and port, or null for none, not {written}")
+    match = _ENDPOINT.fullmatch(written)
     if match is None:
         raise ValueError(
-            f'{shown(found)} is not an address and port such as "192.0.2.53:53"'
+            f'{shown(written)} is not an address and port such as "192.0.2.53:53"'
             ' or "[2001:db8::53]:53"'
         )
     if match[2] in _MEANT:
-        raise ValueError(f"{shown(found)} has no IP address: write {_MEANT[match[2]]}:{match[3]}")
+        raise ValueError(f"{shown(written)} has no IP address: write {_MEANT[match[2]]}:{match[3]}")
     parsed = any_address(match[1] if match[2] is None else match[2])
     if (match[2] is None) != (parsed.version == 6):
-        raise ValueError(f"{shown(found)}: brackets belong around an IPv6 address, and only there")
+        raise ValueError(
+            f"{shown(written)}: brackets belong around an IPv6 address, and only there"
+        )
     if parsed.is_multicast:
-        raise ValueError(f"{found}: a multicast address cannot be listened on")
+        raise ValueError(f"{written}: a multicast address cannot be listened on")
     if not 1 <= int(match[3]) <= 65535:
         raise ValueError(f"the port must be from 1 to 65535, not {match[3]}")
     return Endpoint(str(parsed), int(match[3]))

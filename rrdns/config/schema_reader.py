@@ -1,8 +1,8 @@
-"""The language of the schema: classes whose annotations say how a mapping of the file is read.
+"""A minimal schema library: a class's annotations describe how to read a YAML mapping.
 
-It is a small part of pydantic's, whose import takes a quarter of a start. Functions of `scalars`
-read each value. What stands here knows lists, mappings, and which keys there are. A whole tree is
-read before its errors are raised together.
+It imitates a small subset of pydantic, whose import would take a quarter of the start time. This
+module handles lists, mappings and keys; the functions of `scalars` read single values. All errors
+of a tree are collected and raised together.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -15,9 +15,10 @@ _NO_KEY: Any = ClassVar
 
 
 class Finding(NamedTuple):
-    """An error: where it is, what `value` is not, and the text of a reader if it refused it.
+    """One validation error: its path, its kind, and the offending value.
 
-    `kind` is ``value``, ``mapping``, ``list``, ``missing`` or ``unknown``.
+    `kind` is ``value`` (a reader rejected it, and `message` says why), ``mapping`` or ``list``
+    (that type was expected), ``missing`` or ``unknown`` (a key).
     """
 
     path: tuple[str | int, ...]
@@ -34,43 +35,43 @@ class ValidationError(Exception):
         super().__init__("; ".join(each.message or each.kind for each in self.findings))
 
     def below(self, step: str | int) -> Iterable[Finding]:
-        """Return the errors as those of a part of something larger."""
+        """Return the findings with a parent's key or index prepended to their paths."""
         return (each._replace(path=(step, *each.path)) for each in self.findings)
 
 
 class PlainValidator(NamedTuple):
-    """Makes the value; ValueError refuses it."""
+    """Reads a field with `function` alone, which raises ValueError for an invalid value."""
 
     function: Read
 
     def around(self, _: Read) -> Read:
-        """Return what reads a value so."""
-        return _told(self.function)
+        """Return a reader that calls `function` instead of the field type's own reader."""
+        return _with_findings(self.function)
 
 
 class BeforeValidator(NamedTuple):
-    """Changes what stands in the file before it is read."""
+    """Transforms the raw value with `function` before the field's reader gets it."""
 
     function: Read
 
     def around(self, read: Read) -> Read:
-        """Return what reads a value so."""
+        """Return a reader that applies `function` and then `read`."""
         change = self.function
         return lambda value: read(change(value))
 
 
 class WrapValidator(NamedTuple):
-    """Is called with the value and with what reads it; ValueError refuses it."""
+    """Reads a field with `function(value, inner_reader)`, which may raise ValueError."""
 
     function: Callable[[Any, Read], Any]
 
     def around(self, read: Read) -> Read:
-        """Return what reads a value so."""
+        """Return a reader that calls `function` with the value and `read`."""
         function = self.function
-        return _told(lambda value: function(value, read))
+        return _with_findings(lambda value: function(value, read))
 
 
-def _told(function: Read) -> Read:
+def _with_findings(function: Read) -> Read:
     def read(value: Any) -> Any:
         try:
             return function(value)
@@ -81,7 +82,7 @@ def _told(function: Read) -> Read:
 
 
 class Field(NamedTuple):
-    """A key: how its value is read, and what it is without one."""
+    """One key of a model: its type annotation, and its default (``...`` if it is required)."""
 
     annotation: Any
     default: Any
@@ -92,10 +93,11 @@ class Field(NamedTuple):
 
 
 class Model:
-    """A mapping: each annotation is a key, with the default that it is set to.
+    """The base class of schemas: each annotated attribute is a YAML key, with its default.
 
-    `others` says how the values of all other keys are read; by default there are none.
-    `model_fields_set` are the keys that stand in the file. Nobody changes an instance.
+    `others` is the type of the values of undeclared keys; if it is None, such keys are errors.
+    `model_fields_set` has the keys that are present in the file. Instances are treated as
+    immutable.
     """
 
     model_fields: ClassVar[Mapping[str, Field]] = {}
@@ -118,7 +120,7 @@ class Model:
 
     @classmethod
     def model_validate(cls, tree: Any) -> Self:
-        """Read a mapping. Raises ValidationError."""
+        """Build an instance from a parsed YAML mapping. Raises ValidationError."""
         if not isinstance(tree, dict):
             raise ValidationError([Finding((), "mapping", tree)])
         if "_readers" not in vars(cls):
@@ -142,15 +144,15 @@ class Model:
                 findings += error.findings
         if findings:
             raise ValidationError(findings)
-        made = cls(**values)
-        vars(made)["model_extra"] = more
-        return made
+        instance = cls(**values)
+        vars(instance)["model_extra"] = more
+        return instance
 
     def model_copy(self, *, update: dict[str, Any]) -> Self:
-        """Return a copy with other values of some keys."""
-        made = type(self)()
-        vars(made).update(vars(self) | update)
-        return made
+        """Return a copy with the values in `update` replaced."""
+        instance = type(self)()
+        vars(instance).update(vars(self) | update)
+        return instance
 
     def __eq__(self, other: object) -> bool:
         return type(other) is type(self) and self._values() == other._values()
@@ -166,7 +168,7 @@ class Model:
 
 
 def _reader(annotation: Any) -> Read:
-    """Return what reads values of this type."""
+    """Return the function that validates and converts values of an annotated type."""
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Annotated:
         own, *validators = arguments
@@ -181,7 +183,7 @@ def _reader(annotation: Any) -> Read:
         return _items(origin, _reader(arguments[0]))
     if origin is dict:
         return _mapping(_reader(arguments[1]))
-    # The class may be imported only when there is such a value.
+    # Look up `model_validate` only when a value occurs: the model class may be imported lazily.
     return _same if annotation is Any else lambda tree: annotation.model_validate(tree)
 
 
@@ -208,12 +210,12 @@ def _mapping(read: Read) -> Read:
 
 
 def _all(items: Iterable[tuple[Any, Any]], read: Read) -> dict[Any, Any]:
-    found, findings = {}, list[Finding]()
+    values, findings = {}, list[Finding]()
     for key, value in items:
         try:
-            found[key] = read(value)
+            values[key] = read(value)
         except ValidationError as error:
             findings += error.below(key)
     if findings:
         raise ValidationError(findings)
-    return found
+    return values

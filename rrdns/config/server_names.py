@@ -1,7 +1,8 @@
 """Gives each `starttls` target the names and TLSA records of the hosts that return its address.
 
-The first of these hosts names the main connection of a health check. With `verify`, the check also
-covers all others, including hosts that return the address through `fallback`.
+The first of these hosts is the TLS server name of the health check's main connection. With
+`verify`, the check also covers the other hosts, including those that return the address through
+`fallback`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -16,7 +17,7 @@ from rrdns.model.zones import Contents, Zone
 def name_targets(
     nodes: Sequence[Node], zones: Mapping[Name, Zone]
 ) -> tuple[tuple[Node, ...], dict[Name, Zone]]:
-    """Return the nodes and zones, with names and records in each target of the check starttls."""
+    """Return the nodes and zones with host names and TLSA records set on `starttls` targets."""
     hosts = {host.name: host for zone in zones.values() for host in zone.contents.hosts.values()}
     users: dict[Target, dict[str, tuple[bytes, ...]]] = {}
     for host in hosts.values():

@@ -10,16 +10,16 @@ _SHIFTS = {None: 0, "KiB": 10, "MiB": 20, "GiB": 30}
 
 
 def octets(low: int, high: int) -> Reader:
-    """Return a reader of sizes from `low` to `high` octets."""
+    """Return a reader of sizes from `low` to `high` bytes."""
 
     def read(value: Tree) -> int:
         text = value.text if isinstance(value, Scalar) else ""
         match = _SIZE.fullmatch(text)
         if match is None:
             raise ValueError(f"must be a size such as 512KiB, 256MiB or 1GiB, not {shown(text)}")
-        found = int(match[1]) << _SHIFTS[match[2]]
-        if not low <= found <= high:
+        size = int(match[1]) << _SHIFTS[match[2]]
+        if not low <= size <= high:
             raise ValueError(f"must be from {low} to {high} octets, not {text}")
-        return found
+        return size
 
     return read

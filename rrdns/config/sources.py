@@ -4,10 +4,10 @@ from typing import NamedTuple
 
 
 class SourceFile(NamedTuple):
-    """A file's octets, its time of change (unix seconds), and its name for messages.
+    """A file's content, its mtime (Unix seconds), and its name for messages.
 
-    `failure` is the system's error if the file could not be read; there are no octets then.
-    `was_utf_16` says that the octets were not UTF-8 in the file itself.
+    `failure` is the system's error message if the file could not be read; `data` is then empty.
+    `was_utf_16` means that `data` was converted from UTF-16 to UTF-8.
     """
 
     shown: str

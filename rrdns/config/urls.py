@@ -1,4 +1,4 @@
-"""The addresses of databases and pages, and their parts that are not secret."""
+"""Validates database and HTTP URLs, and strips their secrets for display."""
 
 import re
 from itertools import chain
@@ -8,45 +8,47 @@ from rrdns.config.scalars import text
 
 DATABASES = ("postgresql", "mysql", "mariadb", "sqlite")
 PAGES = ("https", "http")
-# A user and a host, perhaps with a port: an at sign after them belongs to the path.
+# Matches a well-formed [USER@]HOST[:PORT]; any later "@" belongs to the path.
 _USUAL = re.compile(r"((?:[^/?#]*@)?)(?:\[[^]/?#@]*\]|[^:/?#@]*)(?::\d+)?(?:/|[?#]|$)")
-# A user and a password with any characters, if possible before a query.
+# Matches USER[:PASSWORD]@ with unescaped characters in the password. An "@" before the query string
+# is preferred.
 _ANY_USER = re.compile(r"([^:/]*(?::(?:[^?]*|.*))?)@")
-# What follows the user of a database: HOST:PORT/DATABASE. Then come options, such as ?charset=utf8.
+# HOST[:PORT]/DATABASE, which follows the user in a database URL and precedes options such as
+# ?charset=utf8.
 _HOST = r"(?:\[[^]/?#@]*\]|[^:/?#@,]*)(?::\d+)?"
 _DATABASE = re.compile(rf"{_HOST}(?:,{_HOST})*/[^/?#@]*")
 _OPTION = re.compile(r"\?\w+=")
 
 
 def database(value: Tree) -> str:
-    """Read the address of a database: ``postgresql://USER@HOST/DATABASE``, ``sqlite:///FILE``."""
+    """Read a database URL: ``postgresql://USER@HOST/DATABASE`` or ``sqlite:///FILE``."""
     return _url(value, DATABASES, "postgresql://rrdns@db.example/panel")
 
 
 def page(value: Tree) -> str:
-    """Read the address of a page over HTTP."""
+    """Read an HTTP or HTTPS URL."""
     return _url(value, PAGES, "https://panel.example/api/domains")
 
 
 def _url(value: Tree, schemes: tuple[str, ...], example: str) -> str:
-    found = text(value)
-    scheme, mark, rest = found.partition("://")
-    if not mark or scheme not in schemes or not rest.strip("/") or not found.isprintable():
-        # The text is not repeated: it may have a password in it.
+    url = text(value)
+    scheme, mark, rest = url.partition("://")
+    if not mark or scheme not in schemes or not rest.strip("/") or not url.isprintable():
+        # Do not quote the URL in the message: it may contain a password.
         listed = ", ".join(f"{one}://" for one in schemes)
         raise ValueError(f"must be an address such as {example}; it can begin with {listed}")
     if scheme == "sqlite":
         if not rest.startswith("/"):
             raise ValueError(f"must have three slashes before the file: sqlite:///{rest}")
-    elif " " in found:
+    elif " " in url:
         raise ValueError("must be an address without spaces: write %20 for one")
-    return found
+    return url
 
 
 def parts(url: str) -> tuple[str, str, str]:
-    """Return the scheme of an address, its user and password, and the rest.
+    """Split a URL into its scheme, its USER[:PASSWORD], and the rest.
 
-    People write passwords as they are, also with the characters that end a host.
+    Passwords are often not percent-encoded, so they may contain "/", "?", "#" or "@".
     """
     scheme, _, rest = url.partition("://")
     if scheme == "sqlite":
@@ -56,12 +58,12 @@ def parts(url: str) -> tuple[str, str, str]:
         return scheme, rest[: max(place - 1, 0)], rest[place:]
     if usual := _USUAL.match(rest):
         return scheme, usual[1].removesuffix("@"), rest[len(usual[1]) :]
-    found = _ANY_USER.match(rest)
-    return (scheme, found[1], rest[found.end() :]) if found else (scheme, "", rest)
+    match = _ANY_USER.match(rest)
+    return (scheme, match[1], rest[match.end() :]) if match else (scheme, "", rest)
 
 
 def _place_of_database(rest: str) -> int:
-    """Return where the host begins: after the last at sign before the options."""
+    """Return the index of the host in a database URL: after the last "@" before the options."""
     for end in chain((option.start() for option in _OPTION.finditer(rest)), [len(rest)]):
         place = rest.rfind("@", 0, end) + 1
         if _DATABASE.fullmatch(rest, place, end):
@@ -70,7 +72,10 @@ def _place_of_database(rest: str) -> int:
 
 
 def shown_before(url: str) -> tuple[str, ...]:
-    """Return how earlier releases showed an address: their files of lists are named after that."""
+    """Return the forms in which older releases displayed a URL, if they differ from `shown`.
+
+    Those releases named the saved copy of a domain list after that form.
+    """
     scheme, _, rest = url.partition("://")
     place, slash, path = rest.partition("/")
     place = place.rpartition("@")[2].partition("?")[0]
@@ -85,12 +90,12 @@ def _without_query(text: str) -> str:
 
 
 def shown(url: str) -> str:
-    """Return an address without user, password, query and fragment."""
+    """Return a URL without user, password, query and fragment."""
     scheme, _, place = parts(url)
-    # The name of a file may have the marks.
+    # The name of an SQLite file may contain "?" or "#".
     return f"{scheme}://{place if scheme == 'sqlite' else _without_query(place)}"
 
 
 def has_password(url: str) -> bool:
-    """Return whether an address has a password."""
+    """Return whether a URL contains a password."""
     return ":" in parts(url)[1]

@@ -1,7 +1,7 @@
-"""Checks a document against the schema and turns the findings into plain messages.
+"""Validates a document against the schema, and turns the findings into plain messages.
 
-A part with an error is left out and the checks continue with the rest, so that one run reports the
-errors of the schema together with those of `resolve`.
+Invalid values are dropped and validation continues with the rest, so that one run reports the
+schema errors together with the errors of `resolve`.
 """
 
 from dataclasses import dataclass
@@ -16,14 +16,14 @@ from rrdns.model.errors import Problem
 from rrdns.model.similar_names import near_names
 
 _CONTAINERS = {"mapping": "a mapping of keys and values", "list": "a list"}
-# Where one of these required keys is missing, Broken takes its place, so that the keys beside it
-# are still checked.
+# If one of these required keys is missing, it is set to Broken, so that its sibling keys are still
+# validated.
 _FILLED = ("nameservers", "mx")
 
 
 @dataclass(frozen=True)
 class Checked:
-    """A configuration that was checked against the schema; `root` lacks the parts with errors."""
+    """A configuration after schema validation; invalid values are omitted from `root`."""
 
     document: Document
     root: RootModel
@@ -32,27 +32,27 @@ class Checked:
 
 
 def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Checked:
-    """Read a configuration's text and check it against the schema.
+    """Parse a configuration's text and validate it against the schema.
 
-    `item` is the schema of each item of `domains`, with the kinds of sources that there are.
+    `item` is the schema for the items of `domains`; it defines the available kinds of sources.
     """
     schema = root_model(item)  # type: ignore[arg-type]
     document, problems = read_document(file, text)
     unsure: set[str] = set()
     tree = document.tree
     unsure.update(RootModel.model_fields if "" in document.unsure else document.unsure)
-    told = False
+    is_reported = False
     while True:
         try:
             root = schema.model_validate(tree)
             break
         except ValidationError as error:
-            # Each round leaves out a part, so the loop ends. Errors that only a later round finds
-            # are consequences of that.
+            # Each round drops the invalid values, so the loop ends. Only the first round's errors
+            # are reported: later ones are caused by the dropping.
             findings = error.findings
         for finding in findings:
             path = finding.path
-            if not told:
+            if not is_reported:
                 problem = _problem(schema, document, finding)
                 if problem is not None:
                     problems.append(problem)
@@ -63,7 +63,7 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Chec
                 tree = _changed(tree, path, Broken())
             else:
                 tree = _without(tree, path[:-1])
-        told = True
+        is_reported = True
     return Checked(document, root, problems, frozenset(unsure))
 
 
@@ -74,7 +74,7 @@ def _unsure(path: Path, kind: str) -> set[str]:
 
 
 def _without(tree: Any, path: Path) -> Any:
-    """Return the tree without the part at `path`, or without its whole list if it is an item."""
+    """Return the tree without the value at `path`; for a list item, without the whole list."""
     path = _written(tree, path)
     while path and isinstance(path[-1], int):
         path = path[:-1]
@@ -82,12 +82,12 @@ def _without(tree: Any, path: Path) -> Any:
 
 
 def _written(tree: Any, path: Path) -> Path:
-    """Return the path up to where a value stands for a mapping, such as an address alone."""
+    """Shorten a path to where the file has a shorthand, such as a bare address, for a mapping."""
     here = tree
     for place, step in enumerate(path):
         if isinstance(here, dict):
             if step not in here:
-                break  # a larger part around it was left out before
+                break  # an enclosing value was dropped earlier
             here = here[step]
         elif isinstance(step, str):
             return path[:place]
@@ -97,14 +97,14 @@ def _written(tree: Any, path: Path) -> Path:
 
 
 def _changed(tree: Any, path: Path, filler: Any) -> Any:
-    """Return the tree with the part at `path` replaced, or left out if the filler is None."""
+    """Return the tree with the value at `path` replaced by `filler`, or removed if that is None."""
     step, rest = path[0], path[1:]
     if isinstance(step, int):
         if not isinstance(tree, list):
             return _changed(tree, rest, filler)
         return [_changed(item, rest, filler) if n == step else item for n, item in enumerate(tree)]
     if not isinstance(tree, dict) or (rest and step not in tree):
-        return tree  # a larger part around it was left out before
+        return tree  # an enclosing value was dropped earlier
     changed = dict(tree)
     if rest:
         changed[step] = _changed(tree[step], rest, filler)
@@ -122,20 +122,20 @@ def _problem(schema: type[RootModel], document: Document, finding: Finding) -> P
     if finding.kind == "unknown":
         line, column = document.locate_key(path)
         shown = path_text((*document.locate(path[:-1])[2], path[-1]))
-        said = _unknown_key(_keys_at(schema, path[:-1]), str(path[-1]))
-        return Problem(document.file, line, column, shown, said)
+        message = _unknown_key(_keys_at(schema, path[:-1]), str(path[-1]))
+        return Problem(document.file, line, column, shown, message)
     if finding.kind == "missing":
         line, column, known = document.locate(path[:-1])
         shown = path_text(known)
         return Problem(document.file, line, column, shown, f"{path[-1]} is missing: it is required")
     line, column, known = document.locate(path)
-    said = _message(finding)
+    message = _message(finding)
     if finding.kind == "mapping" and finding.value is not None:
         keys = _keys_at(schema, path)
         if path[0] == "nodes" and keys == list(NodeModel.model_fields):
             keys.insert(0, "the node's roles (such as primary)")
-        said += f": the keys here are {', '.join(keys)}" if keys else ""
-    return Problem(document.file, line, column, path_text(known), said)
+        message += f": the keys here are {', '.join(keys)}" if keys else ""
+    return Problem(document.file, line, column, path_text(known), message)
 
 
 def _message(finding: Finding) -> str:
@@ -170,8 +170,8 @@ def _unknown_key(keys: list[str], written: str) -> str:
     key, _, value = written.partition(":")
     if value and key in keys:
         return f"unknown key: put a blank after the colon: {key}: {value}"
-    if slip := unseen(written):
-        return f"unknown key: {slip}"
+    if hint := unseen(written):
+        return f"unknown key: {hint}"
     meant = near_names(written, keys)
     if meant:
         return f"unknown key: did you mean {meant[0]}?"
@@ -186,7 +186,7 @@ def _keys_at(schema: type[RootModel], path: Path) -> list[str]:
             current = current.model_fields[str(step)].annotation
         else:
             current = get_args(current)[-1]
-    # Where people choose the keys, there are none to tell.
+    # A mapping with user-defined keys, such as `nodes`, has no keys to suggest.
     return list(getattr(_stripped(current), "model_fields", ()))
 
 

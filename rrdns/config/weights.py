@@ -1,4 +1,4 @@
-"""Warnings about weights that do not steer any mail."""
+"""Warns about node weights that have no effect on the distribution of mail."""
 
 from collections.abc import Sequence
 
@@ -11,7 +11,7 @@ _SHOWN = 3
 
 
 def check_weights(report: Report, nodes: Sequence[Node], hosts: Sequence[Host]) -> None:
-    """Warn if a policy only orders the addresses, or if no host of a node reads its weight."""
+    """Warn if `weighted` only orders the addresses, or if a host's policy ignores weights."""
     ordering = [host for host in hosts if host.policy == Policy.WEIGHTED and host.max_answers > 1]
     if ordering:
         message = (

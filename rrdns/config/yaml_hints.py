@@ -1,4 +1,4 @@
-"""What a person most likely did where a configuration is not YAML."""
+"""Guesses the typing mistake behind a YAML error, and suggests a fix."""
 
 import re
 from contextlib import suppress
@@ -6,11 +6,11 @@ from ipaddress import ip_address
 
 import yaml
 
-# A key and its value with nothing between them, at the beginning of a line.
+# Matches "key:value" without a space after the colon, at the start of a line.
 _NO_BLANK = re.compile(r"\s*(?:- +)?[\w.-]+:[^\s:/]")
 _IPV6_OR_PORT = re.compile(r"::|\]:[0-9]")
 _CONFLICT = re.compile(r"^(?:<<<<<<<|=======|>>>>>>>)(?: |$)", re.MULTILINE)
-# What word processors and web pages make of the signs that YAML knows.
+# Typographic look-alikes that word processors and web pages substitute for YAML's punctuation.
 _QUOTES = tuple("\u201c\u201d\u201e\u2018\u2019\u201a\u00ab\u00bb")
 _DASHES = ("\u2013 ", "\u2014 ", "\u2212 ", "\u2022 ", "\u00b7 ")
 _UNSEEN = re.compile("[\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060\ufeff]")
@@ -18,7 +18,7 @@ _ODD_BLANK = re.compile("[\u00a0\u2000-\u200a\u202f\u205f\u3000]")
 _LEADING_ZEROS = re.compile(r"(?<![0-9a-fA-F])0+(?=[0-9])")
 _PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a blank"
 _STRAIGHT = 'these are typographic quotes: write straight ones (")'
-# What libyaml misses -> what a person most often left out.
+# Pairs of a substring of libyaml's error message and the advice for its most common cause.
 _MISSED = (
     ("mapping values", ": put a value that contains ': ' in quotes"),
     ("expected ':'", ": write KEY: VALUE, with a colon and a blank"),
@@ -35,14 +35,15 @@ _MISSED = (
 
 
 def advice(text: str, loader: type, problem: str, line: int, column: int) -> str:
-    """Return what to do about a syntax error, with ': ' before it, or nothing.
+    """Return advice for a YAML syntax error, starting with ': ', or "" if there is none.
 
-    `problem` is what the `loader` says of it; line and column are counted from 0.
+    `problem` is the message of the `loader`; line and column count from 0.
     """
     lines = text.splitlines()
     source = lines[line] if line < len(lines) else ""
     here = source[column : column + 1]
-    # A value without an end of its own goes on in the next line, where the error is.
+    # Include the previous line: an unquoted value continues on the next line, so the error is often
+    # reported one line late.
     near = [*lines[max(line - 1, 0) : line], source]
     conflict = _CONFLICT.search(text)
     if conflict is not None:
@@ -74,33 +75,34 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
 
 
 def odd_value(written: str) -> str | None:
-    """Return what is wrong with the beginning of a value without quotes."""
+    """Return an error message if an unquoted value starts with a typographic quote."""
     return _STRAIGHT if written.startswith(_QUOTES) else None
 
 
 def odd_key(written: str) -> str | None:
-    """Return what is wrong with a key that looks right and is not."""
+    """Return an error message if a key has a no-break space or starts with a typographic quote."""
     if _ODD_BLANK.search(written):
         return "a key has a no-break space, which looks like an ordinary one: replace it"
     return odd_value(written)
 
 
 def unseen(key: str) -> str | None:
-    """Return what is wrong with an unknown key that looks like a known one.
+    """Return an error message if an unknown key contains an invisible character.
 
-    Names may have such characters, which do not count there (UTS 46).
+    Only unknown keys are checked, because domain names may contain such characters (UTS 46 ignores
+    them).
     """
-    found = _UNSEEN.search(key)
-    return found and f"it has the character U+{ord(found[0]):04X}, which nobody sees: remove it"
+    match = _UNSEEN.search(key)
+    return match and f"it has the character U+{ord(match[0]):04X}, which nobody sees: remove it"
 
 
 def odd_dash(first: str) -> str:
-    """Return what is wrong where a list begins with a text like this, or nothing."""
+    """Return a hint if `first` looks like a list item with a mistyped dash, else ""."""
     return f": {_PLAIN_DASH}" if first.startswith(("-", *_DASHES)) else ""
 
 
 def lone_address(written: str) -> str:
-    """Return what to write for an address with a port, prefix, brackets or zeros, or nothing."""
+    """Suggest the bare form of an address that has a port, prefix, brackets or leading zeros."""
     plain = _LEADING_ZEROS.sub("", written.strip("[. "))
     for sign in "/]:":
         with suppress(ValueError):
@@ -109,7 +111,7 @@ def lone_address(written: str) -> str:
 
 
 def _open_quote(text: str, loader: type, line: int) -> int | None:
-    """Return the line of a quote that only the next one closed, on the line of the error."""
+    """Return the line of an unclosed quote whose string runs on to the error's `line`, or None."""
     try:
         for token in yaml.scan(text, Loader=loader):
             if token.start_mark.line > line:
@@ -118,6 +120,6 @@ def _open_quote(text: str, loader: type, line: int) -> int | None:
             if is_quoted and token.start_mark.line < line == token.end_mark.line:
                 return int(token.start_mark.line)
     except yaml.YAMLError:
-        # It is no token that is wrong here.
+        # The scanner itself failed before it found such a string.
         return None
     return None

@@ -1,7 +1,7 @@
 """Reads many small files in one call.
 
-`rrdns.config.files.reading` says what it means. Whatever is not a small regular file of UTF-8 text is
-left to it, with all errors.
+`rrdns.config.files.reading.read_small` documents the interface. Anything but a small regular file
+without a byte-order mark is skipped and left to the Python code, which also reports all errors.
 """
 
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
@@ -36,29 +36,29 @@ cdef extern from "<sys/stat.h>" nogil:
     bint S_ISREG(unsigned int mode)
 
 cdef enum:
-    # The disk can read so many at a time. Connections need most of the descriptors.
+    # Files open at once: enough to keep the disk busy, while leaving descriptors for connections.
     MOST_OPEN = 64
 
 cdef struct file_t:
     const char *path
-    Py_ssize_t start        # of its octets; -1 for a file that is left
+    Py_ssize_t start        # offset of the content in the buffer; -1 if the file is skipped
     int descriptor
     stat_t at
 
-cdef struct room_t:
+cdef struct buffer_t:
     uint8_t *octets
     Py_ssize_t size
-    Py_ssize_t room
+    Py_ssize_t capacity
 
 
 def read_small(object paths, Py_ssize_t most, type stamp):
     cdef list encoded = [PyUnicode_EncodeFSDefault(each) for each in paths], found = []
     cdef Py_ssize_t count = len(encoded), number, first = 0, end
     cdef bytes path
-    cdef room_t room
+    cdef buffer_t contents
     cdef file_t *file
     cdef file_t *files = <file_t *> malloc((count + 1) * sizeof(file_t))
-    room.octets, room.size, room.room = NULL, 0, 0
+    contents.octets, contents.size, contents.capacity = NULL, 0, 0
     if files == NULL:
         raise MemoryError
     try:
@@ -74,7 +74,7 @@ def read_small(object paths, Py_ssize_t most, type stamp):
                         open_one(&files[number], most)
                 for number in range(first, end):
                     if files[number].start == 0:
-                        read_one(&files[number], &room)
+                        read_one(&files[number], &contents)
                 first = end
         for number in range(count):
             file = &files[number]
@@ -90,18 +90,18 @@ def read_small(object paths, Py_ssize_t most, type stamp):
             found.append((
                 at,
                 PyBytes_FromStringAndSize(
-                    <const char *> room.octets + file.start, file.at.st_size
+                    <const char *> contents.octets + file.start, file.at.st_size
                 ),
             ))
         return found
     finally:
         free(files)
-        free(room.octets)
+        free(contents.octets)
 
 
 cdef void open_one(file_t *file, Py_ssize_t most) noexcept nogil:
-    """Open a file, and have the disk read it if it is a small one; or leave it."""
-    # A pipe that nobody writes to must not hang here, while other files are open.
+    """Open a small regular file and start read-ahead; mark any other file as skipped."""
+    # O_NONBLOCK: a FIFO without a writer must not block here while other files are open.
     file.descriptor = open(file.path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     if (
         file.descriptor < 0
@@ -116,34 +116,34 @@ cdef void open_one(file_t *file, Py_ssize_t most) noexcept nogil:
     posix_fadvise(file.descriptor, 0, 0, POSIX_FADV_WILLNEED)
 
 
-cdef void read_one(file_t *file, room_t *room) noexcept nogil:
-    """Read a file to the end of the room, or leave it."""
+cdef void read_one(file_t *file, buffer_t *contents) noexcept nogil:
+    """Append a file's content to the buffer, or mark the file as skipped; then close it."""
     cdef Py_ssize_t size = file.at.st_size
-    # An octet more shows whether the file grows at this moment.
+    # Ask for one extra byte, to detect a file that has grown since fstat.
     if (
-        has_space(room, size + 1)
-        and read(file.descriptor, room.octets + room.size, size + 1) == size
-        and (size == 0 or not is_mark(room.octets[room.size]))
+        has_space(contents, size + 1)
+        and read(file.descriptor, contents.octets + contents.size, size + 1) == size
+        and (size == 0 or not is_mark(contents.octets[contents.size]))
     ):
-        file.start = room.size
-        room.size += size
+        file.start = contents.size
+        contents.size += size
     else:
         file.start = -1
     close(file.descriptor)
 
 
 cdef inline bint is_mark(uint8_t octet) noexcept nogil:
-    """Tell whether a text may begin with a byte-order mark."""
+    """Return whether a byte can be the first of a byte-order mark."""
     return octet == 0xEF or octet == 0xFE or octet == 0xFF
 
 
-cdef bint has_space(room_t *room, Py_ssize_t size) noexcept nogil:
-    cdef Py_ssize_t wanted = room.size + size
+cdef bint has_space(buffer_t *contents, Py_ssize_t size) noexcept nogil:
+    cdef Py_ssize_t wanted = contents.size + size
     cdef uint8_t *octets
-    if wanted > room.room:
+    if wanted > contents.capacity:
         wanted *= 2
-        octets = <uint8_t *> realloc(room.octets, wanted)
+        octets = <uint8_t *> realloc(contents.octets, wanted)
         if octets == NULL:
             return False
-        room.octets, room.room = octets, wanted
+        contents.octets, contents.capacity = octets, wanted
     return True

@@ -1,4 +1,4 @@
-"""Reads files, with the metadata that shows whether they have changed."""
+"""Reads files with a timeout, along with the metadata that shows whether they have changed."""
 
 import fnmatch
 import glob
@@ -15,16 +15,16 @@ from rrdns.model.texts import in_utf_8, is_utf_16
 from rrdns.process.chunked_io import read_in_pieces
 from rrdns.process.threads import Patience
 
-# The limit until the first octets of a file; reading a large one may take longer.
+# The base timeout for reading a file; large files and batches get extra time.
 _SECONDS = 2.0
-_OCTETS_PER_SECOND = 5_000_000
+_BYTES_PER_SECOND = 5_000_000
 _FILES_PER_SECOND = 1000
-# A directory may have a hundred thousand files, and the machine something else to do.
+# The timeout for a glob: a directory may have a hundred thousand files on a busy machine.
 _FIND_SECONDS = 60.0
-_SMALL_OCTETS = 1 << 16
-# After this many files of a directory that gave nothing, its file server is away.
-_MOST_HUNG = 5
-# In the place of a device, for the files that a pattern finds.
+_SMALL_BYTES = 1 << 16
+# After this many timeouts in one directory, its file server is assumed to be down.
+_MAX_TIMEOUTS = 5
+# The `Stamp.device` that marks the stamp of a glob pattern rather than of a file.
 _LISTING = -1
 
 
@@ -38,7 +38,7 @@ class Stamp(NamedTuple):
 
     @property
     def is_listing(self) -> bool:
-        """Whether this is the stamp of a pattern: it changes when files come or go."""
+        """Whether this is the stamp of a glob pattern, which changes with the set of matches."""
         return self.device == _LISTING
 
 
@@ -48,9 +48,10 @@ def read_small(
     stamp: type[Stamp],  # noqa: ARG001
     /,
 ) -> list[tuple[Stamp, bytes] | None]:
-    """Return files of up to `most` octets with their stamps, None for those to be read alone.
+    """Return the stamp and content of each file, or None if the caller must read it itself.
 
-    These are all that are no regular files, are not there, or may begin with a byte-order mark.
+    The C extension reads regular files of up to `most` bytes that cannot begin with a byte-order
+    mark. This fallback returns None for every file.
     """
     return [None] * len(paths)
 
@@ -61,53 +62,58 @@ with suppress(ImportError):
 
 
 class Reader:
-    """Reads files one after the other; a file that hangs fails after some seconds."""
+    """Reads files in a worker thread, so that a read that hangs fails after a few seconds."""
 
     def __init__(self) -> None:
         self._patience = Patience()
         self._ahead: dict[str, tuple[Stamp | None, SourceFile]] = {}
-        # By directory, how many files gave nothing.
+        # The number of reads that timed out, by directory.
         self._hung: Counter[str] = Counter()
 
     def read_ahead(self, paths: Sequence[str]) -> None:
-        """Have small files at hand for `read`: one wait for many of them.
+        """Read the small files among `paths` in one batch, and cache them for `read`.
 
-        On a busy machine, a wait for the thread that reads takes longer than the file.
+        On a busy machine, handing one file to the worker thread takes longer than reading it.
         """
         seconds = _SECONDS + len(paths) / _FILES_PER_SECOND
-        paths = [path for path in paths if not self._is_away(path)]
+        paths = [path for path in paths if not self._is_unresponsive(path)]
         with suppress(TimeoutError):
             self._ahead = self._patience.run(seconds, read_together, paths)
 
     def has(self, path: str) -> bool:
-        """Return whether a file is at hand."""
+        """Return whether `read_ahead` has cached a file."""
         return path in self._ahead
 
     def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
-        """Return a file, or why it cannot be read, with the stamp that it had just before."""
+        """Return a file's stamp, taken just before reading, and its content or read error."""
         if path in self._ahead:
             return self._ahead.pop(path)
-        if self._is_away(path):
+        if self._is_unresponsive(path):
             return None, SourceFile(path, failure="other files beside it gave nothing")
         try:
-            found, small = self._patience.run(_SECONDS, _read_small, path)
+            file_stamp, small = self._patience.run(_SECONDS, _read_small, path)
             if small is not None:
-                return found, small
-            seconds = _SECONDS + (0 if found is None else found.octets) / _OCTETS_PER_SECOND
-            return found, self._patience.run(seconds, read_file, path)
+                return file_stamp, small
+            seconds = (
+                _SECONDS + (0 if file_stamp is None else file_stamp.octets) / _BYTES_PER_SECOND
+            )
+            return file_stamp, self._patience.run(seconds, read_file, path)
         except TimeoutError:
-            # A pipe that nobody writes to, a file server that is away.
+            # For example a FIFO without a writer, or a file server that is down.
             self._hung[os.path.dirname(path)] += 1  # noqa: PTH120
             return None, SourceFile(path, failure=f"it gave nothing for {_SECONDS:g} s")
 
-    def _is_away(self, path: str) -> bool:
-        """Return whether a directory is given up: each file there costs a wait and a thread."""
-        return bool(self._hung) and self._hung[os.path.dirname(path)] >= _MOST_HUNG  # noqa: PTH120
+    def _is_unresponsive(self, path: str) -> bool:
+        """Return whether to skip a file because too many reads in its directory timed out.
+
+        Each further attempt would cost another timeout and leave another thread stuck.
+        """
+        return bool(self._hung) and self._hung[os.path.dirname(path)] >= _MAX_TIMEOUTS  # noqa: PTH120
 
     def find(self, pattern: str) -> list[str]:
-        """Return the files that a pattern finds, sorted.
+        """Return the files that match a glob pattern, sorted.
 
-        Raises OSError if nobody may look for them, and TimeoutError if the disk hangs.
+        Raises OSError if the directory cannot be listed, and TimeoutError if the disk hangs.
         """
         return self._patience.run(_FIND_SECONDS, find, pattern)
 
@@ -119,14 +125,14 @@ class Reader:
             return [None] * len(paths)
 
     def close(self) -> None:
-        """Read no more."""
+        """Stop the worker thread."""
         self._patience.close()
 
 
 def stamp(path: str | os.PathLike[str]) -> Stamp | None:
-    """Return the present stamp of a file or pattern, None if there is no readable file."""
+    """Return the current stamp of a file or glob pattern; None if the file cannot be found."""
     try:
-        found = os.stat(path)  # noqa: PTH116 - it is asked for each of very many files
+        status = os.stat(path)  # noqa: PTH116 - faster than Path, for very many files
     except (OSError, ValueError):
         pattern = os.fspath(path)
         if not glob.has_magic(pattern):
@@ -135,28 +141,28 @@ def stamp(path: str | os.PathLike[str]) -> Stamp | None:
             return listing(find(pattern))
         except OSError:
             return listing(())
-    return Stamp(found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns)
+    return Stamp(status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns)
 
 
 def find(pattern: str) -> list[str]:
-    """Return the files that a pattern finds, sorted; raises OSError if nobody may look for them."""
+    """Return the files that match a glob, sorted; raises OSError for an unreadable directory."""
     directory, last = os.path.split(pattern)
     if glob.has_magic(directory) or not glob.has_magic(last):
         names = glob.glob(pattern)  # noqa: PTH207
         return sorted(name for name in names if not Path(name).is_dir())
-    # In one directory there may be very many, and to ask for each of them takes long.
+    # scandir avoids a stat call for each file, which is slow in a very large directory.
     try:
         with os.scandir(directory or os.curdir) as entries:
             files = [entry.name for entry in entries if not entry.is_dir()]
     except (FileNotFoundError, NotADirectoryError):
         return []
     is_hidden = last.startswith(".")
-    found = (name for name in fnmatch.filter(files, last) if name.startswith(".") is is_hidden)
-    return sorted(os.path.join(directory, name) for name in found)  # noqa: PTH118
+    matches = (name for name in fnmatch.filter(files, last) if name.startswith(".") is is_hidden)
+    return sorted(os.path.join(directory, name) for name in matches)  # noqa: PTH118
 
 
 def listing(names: Sequence[str]) -> Stamp:
-    """Return the stamp of a pattern that finds these files."""
+    """Return the stamp of a glob pattern that matches exactly these files."""
     return Stamp(_LISTING, 0, len(names), zlib.crc32("\0".join(names).encode("utf-8", "replace")))
 
 
@@ -166,9 +172,9 @@ def read_text(path: str | os.PathLike[str]) -> str:
 
 
 def read_file(path: str) -> SourceFile:
-    """Return a text file, in UTF-8 if that can be known, or why it cannot be read."""
+    """Return a text file, converted to UTF-8 if it is UTF-16 or UTF-32, or its read error."""
     try:
-        # Without a buffer, because it is asked for each of very many small files.
+        # Unbuffered, which is faster when very many small files are read.
         with open(path, "rb", buffering=0) as file:  # noqa: PTH123
             changed_ns = os.fstat(file.fileno()).st_mtime_ns
             return _source_file(path, read_in_pieces(file), changed_ns)
@@ -182,36 +188,36 @@ def _source_file(path: str, data: bytes, changed_ns: int) -> SourceFile:
 
 
 def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
-    """Return a file's stamp, and the file too if it is small or is not there."""
+    """Return a file's stamp and its content or read error; for a large file, only the stamp."""
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except (OSError, ValueError):
         return stamp(path), read_file(path)
-    found = None
+    file_stamp = None
     try:
         at = os.fstat(descriptor)
-        found = Stamp(at.st_dev, at.st_ino, at.st_size, at.st_mtime_ns)
-        if at.st_size > _SMALL_OCTETS:
-            return found, None
+        file_stamp = Stamp(at.st_dev, at.st_ino, at.st_size, at.st_mtime_ns)
+        if at.st_size > _SMALL_BYTES:
+            return file_stamp, None
         data = os.read(descriptor, at.st_size + 1)
         if len(data) != at.st_size:
-            # The size of a pipe says nothing, and a file may be written at this moment.
+            # The size was wrong: this is a pipe, or the file is being written. Read to the end.
             with open(descriptor, "rb", buffering=0, closefd=False) as file:
                 data += read_in_pieces(file)
-        return found, _source_file(path, data, at.st_mtime_ns)
+        return file_stamp, _source_file(path, data, at.st_mtime_ns)
     except OSError as error:
-        return found, SourceFile(path, failure=error.strerror or str(error))
+        return file_stamp, SourceFile(path, failure=error.strerror or str(error))
     finally:
         os.close(descriptor)
 
 
 def read_together(paths: Sequence[str]) -> dict[str, tuple[Stamp | None, SourceFile]]:
-    """Return those of the files that are small or are not there, each with its stamp."""
+    """Read many files at once; return stamp and content by path, omitting the large files."""
     read: dict[str, tuple[Stamp | None, SourceFile]] = {}
-    for path, quick in zip(paths, _read_small_ones(paths, _SMALL_OCTETS, Stamp), strict=True):
+    for path, quick in zip(paths, _read_small_ones(paths, _SMALL_BYTES, Stamp), strict=True):
         if quick is not None:
-            found, data = quick
-            read[path] = found, SourceFile(path, data, found.changed_ns / 1e9)
+            file_stamp, data = quick
+            read[path] = file_stamp, SourceFile(path, data, file_stamp.changed_ns / 1e9)
             continue
         at, small = _read_small(path)
         if small is not None:

@@ -1,9 +1,9 @@
-"""Reloads when a file of the configuration changed: `server.watch`.
+"""Reloads the configuration when one of its files changes (`server.watch`).
 
-It watches directories, because editors and deployments replace files instead of writing to them.
-An event only wakes the watcher. The stamps of the files that it names show whether one has changed.
-If it may be about any file, because a link leads elsewhere now, the watcher looks at all of them.
-The reload waits until the files have not changed for a moment.
+Directories are watched, because editors and deployments replace files instead of writing to them.
+An event only wakes the watcher, which then compares the stamps of the files that the event names.
+If an event could affect any file, as when a symlink is redirected, all stamps are compared. The
+reload waits until the files have stopped changing.
 """
 
 import asyncio
@@ -26,13 +26,14 @@ REST_SECONDS = 1.0
 # Network file systems report no changes, so the files are also checked at this interval.
 _WAKE_MILLISECONDS = 5000
 _RETRY_SECONDS = 5.0
-_TELL_AGAIN_SECONDS = 600.0
+_LOG_AGAIN_SECONDS = 600.0
 _HANGS_SECONDS = 10.0
-# The pause after a look, as a multiple of the time that it took: 1 % of a core at most.
+# The pause after a scan of all files, as a multiple of the scan's duration. This limits polling to
+# 1 % of a core.
 _REST_FACTOR = 100
 _MOST_REST_SECONDS = 120.0
-# An export may write a hundred thousand zone files at once.
-_TOLD = 20
+# The maximum number of changed files to log: an export may write a hundred thousand at once.
+_MAX_LOGGED_FILES = 20
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -41,11 +42,11 @@ Stamps = Mapping[str, Stamp | None]
 
 
 class Places(NamedTuple):
-    """The places of some files: the directories to watch, and what events there may mean.
+    """The directories to watch for a set of files, and the data to map events to those files.
 
-    `directories` has the device and inode of each: one that is made anew, or that has another disk
-    now, needs a new watch. `parents` are the directories of the files' names, `targets` the files
-    that links lead to, and `patterns` those of the names that are patterns.
+    `directories` has the device and inode of each directory, because one that is recreated or
+    remounted needs a new watch. `parents` are the directories in the files' paths, `targets` the
+    targets of the files that are symlinks, and `patterns` the paths that are globs.
     """
 
     directories: Mapping[str, tuple[int, int]]
@@ -55,24 +56,26 @@ class Places(NamedTuple):
 
     @classmethod
     def of(cls, files: Stamps) -> "Places":
-        """Look where files are."""
+        """Find the directories of these files, following symlinks; accesses the disk."""
         parents = frozenset(os.path.dirname(name) for name in files)  # noqa: PTH120
         links = {os.path.realpath(name) for name in files if os.path.islink(name)}  # noqa: PTH114
-        found = {Path(parent) for parent in parents}
-        found |= {parent.resolve() for parent in found} | {Path(link).parent for link in links}
+        directories = {Path(parent) for parent in parents}
+        directories |= {parent.resolve() for parent in directories} | {
+            Path(link).parent for link in links
+        }
         return cls(
-            dict(_directories(sorted(found))),
+            dict(_directories(sorted(directories))),
             parents,
             frozenset(links),
             tuple(name for name, at in files.items() if at is not None and at.is_listing),
         )
 
     def concerned(self, files: Stamps, paths: Iterable[str]) -> Stamps | None:
-        """Return those of the files that events are about, None if they may be about any."""
-        found = {}
+        """Return the files that events on `paths` affect, or None if any may be affected."""
+        affected = {}
         for path in paths:
             if path in files:
-                found[path] = files[path]
+                affected[path] = files[path]
             elif (
                 os.path.dirname(path) not in self.parents  # noqa: PTH120
                 or path in self.targets
@@ -81,35 +84,35 @@ class Places(NamedTuple):
             ):
                 return None
             else:
-                # It may be new there.
+                # The path may be a new file that matches one of the glob patterns.
                 matching = (name for name in self.patterns if fnmatch.fnmatch(path, name))
-                found.update((name, files[name]) for name in matching)
-        return found
+                affected.update((name, files[name]) for name in matching)
+        return affected
 
 
 def _directories(paths: Iterable[Path]) -> Iterator[tuple[str, tuple[int, int]]]:
     for path in map(str, paths):
         try:
-            # watchfiles takes no other names. The looks at intervals find what changes there.
+            # watchfiles accepts only UTF-8 names. Polling finds the changes in other directories.
             path.encode()
-            found = os.stat(path)  # noqa: PTH116
+            status = os.stat(path)  # noqa: PTH116
         except (OSError, UnicodeEncodeError):
             continue
-        if stat.S_ISDIR(found.st_mode):
-            yield path, (found.st_dev, found.st_ino)
+        if stat.S_ISDIR(status.st_mode):
+            yield path, (status.st_dev, status.st_ino)
 
 
 def _are_alike(old: Stamps, new: Stamps, some: Stamps) -> bool:
-    """Return whether the same files are in the same places, if only `some` have changed."""
+    """Return whether the watches still fit: same paths, and no symlink among the changed `some`."""
     return old.keys() == new.keys() and not any(map(os.path.islink, some))
 
 
 class Watcher:
     """Calls `reload` when the stamps of files have changed and are stable again.
 
-    `files` returns the stamps of the configuration in force. `reload` gets the names of the changed
-    files, and returns whether the new configuration was accepted. After a refused one, any event in
-    the directories leads to another try, because it may be about a file that was missing.
+    `files` returns the stamps of the active configuration. `reload` gets the names of the changed
+    files, and returns whether the new configuration was accepted. After a refused reload, any event
+    in the directories triggers another attempt, because a missing file may have appeared.
     """
 
     def __init__(
@@ -130,27 +133,27 @@ class Watcher:
             self._task = None
 
     async def run(self) -> None:
-        """Watch until cancelled: whatever fails is logged, and the files are looked at again."""
-        told, tell_again_at = "", 0.0
+        """Watch until cancelled; after any error, log it and start watching again."""
+        logged, log_again_at = "", 0.0
         while True:
             started = time.monotonic()
             try:
                 await self._watch()
             except Exception as error:
-                # Such as: no watches are left, a directory has gone, a name there is not UTF-8.
+                # For example: no inotify watches left, a directory removed, a non-UTF-8 file name.
                 why, now = _reason(error), time.monotonic()
-                if why != told or now >= tell_again_at:
+                if why != logged or now >= log_again_at:
                     text = "event=watch_failed: %s; the files are looked at again soon"
                     _log.warning(text, why)
-                    told, tell_again_at = why, now + _TELL_AGAIN_SECONDS
+                    logged, log_again_at = why, now + _LOG_AGAIN_SECONDS
                 await asyncio.sleep(max(started + _RETRY_SECONDS, self._rested_at) - now)
 
     async def _watch(self) -> None:
-        """Watch the directories of the files; return when the files are in other ones."""
+        """Watch the files' directories; return when the watches have to be set up again."""
         # Imported only if needed, because it takes memory and time.
         import watchfiles
 
-        places = await self._ask(Places.of, self._files())
+        places = await self._in_thread(Places.of, self._files())
         changes = watchfiles.awatch(
             *places.directories,
             watch_filter=None,
@@ -161,71 +164,85 @@ class Watcher:
             recursive=False,
         )
         async with aclosing(changes):
-            # What changed before the watch began has to be seen, too.
-            await self._look()
+            # Catch changes that happened before the watch began.
+            await self._reload_if_changed()
             placed: Stamps | None = None
-            async for found in changes:
-                if not found and time.monotonic() < self._rested_at:
+            async for events in changes:
+                if not events and time.monotonic() < self._rested_at:
                     continue
                 some = None
                 before, refused = placed, self._refused
-                if found and before is not None and before is self._files() and refused is None:
-                    paths = [path for _, path in found]
-                    some = await self._ask(places.concerned, before, paths)
-                await self._look(some, stirred=bool(found))
+                if events and before is not None and before is self._files() and refused is None:
+                    paths = [path for _, path in events]
+                    some = await self._in_thread(places.concerned, before, paths)
+                await self._reload_if_changed(some, stirred=bool(events))
                 placed = self._files()
                 if (
                     some is not None
                     and before is not None
-                    and (placed is before or await self._ask(_are_alike, before, placed, some))
+                    and (
+                        placed is before or await self._in_thread(_are_alike, before, placed, some)
+                    )
                 ):
                     continue
-                if found or placed is not before:
-                    now = await self._ask(Places.of, placed)
-                    # One that was removed and made anew may have the same inode.
+                if events or placed is not before:
+                    now = await self._in_thread(Places.of, placed)
+                    # Also restart on an event for a watched directory itself: it may have been
+                    # recreated with the same inode.
                     if now.directories != places.directories or any(
-                        path in places.directories for _, path in found
+                        path in places.directories for _, path in events
                     ):
                         return
                     places = now
 
     @staticmethod
-    async def _ask(question: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Ask the file system in a thread. If it hangs, only the watch waits, with a log line."""
-        answer = asyncio.ensure_future(run_in_thread(question, *args, **kwargs))
-        done, _ = await asyncio.wait({answer}, timeout=_HANGS_SECONDS)
+    async def _in_thread(function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run a file system call in a thread; if it hangs, log a warning and keep waiting."""
+        result = asyncio.ensure_future(run_in_thread(function, *args, **kwargs))
+        done, _ = await asyncio.wait({result}, timeout=_HANGS_SECONDS)
         if not done:
             _log.warning(
                 "event=watch_failed: a disk hangs; its files are looked at when it is back"
             )
-        return await answer
+        return await result
 
-    async def _look(self, some: Stamps | None = None, *, stirred: bool = False) -> None:
-        """Reload if `some` of the files have changed, or any; `stirred`: there was an event."""
+    async def _reload_if_changed(
+        self, some: Stamps | None = None, *, stirred: bool = False
+    ) -> None:
+        """Compare stamps, and reload once changed files have stopped changing.
+
+        `some` limits the comparison to these files. `stirred` means that an event, not the polling
+        timer, caused the call; a refused configuration is then tried again.
+        """
         known, started = self._files() if some is None else some, time.monotonic()
-        before = await self._ask(self._stamps, known)
+        before = await self._in_thread(self._stamps, known)
         if some is None:
-            # To look at a hundred thousand files takes a second.
+            # Scanning a hundred thousand files takes a second, so delay the next scan.
             ended = time.monotonic()
             self._rested_at = ended + min(_REST_FACTOR * (ended - started), _MOST_REST_SECONDS)
         if before == known if self._refused is None else before == self._refused and not stirred:
             return
         while True:
             await asyncio.sleep(max(REST_SECONDS, self._reload_seconds))
-            after = await self._ask(self._stamps, known)
+            after = await self._in_thread(self._stamps, known)
             if after == before:
                 break
             before = after
         changed = self._changed(known, after)
-        more = f" more={len(changed) - _TOLD}" if len(changed) > _TOLD else ""
-        _log.info("event=watch_changed files=%s%s", ",".join(changed[:_TOLD]), more)
+        more = (
+            f" more={len(changed) - _MAX_LOGGED_FILES}" if len(changed) > _MAX_LOGGED_FILES else ""
+        )
+        _log.info("event=watch_changed files=%s%s", ",".join(changed[:_MAX_LOGGED_FILES]), more)
         started = time.monotonic()
         is_accepted = await self._reload(changed)
-        # While a large export is written, each reload takes some of its files.
+        # Wait at least this long before the next reload, so that a large export does not cause
+        # reloads back to back.
         self._reload_seconds = time.monotonic() - started
         self._refused = None
         if not is_accepted:
-            self._refused = after if some is None else await self._ask(self._stamps, self._files())
+            self._refused = (
+                after if some is None else await self._in_thread(self._stamps, self._files())
+            )
 
     @staticmethod
     def _stamps(known: Stamps) -> dict[str, Stamp | None]:
@@ -237,7 +254,7 @@ class Watcher:
 
 
 def _reason(error: BaseException) -> str:
-    """Return what is wrong, in a line: watchfiles wraps it in a group."""
+    """Return an error's message on one line, unwrapping the exception groups of watchfiles."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     return " ".join(str(error).split()) or repr(error)

@@ -16,14 +16,14 @@ Lists: TypeAlias = Mapping[str, DomainMap]
 
 
 class Claim(NamedTuple):
-    """The source that decides about a domain, and the domain's profile there."""
+    """The source whose entry for a domain takes precedence, and the profile that it assigns."""
 
     source: str
     profile: Profile
 
 
 def claim(lists: Lists, name: Name) -> Claim | None:
-    """Return the source and profile of a name, None if it is not a domain."""
+    """Return the first source that lists a name, with its profile; None if no source does."""
     for source, domains in lists.items():
         profile = domains.get(name)
         if profile is not None:
@@ -32,19 +32,19 @@ def claim(lists: Lists, name: Name) -> Claim | None:
 
 
 def contested(lists: Lists, source: str, domains: DomainMap) -> Iterator[tuple[Name, Claim]]:
-    """Yield domains of a source's list that a source before it has with another profile."""
+    """Yield the `domains` to which a source ahead of `source` assigns a different profile."""
     for other, before in lists.items():
         if other == source:
             return
         fewer, more = sorted((before, domains), key=len)
         for name in fewer:
-            found = claim(lists, name) if name in more else None
-            if found and found.source == other and found.profile.name != domains[name].name:
-                yield name, found
+            winner = claim(lists, name) if name in more else None
+            if winner and winner.source == other and winner.profile.name != domains[name].name:
+                yield name, winner
 
 
 def merged(lists: Lists) -> DomainMap:
-    """Return the domains of all lists; a single list with domains is returned itself."""
+    """Return the union of all lists; if only one has domains, it is returned without a copy."""
     largest = max(lists, key=lambda source: len(lists[source]), default=None)
     if largest is None:
         return NO_DOMAINS
@@ -53,9 +53,9 @@ def merged(lists: Lists) -> DomainMap:
 
 
 def followed(domains: DomainMap, old: Lists, new: Lists) -> DomainMap:
-    """Return the domains of the lists `new`, where `domains` are those of `old`.
+    """Return `merged(new)`, computed incrementally from `domains`, which is `merged(old)`.
 
-    This costs what differs; a source's lists that share their blocks are quickly compared.
+    The cost is proportional to the differences, if old and new lists share their memory blocks.
     """
     if [source for source in old if source in new] != [source for source in new if source in old]:
         return merged(new)
@@ -70,29 +70,30 @@ def followed(domains: DomainMap, old: Lists, new: Lists) -> DomainMap:
 
 
 def updated(lists: Lists, domains: DomainMap, names: Iterable[Name]) -> DomainMap:
-    """Return `domains` after some names were added, removed or changed in the lists."""
+    """Return the merged map `domains` with the entries for `names` looked up again in `lists`."""
     put: dict[Name, Profile] = {}
     drop: list[Name] = []
     for name in names:
-        found, before = claim(lists, name), domains.get(name)
-        if found is None:
+        winner, before = claim(lists, name), domains.get(name)
+        if winner is None:
             if before is not None:
                 drop.append(name)
-        elif before is None or found.profile.name != before.name:
-            put[name] = found.profile
+        elif before is None or winner.profile.name != before.name:
+            put[name] = winner.profile
     return domains.changed(put, drop) if put or drop else domains
 
 
 def fitted(domains: DomainMap, profiles: Mapping[str, Profile], taken: Iterable[Name]) -> DomainMap:
-    """Return the domains of a list that are valid with another configuration.
+    """Return a list of domains adapted to the profiles of a new configuration.
 
-    Domains without a profile there, and names that are `taken`, are left out.
+    Domains whose profile no longer exists, and the reserved names in `taken`, are dropped.
     """
     drop = [name for name in taken if name in domains]
     newer = {profile.name for profile in newer_domains(domains).values() if profile is not None}
     if not profiles.keys() >= newer.union(profile.name for profile in domains.profiles):
         drop += [name for name, profile in domains.items() if profile.name not in profiles]
-        # A map that shares its blocks would go on naming the profile.
+        # Compact the map: while it shares blocks with the old one, it still refers to the removed
+        # profile.
         domains = domains.changed({}, drop).settled()
     elif drop:
         domains = domains.changed({}, drop)

@@ -23,7 +23,7 @@ Builder: TypeAlias = DomainMapBuilder | Revision
 
 # The keys of an item that say where domains come from.
 _ORIGINS = ("names", "file", "zone_files", "primaries")
-# The source of the names in the configuration itself.
+# The source name for domains that are listed in the configuration file itself.
 CONFIGURATION = "configuration"
 _UTF_16 = "this file is UTF-16 text: if its bad lines look right in your editor, save it as UTF-8"
 
@@ -51,9 +51,9 @@ class _Source(Protocol):
 
 @dataclass(slots=True)
 class _Lines:
-    """Bad lines: the first ones, their count, and the number of the last one.
+    """The faulty lines of a list: the first few, their total, and the last one's line number.
 
-    A line has its message, or the name if that is a duplicate.
+    Each entry of `first` is a line number with an error message or, for a duplicate, the name.
     """
 
     first: list[tuple[int, str | Name]] = field(default_factory=list)
@@ -69,11 +69,12 @@ class _Lines:
 
 @dataclass(slots=True)
 class _List:
-    """One list: how to read it (again), the place of its lines, and the bad ones.
+    """One list of domains, with the problems found in its lines.
 
-    `item` is its place in the configuration, `profile` None where that names none. `source` is the
-    file as the configuration calls it, or CONFIGURATION; `data` has the file's octets. `note` may
-    explain the bad lines.
+    `read` parses the list and may be called repeatedly; `locate` turns a line number into a place.
+    `item` is the list's place in the configuration, and `profile` is None if the item names an
+    unknown profile. `source` is the file name as configured, or CONFIGURATION, and `data` the
+    file's content. `note` is an optional explanation of the bad lines.
     """
 
     read: Callable[[], Iterable[DomainList]]
@@ -87,16 +88,17 @@ class _List:
     names: int = 0
     bad: _Lines = field(default_factory=_Lines)
     twice: _Lines = field(default_factory=_Lines)
-    # Names in the configuration that a zone has, too: a server leaves them out, as in a file.
+    # Inline names that collide with a zone. Like bad lines of a file, they are skipped and do not
+    # stop the server.
     taken: _Lines = field(default_factory=_Lines)
 
 
 class DomainSet:
-    """Collects the domains; errors of files' lines are kept apart from all other problems.
+    """Collects the domains; errors in the lines of files go to `bad_lines`, not to the report.
 
-    `taken` has the names that cannot be filtered domains, each with the reason; `expected` is
-    about how many domains there will be. Where little differs from the `earlier` result, the new
-    one shares its memory.
+    `taken` maps the names that cannot be filtered domains to the reason. `expected` is an estimate
+    of the number of domains. If little has changed since the `earlier` result, the new one shares
+    its memory.
     """
 
     def __init__(
@@ -133,7 +135,7 @@ class DomainSet:
         if not any(getattr(entry, key) for key in keys):
             message = f"this item has no domain: give it {', '.join(keys[:-1])} or {keys[-1]}"
             report.error(item, message, needs=["domains"])
-        # With primaries, each name has a zone of its own.
+        # With `primaries`, the names are zones to transfer, not filtered domains.
         if entry.names and not entry.primaries:
             names, here = parse_names(entry.names), ("domains", index, "names")
             self._lists.append(
@@ -166,14 +168,14 @@ class DomainSet:
     def finish(self) -> ReadDomains:
         """Read all lists, report their bad lines, and return the domains."""
         try:
-            found = self._revise()
+            result = self._revise()
         except FarError:
-            found = self._read(DomainMapBuilder(self._expected), lambda _: DomainMapBuilder())
-        self._tell()
-        return found
+            result = self._read(DomainMapBuilder(self._expected), lambda _: DomainMapBuilder())
+        self._report_problems()
+        return result
 
     def _revise(self) -> ReadDomains:
-        """Read the lists, and compare them with the earlier ones; raises FarError."""
+        """Read the lists as changes to the earlier result; raises FarError if too much differs."""
         earlier, lists = self._earlier
         profiles = {each.profile.name: each.profile for each in self._lists if each.profile}
         if not all(profile.name in profiles for profile in earlier.profiles):
@@ -184,7 +186,7 @@ class DomainSet:
         )
 
     def _read(self, everything: Builder, part: Callable[[str], Builder]) -> ReadDomains:
-        """Read the lists into these builders: one for all, and one for each source."""
+        """Read all lists into `everything`, and each into a builder made by `part(source)`."""
         sources = list(dict.fromkeys(each.source for each in self._lists))
         # A single source needs no second map.
         self._by_source = {source: part(source) for source in sources if len(sources) > 1}
@@ -200,16 +202,16 @@ class DomainSet:
         lists = {source: builder.build() for source, builder in self._by_source.items()}
         return ReadDomains(domains, lists or dict.fromkeys(sources, domains))
 
-    def _tell(self) -> None:
+    def _report_problems(self) -> None:
         firsts = self._first_places()
         for each in self._lists:
             if not each.names and not each.bad.total:
                 message = "there is no domain in this file: an export that failed leaves it so"
                 self.report.warning(each.locate(1), message)
-            self._tell_websites(each)
+            self._warn_of_websites(each)
             kind = what_else(each.data) if each.bad.total else None
             if kind is not None:
-                # This explains all bad lines.
+                # The file is not a list of domains at all: report that instead of each bad line.
                 each.problems.append(_problem(each.locate(1), kind, Severity.ERROR))
                 continue
             if each.bad.total and each.note is not None:
@@ -219,8 +221,10 @@ class DomainSet:
                 (each.taken, self.bad_lines, Severity.ERROR, "bad"),
                 (each.twice, self.report.problems, Severity.WARNING, "repeated"),
             ):
-                for line, said in lines.first:
-                    message = said if isinstance(said, str) else self._twice(said, firsts, severity)
+                for line, detail in lines.first:
+                    message = (
+                        detail if isinstance(detail, str) else self._twice(detail, firsts, severity)
+                    )
                     problems.append(_problem(each.locate(line), message, severity))
                 if lines.total > MAX_TOLD:
                     message = (
@@ -228,7 +232,7 @@ class DomainSet:
                     )
                     problems.append(_problem(each.locate(lines.last), message, severity))
 
-    def _tell_websites(self, each: _List) -> None:
+    def _warn_of_websites(self, each: _List) -> None:
         """Warn of names such as www.customer.test without the domain that gets the mail."""
         if b"www." not in each.data and b"WWW." not in each.data:
             return
@@ -259,16 +263,16 @@ class DomainSet:
             names = [name for name in names if name not in refused]
         twice: list[tuple[int, str | Name]] = []
         if profile is None:
-            known: Sequence[int] = range(len(names))
+            duplicates: Sequence[int] = range(len(names))
         else:
-            known = self._all.add(names, profile)
-        for index in known:
+            duplicates = self._all.add(names, profile)
+        for index in duplicates:
             name = names[index]
             other = self._all.get(name)
             if other is not None:
                 (twice if other is profile else bad).append((lines[index], name))
         if each.source in self._by_source and profile is not None:
-            if known:
+            if duplicates:
                 names = [name for name in names if self._all.get(name) is profile]
             self._by_source[each.source].add(names, profile)
         bad.sort(key=itemgetter(0))
@@ -286,11 +290,11 @@ class DomainSet:
     def _first_places(self) -> dict[Name, Place]:
         """Return the first place of each duplicate name."""
         wanted = {
-            said
+            detail
             for each in self._lists
             for lines in (each.bad, each.twice)
-            for _, said in lines.first
-            if isinstance(said, bytes)
+            for _, detail in lines.first
+            if isinstance(detail, bytes)
         }
         firsts: dict[Name, Place] = {}
         for each in self._lists:

@@ -1,9 +1,9 @@
-"""Lists of filtered domains: a domain a line, in a file of any size, or names in the configuration.
+"""Parses lists of filtered domains: files with one domain per line, and inline names.
 
-Almost every line of a real list is plain lowercase ASCII. So a file is read in pieces of many
-lines, and a piece in which all are plain costs a few steps of the interpreter; a piece that is not
-is cut smaller, and then read line by line. Only a line that is anything else meets the slow way,
-which knows IDN and what to say about errors.
+Almost every line of a real list is plain lowercase ASCII. So a file is parsed in pieces of many
+lines, and a piece with only plain lines is converted in a few bulk operations. Any other piece is
+split into smaller ones, which are parsed line by line if necessary. Only a line that is not plain
+takes the slow path, which handles IDN and produces the error messages.
 """
 
 import re
@@ -20,27 +20,27 @@ from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, ROOT, Name, lab
 from rrdns.model.texts import printable, shortened, without_comment
 
 MAX_TOLD = 100
-# Each step over a piece takes less than a millisecond, because other threads wait for it.
-_PIECE_OCTETS = 32_768
-_SMALLER_OCTETS = 1024
-_COUNTED_OCTETS = 1 << 18
+# Small enough that each operation on a piece holds the GIL for less than a millisecond.
+_PIECE_BYTES = 32_768
+_SMALLER_BYTES = 1024
+_COUNTED_BYTES = 1 << 18
 _MOST_PARENTS = 1000
 _WRITTEN = 1000
-# What a line may have before a comment: more than any name in any script, and less than the smaller
-# pieces, which cut longer lines off.
-_LINE_OCTETS = 1000
-# Blanks of web pages and spreadsheets that no editor shows. A strip() leaves some of them.
-# Programs of DOS end a file with Ctrl-Z, and some databases fill a column up with NUL.
+# The maximum length of a line without its comment. It exceeds any valid name in UTF-8, and is below
+# the size of the smaller pieces, at which lines are truncated.
+_MAX_LINE_BYTES = 1000
+# Invisible characters to strip from names; str.strip() misses some. They come from web pages and
+# spreadsheets, from DOS programs (a final Ctrl-Z), and from databases that pad with NUL.
 _ENDS = "\0\x1a"
 _UNSEEN = "\u00ad\u200b\u200c\u200d\u200e\u200f\u2060\ufeff" + _ENDS
 _BLANKS = "".join(chr(n) for n in range(0x3001) if chr(n).isspace()) + _UNSEEN
 _ASCII_BLANKS = _BLANKS.encode("ascii", "ignore")
 _QUOTES = tuple("\"'`\u201c\u201d\u201e\u2018\u2019\u00ab\u00bb")
-# What a database, a page or a program has instead of a name.
+# The ways in which databases, APIs and programs print a missing value.
 _NULL = "(null)"
 _NULLS = frozenset({_NULL, "null", "none", "nil", "undefined", "\\n"})
 _HEADING = re.compile(r"(?:domain|host|zone)?[ _-]?names?|(?:domain|host|zone)s?", re.IGNORECASE)
-# What people and other programs write where a domain should be.
+# Patterns of common mistakes in a line, each with its error message.
 _ALONE = "write the domain alone"
 _NO_NAMES = {
     re.compile("://"): f"is a web address: {_ALONE}",
@@ -58,12 +58,14 @@ _PLAIN = re.compile(
     rb"(?=.{1,253}\Z)"
     rb"(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)+[a-z_](?:[a-z0-9_-]{0,61}[a-z0-9_])?",
 )
-# Many such lines, without a check of lengths. Possessive, because a line matches in one way only;
-# but not the groups within a line, with which Python 3.11.2 finds no match.
+# Matches a run of plain lines, without checking lengths. The quantifiers are possessive because a
+# line can match in only one way. The groups within a line are not: Python 3.11.2 would then fail to
+# match.
 _PLAIN_LINES = re.compile(
     rb"(?:(?:[a-z0-9_]++(?:-++[a-z0-9_]++)*\.)+[a-z_][a-z0-9_]*+(?:-++[a-z0-9_]++)*\n)*+"
 )
-# Some programs write CR CR LF. Where CR alone were no end, a comment would hide all after it.
+# Some programs write CR CR LF. A lone CR ends a line too; otherwise a comment in such a file would
+# hide everything after it.
 _LINE_END = re.compile(rb"\r*\n|\r")
 _NAMES = re.compile(rb"[^\0]+\0")
 _ESCAPED = {ord(character): f"\\{ord(character):03}" for character in "\n\r#"}
@@ -80,15 +82,15 @@ class DomainList:
 
 
 def parse_domain_file(data: bytes) -> Iterator[DomainList]:
-    """Parse the octets of a domain file; lines end in LF, CRLF or CR and count from 1."""
+    """Parse a domain file piece by piece; lines end in LF, CRLF or CR and count from 1."""
     line = 1
-    for piece in _pieces(data, len(_BOM) if data.startswith(_BOM) else 0, _PIECE_OCTETS):
+    for piece in _pieces(data, len(_BOM) if data.startswith(_BOM) else 0, _PIECE_BYTES):
         names = _plain_names(piece)
         if names is not None:
             yield DomainList(names, range(line, line + len(names)), ())
             line += len(names)
             continue
-        for smaller in _pieces(piece, 0, _SMALLER_OCTETS):
+        for smaller in _pieces(piece, 0, _SMALLER_BYTES):
             names = _plain_names(smaller)
             if names is not None:
                 yield DomainList(names, range(line, line + len(names)), ())
@@ -110,17 +112,17 @@ def _stripped(line: bytes) -> bytes:
 
 def count_lines(data: bytes) -> int:
     """Return an upper estimate of the number of domains in a file."""
-    # Piece by piece, because other threads wait for the interpreter.
+    # Count in chunks, so that the GIL is not held for long.
     lines = sum(
-        data.count(b"\n", start, start + _COUNTED_OCTETS)
-        for start in range(0, len(data), _COUNTED_OCTETS)
+        data.count(b"\n", start, start + _COUNTED_BYTES)
+        for start in range(0, len(data), _COUNTED_BYTES)
     )
     return min(lines, len(data) // 4) + 1
 
 
 def as_lines(names: Iterable[Name]) -> Iterator[bytes]:
     """Yield the names of domains as lines of a domain file."""
-    # Most domains are below one of a few names.
+    # Cache the text of each parent name: most domains share a few parents, such as com.
     ends: dict[Name, bytes] = {}
     for name in names:
         start = 1 + name[0]
@@ -134,15 +136,15 @@ def as_lines(names: Iterable[Name]) -> Iterator[bytes]:
 
 
 def written_lines(names: Iterable[Any]) -> bytes:
-    """Return the octets of a domain file with names that come from a database or a JSON page.
+    """Return the content of a domain file for names from a database or a JSON API.
 
-    Characters that a line cannot have are escaped, so that the line is reported as a bad one.
+    Line breaks and '#' in a name are escaped, so that the name is reported as a bad line.
     """
     rest, pieces = iter(names), []
     while some := list(islice(rest, _WRITTEN)):
         texts = [name if isinstance(name, str) else _as_text(name) for name in some]
         text = "\n".join(texts)
-        # Few of a million need a closer look.
+        # Fast path: escape name by name only if the batch contains whitespace or '#'.
         if text.split() != texts or "#" in text:
             text = "\n".join(each.strip().translate(_ESCAPED) for each in texts)
         pieces.append(text)
@@ -156,7 +158,7 @@ def _as_text(name: Any) -> str:
 
 
 def parse_names(names: Iterable[Tree]) -> DomainList:
-    """Parse names of the configuration; their "lines" count from 0, as a list's items do."""
+    """Parse the inline names of the configuration; list indexes serve as line numbers."""
     good: list[tuple[int, bytes]] = []
     bad: list[tuple[int, str]] = []
     for number, name in enumerate(names):
@@ -164,19 +166,19 @@ def parse_names(names: Iterable[Tree]) -> DomainList:
             good.append((number, text(name).strip(_BLANKS).encode()))
         except ValueError as error:
             bad.append((number, str(error)))
-    found = _parse(good)
-    return DomainList(found.names, found.lines, [*found.errors, *bad])
+    parsed = _parse(good)
+    return DomainList(parsed.names, parsed.lines, [*parsed.errors, *bad])
 
 
 def parse_texts(names: Sequence[str]) -> DomainList:
-    """Parse names from a program or a person; "lines" count from 0."""
+    """Parse names from the API or the command line; list indexes serve as line numbers."""
     return _parse(enumerate(name.strip(_BLANKS).encode("utf-8", "replace") for name in names))
 
 
-def _pieces(data: bytes, start: int, octets: int) -> Iterator[bytes]:
-    """Split octets at line ends into pieces of up to `octets`; longer lines are cut off there."""
+def _pieces(data: bytes, start: int, max_bytes: int) -> Iterator[bytes]:
+    """Split data at line ends into pieces of limited size; a longer line is truncated."""
     while start < len(data):
-        until = start + octets
+        until = start + max_bytes
         end = data.rfind(b"\n", start, until) + 1 or data.rfind(b"\r", start, until - 1) + 1
         if end or until >= len(data):
             yield data[start : end or len(data)]
@@ -188,21 +190,21 @@ def _pieces(data: bytes, start: int, octets: int) -> Iterator[bytes]:
 
 
 def plain_names(piece: bytes) -> list[Name] | None:
-    """Return the name on each line of a piece, None if not all lines are plain."""
+    """Return each line's name in wire format, or None unless all are plain ASCII domains."""
     lines = piece.lower().replace(b"\r\n", b"\n")
     if not lines.endswith(b"\n"):
         lines += b"\n"
     if not _PLAIN_LINES.fullmatch(lines):
         return None
-    # A line's end becomes an empty label, which is the root at the end of a name.
-    found = lines.replace(b"\n", b"..").split(b".")
-    found.pop()
-    lengths = list(map(len, found))
+    # Turn each line end into an empty label, which becomes the root label that ends a name.
+    all_labels = lines.replace(b"\n", b"..").split(b".")
+    all_labels.pop()
+    lengths = list(map(len, all_labels))
     if max(lengths) > MAX_LABEL_OCTETS:
         return None
-    wire = [b""] * (2 * len(found))
+    wire = [b""] * (2 * len(all_labels))
     wire[::2] = map(_OCTET.__getitem__, lengths)
-    wire[1::2] = found
+    wire[1::2] = all_labels
     names: list[Name] = _NAMES.findall(b"".join(wire))
     return names if max(map(len, names)) <= MAX_NAME_OCTETS else None
 
@@ -216,13 +218,13 @@ def _of_line(line: bytes) -> Name:
     try:
         return _domain(line)
     except ForbiddenNameError as error:
-        # Exports have such names, since some registries sold them.
+        # Exports contain names that IDNA 2008 forbids, since some registries once sold them.
         raise ValueError(f"{error} (if it is registered, write its A-label, xn--...)") from None
 
 
 def _domain(line: bytes) -> Name:
-    if len(line) > _LINE_OCTETS:
-        raise ValueError(f"this line has more than {_LINE_OCTETS} octets: write a domain a line")
+    if len(line) > _MAX_LINE_BYTES:
+        raise ValueError(f"this line has more than {_MAX_LINE_BYTES} octets: write a domain a line")
     try:
         shown = line.decode()
     except UnicodeDecodeError:
@@ -260,7 +262,7 @@ def _domain(line: bytes) -> Name:
 def _parse(
     numbered: Iterable[tuple[int, bytes]], read: Callable[[bytes], Name] = _domain
 ) -> DomainList:
-    """Parse numbered lines; `read` knows those that are not plain."""
+    """Parse (number, line) pairs; `read` parses the lines that are not plain ASCII domains."""
     names: list[Name] = []
     lines: list[int] = []
     errors: list[tuple[int, str]] = []

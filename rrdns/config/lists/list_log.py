@@ -1,8 +1,8 @@
-"""The format of a list of domains in the state directory: the whole list, and changes after it.
+"""The file format of a domain list in the state directory: a full list, then appended changes.
 
-A line with a plus and a profile's name begins domains of that profile, a minus those that are gone;
-a star ends the whole. No domain begins with one of these. So a change is written at the file's end,
-and a last line that a crash cut off tells itself by its missing end.
+A line "+PROFILE" starts a run of domains with that profile, "-" starts a run of removed domains,
+and "*" ends the full list. No domain begins with one of these characters. A last line that a crash
+truncated is recognized by its missing newline.
 """
 
 import re
@@ -19,21 +19,21 @@ _END_OF_THE_WHOLE = b"*\n"
 _BAD_LINE = re.compile(
     rb"^(?!(?:[\w-]+(?:\.[\w-]+)+|\+[^\0-\x1f]+|[*-]|#of \w*)\n)[^\n]*\n", re.MULTILINE
 )
-# What stands before the first mark is a comment.
+# Starts the first line, which has the digest of the source. The list's parser ignores it.
 _SOURCE = b"#of "
-# Changes may take this part of a text, before it is written anew.
+# The file is rewritten when the appended changes exceed 1/16 of the size of the full list.
 _PART = 16
 
 
 def digest_of(line: bytes) -> str:
-    """Return the digest of the source in the first line of a text, "" if it has none."""
+    """Return the source's digest from the first line of a list file, or "" if it has none."""
     return line.removeprefix(_SOURCE).decode("ascii", "replace").strip() * line.startswith(_SOURCE)
 
 
 def whole_text(domains: DomainMap, digest: str = "") -> Iterator[bytes]:
-    """Yield the text of a list, line by line; `digest` is that of its source."""
+    """Yield the lines of a list file without changes; `digest` identifies the source."""
     yield _SOURCE + digest.encode() + b"\n"
-    # To look a million of them up takes longer than all the rest.
+    # With a single profile, skip the lookup for each domain: it would dominate the run time.
     only = domains.profiles[0] if len(domains.profiles) == 1 and domains.newer is None else None
     for profile, some in groupby(domains, lambda name: only or domains[name]):
         yield b"+%s\n" % profile.name.encode()
@@ -42,7 +42,7 @@ def whole_text(domains: DomainMap, digest: str = "") -> Iterator[bytes]:
 
 
 def has_many_changes(text: bytes) -> bool:
-    """Return whether so much was written behind the whole that a new text is worth its time."""
+    """Return whether a list file has so many appended changes that it should be rewritten."""
     end = text.rfind(_END_OF_THE_WHOLE) + len(_END_OF_THE_WHOLE)
     return (len(text) - end) * _PART > end
 
@@ -62,7 +62,7 @@ def change_text(put: Mapping[Name, Profile], drop: Collection[Name]) -> bytes:
 
 
 def check_syntax(text: bytes) -> None:
-    """Raise ValueError if a text is damaged; a last line that a crash cut off is no damage."""
+    """Raise ValueError if a list file is damaged; a truncated last line is tolerated."""
     if bad := _BAD_LINE.search(text):
         raise ValueError(f"a line is damaged: {bad[0][:40]!r}")
     if b"\n" + _END_OF_THE_WHOLE not in text and not text.startswith(_END_OF_THE_WHOLE):
@@ -72,7 +72,7 @@ def check_syntax(text: bytes) -> None:
 
 
 def read_list(text: bytes, profiles: Mapping[str, Profile]) -> tuple[DomainMap, int]:
-    """Return the domains of a text, and the number of those whose profile no longer exists."""
+    """Parse a list file; return its domains, and how many had a profile that no longer exists."""
     whole = text[: text.rfind(b"\n") + 1]
     builder = DomainMapBuilder(count_lines(whole))
     later: dict[Name, Profile | None] = {}

@@ -16,15 +16,15 @@ from rrdns.model.zones import Profile
 
 @dataclass(slots=True)
 class Odd:
-    """Names that are left out: their number, and messages for the first ones."""
+    """The names that were rejected from a list: their number, and messages for the first few."""
 
     count: int = 0
     first: list[str] = field(default_factory=list)
 
-    def note(self, said: Sequence[str], count: int | None = None) -> None:
-        """Add what is said of some names, each with its own words unless there is a `count`."""
-        self.count += len(said) if count is None else count
-        self.first += said[: MAX_TOLD - len(self.first)]
+    def note(self, messages: Sequence[str], count: int | None = None) -> None:
+        """Record rejected names: one for each message, or `count` if that is given."""
+        self.count += len(messages) if count is None else count
+        self.first += messages[: MAX_TOLD - len(self.first)]
 
 
 def read_texts(
@@ -34,11 +34,11 @@ def read_texts(
     taken: Mapping[Name, str],
     known: DomainMap = NO_DOMAINS,
 ) -> tuple[DomainMap, Odd]:
-    """Return the domains of texts with one domain on each line, by the name of their profile.
+    """Parse lists with one domain per line; return the domains and the rejected names.
 
-    None stands for the profile `default`. Names that are no domains, that `taken` has, or whose
-    profile is not there are left out. Where little differs from the `known` list, the new one
-    shares its memory.
+    `texts` is keyed by profile name, and None stands for the profile `default`. Names are rejected
+    if they are invalid, are in `taken`, or have an unknown profile. If little has changed since the
+    `known` list, the result shares its memory.
     """
     try:
         revision = Revision(known)
@@ -64,10 +64,10 @@ def _read_into(
             pieces = parse_domain_file(text)
             count = sum(len(piece.names) + len(piece.errors) for piece in pieces)
             shown = printable(name or default)
-            said = f"there is no profile {shown}: the second column has it for {count} names"
+            reason = f"there is no profile {shown}: the second column has it for {count} names"
             if parse_texts([shown]).names:
-                said = f"{shown} stands in the second column: have the domains in the first one"
-            odd.note([said], count)
+                reason = f"{shown} stands in the second column: have the domains in the first one"
+            odd.note([reason], count)
             continue
         for piece in parse_domain_file(text):
             names = piece.names
@@ -75,9 +75,9 @@ def _read_into(
             if refused := refused_names(names, taken):
                 odd.note(list(refused.values()))
                 names = [each for each in names if each not in refused]
-            known = builder.add(names, profile)
+            duplicates = builder.add(names, profile)
             if len(texts) > 1:
-                others = ((names[index], builder.get(names[index])) for index in known)
+                others = ((names[index], builder.get(names[index])) for index in duplicates)
                 odd.note(
                     [
                         f"{_shown(each)} has the profile {other.name}, too, which comes first"
@@ -89,7 +89,7 @@ def _read_into(
 
 
 def note_contested(odd: Odd, lists: Lists, source: str, domains: DomainMap) -> None:
-    """Note the domains of a source's list that another one before it has with another profile."""
+    """Record in `odd` the `domains` to which an earlier source assigns a different profile."""
     for name, other in contested(lists, source, domains):
         odd.note([f"{_shown(name)} has the profile {other.profile.name}, by {other.source}"])
 
@@ -100,11 +100,11 @@ def _shown(name: Name) -> str:
 
 @dataclass(frozen=True, slots=True)
 class ListChange:
-    """The result of a change of some domains.
+    """The result of a request to add or remove domains.
 
-    `changed` has the profile of each domain that is new, None for one that goes. `same` counts
-    those that are so already, `refused` has the others as they were written, with the reason.
-    `warnings` are what an operator may not expect of the change.
+    `changed` maps each affected domain to its new profile, or to None if it is removed. `same`
+    counts the domains that were already in the requested state. `refused` has the rejected names as
+    they were written, each with the reason. `warnings` describe effects that may surprise.
     """
 
     changed: Mapping[Name, Profile | None]
@@ -121,17 +121,18 @@ def read_change(
     taken: Mapping[Name, str],
     ahead: Mapping[Name, Profile | None],
 ) -> ListChange:
-    """Return what adding names to the list of `source` comes to; without a profile, removing them.
+    """Work out the effect of adding names to the list of `source`, without applying it.
 
-    `ahead` has the changes of the list that come before this one: None for a domain that goes.
+    If `profile` is None, the names are removed instead. `ahead` has the pending changes to that
+    list, with None for a removed domain.
     """
-    found = parse_texts(written)
-    refused = [(written[index], message) for index, message in found.errors]
-    unfit = {} if profile is None else refused_names(found.names, taken)
+    parsed = parse_texts(written)
+    refused = [(written[index], message) for index, message in parsed.errors]
+    unfit = {} if profile is None else refused_names(parsed.names, taken)
     changed: dict[Name, Profile | None] = {}
     others = {other: domains for other, domains in lists.items() if other != source}
     same, warnings = 0, list[str]()
-    for index, name in zip(found.lines, found.names, strict=True):
+    for index, name in zip(parsed.lines, parsed.names, strict=True):
         before = changed.get(name, ahead.get(name, lists[source].get(name)))
         other = claim(others, name)
         why = unfit.get(name)

@@ -1,6 +1,6 @@
-"""Names that cannot be filtered domains, because a zone of our own has them.
+"""Finds the names that cannot be filtered domains, because they collide with a configured zone.
 
-A domain is a zone of its own: it would hide the records at and below its name.
+Each domain is served as a zone of its own, so it would hide the records at and below its name.
 """
 
 from collections.abc import Mapping, Sequence, Set
@@ -10,25 +10,26 @@ from rrdns.model.rrtypes import DS, NS
 from rrdns.model.zone_map import own_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
 
-# With RNAME's hostmaster before it, a longer name would not fit (RFC 1035, section 2.3.4).
+# The SOA's RNAME is "hostmaster." plus the domain, and must fit into 255 bytes (RFC 1035, section
+# 2.3.4).
 MAX_DOMAIN_OCTETS = 244
 _IS_A_ZONE = "is a zone of its own here"
 
 
 def taken_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
-    """Return the names that cannot be domains because of some zones, each with the reason."""
+    """Return the names that these zones prevent from being domains, each with the reason."""
     taken: dict[Name, str] = {}
     for apex, contents in zones.items():
         why = f"would hide records of the zone {to_text(apex)}"
-        ours = _handed_to_us(contents)
+        ours = _self_delegations(contents)
         taken |= {prefix + apex: why for prefix in contents.prefixes if prefix not in ours}
     taken |= hiding_names(zones) | dict.fromkeys(zones, _IS_A_ZONE)
     taken.pop(ROOT, None)
     return taken
 
 
-def _handed_to_us(contents: Contents) -> Set[Prefix]:
-    """Return the delegations to the zone's own name servers: they are for a domain."""
+def _self_delegations(contents: Contents) -> Set[Prefix]:
+    """Return the delegations to the zone's own name servers; these names may be domains."""
     ours = contents.rrsets.get(b"", {}).get(NS)
     return {
         cut
@@ -40,13 +41,16 @@ def _handed_to_us(contents: Contents) -> Set[Prefix]:
 
 
 def taken_by(zones: Mapping[Name, Zone]) -> dict[Name, str]:
-    """Do the same for the zones of a configuration in force."""
+    """Like `taken_names`, for the zones of a loaded configuration, including packed ones."""
     own = taken_names({apex: zone.contents for apex, zone in own_zones(zones).items()})
     return own | dict.fromkeys(packed_zones(zones), _IS_A_ZONE)
 
 
 def hiding_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
-    """Return the names at and above hosts that would hide these if they were apexes."""
+    """Return the hosts' names and their ancestors below the apex, each with a message.
+
+    A zone or domain at one of these names would hide the host.
+    """
     return {
         host.name[offset:]: f"would hide the host {to_text(host.name)} of the zone {to_text(apex)}"
         for apex, contents in zones.items()
@@ -57,7 +61,7 @@ def hiding_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
 
 
 def refused_names(names: Sequence[Name], taken: Mapping[Name, str]) -> dict[Name, str]:
-    """Return those of the names that cannot be domains, each with a message."""
+    """Return the names that are reserved or too long to be domains, each with a message."""
     if taken.keys().isdisjoint(names) and max(map(len, names), default=0) <= MAX_DOMAIN_OCTETS:
         return {}
     return {

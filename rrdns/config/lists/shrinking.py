@@ -1,6 +1,6 @@
 """Detects lists of domains that became much shorter, probably because an export failed.
 
-Such a list is held back: the last good one stays in force until an operator accepts the new one.
+Such a list is held back: the last good one stays active until an operator accepts the new one.
 """
 
 from collections.abc import Container
@@ -16,12 +16,12 @@ from rrdns.model.settings import Config
 from rrdns.model.zone_map import count_whole, other_names
 from rrdns.model.zones import Contents, Profile, Soa
 
-# What a source had when all was well: as it is in force, or a domain a line.
+# A source's last good list: either parsed, or as text with one domain per line.
 LastList: TypeAlias = DomainMap | bytes
 
-# This number of domains may always disappear: a person can have removed them.
+# Losing up to this many domains is not suspicious: a person may have removed them.
 _FEW = 20
-# A profile for lists whose names alone matter.
+# A dummy profile, for lists of which only the names are compared.
 _ANY = Profile("", Contents(Soa(b"\0", b"\0", False, 0, 0, 0, 0, 0, 0), {}))
 
 
@@ -47,7 +47,7 @@ class Held:
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """What a configuration has with its files: zones, the whole ones among them, and domains."""
+    """The size of a configuration: its numbers of zones, hosted zones, and domains."""
 
     zones: int
     whole_zones: int
@@ -55,11 +55,11 @@ class Counts:
 
     @classmethod
     def of(cls, config: Config) -> "Counts":
-        """Count what a configuration has."""
+        """Count the zones and domains of a configuration."""
         return cls(len(config.zones), count_whole(config.zones), len(config.domains))
 
     def may_have_lost(self, now: "Counts", max_shrink: int) -> bool:
-        """Return whether `lost` could find something between this one and the present one."""
+        """Return whether the counts have dropped enough in `now` that `lost` must be checked."""
         pairs = (
             (self.zones, now.zones),
             (self.whole_zones, now.whole_zones),
@@ -73,10 +73,10 @@ class Counts:
 def why_held_back(
     last: LastList, new: DomainMap, max_shrink: int, zones: Container[Name] = ()
 ) -> str | None:
-    """Return the reason why `new` may not replace the last good list, None if it may.
+    """Return the reason why `new` may not replace the last good list, or None if it may.
 
-    It must not where it is empty, or lacks more than 20 of the domains and more than `max_shrink`
-    percent of them. Domains that have become `zones` are not gone.
+    A list is held back if it is empty, or lacks more than 20 domains and more than `max_shrink`
+    percent of them. Domains that have become `zones` do not count as lost.
     """
     old = _names(last) if isinstance(last, bytes) else last
     if not old or old is new:
@@ -91,23 +91,23 @@ def why_held_back(
 
 
 def lost(before: Config, after: Config) -> list[Problem]:
-    """Return the reasons why a configuration may not replace another one, none if it may.
+    """Return a problem for each suspicious loss of zones or domains between two configurations.
 
-    What its lists lost was looked at already, each for itself: here are zones, and names of the
-    configuration, which may have been cut off.
+    Each domain file has been checked separately already. This check covers zones and inline names,
+    which disappear if the configuration file is truncated.
     """
     most = after.sources.max_shrink
     gone = sum(apex in before.zones for apex in other_names(before.zones, after.zones))
-    found = []
+    losses = []
     if before.zones and (not after.zones or _is_much(gone, len(before.zones), most)):
-        found.append(f"zones: {gone} of {len(before.zones)} zones are gone")
+        losses.append(f"zones: {gone} of {len(before.zones)} zones are gone")
     if any(before.whole_zones()) and not any(after.whole_zones()):
-        found.append("zone_files: all whole zones are gone")
+        losses.append("zone_files: all whole zones are gone")
     lists = DomainMap.of(before.domains), DomainMap.of(after.domains)
     if why := why_held_back(*lists, most, after.zones):
-        found.append(f"domains: {why}")
+        losses.append(f"domains: {why}")
     hint = "if that is meant, say so: rrdns reload --accept"
-    return [Problem(after.path, 1, 1, "", f"{each}; {hint}") for each in found]
+    return [Problem(after.path, 1, 1, "", f"{each}; {hint}") for each in losses]
 
 
 def _is_much(lost: int, total: int, max_shrink: int) -> bool:

@@ -1,4 +1,4 @@
-"""Names such as www.customer.test in a list of domains: mail goes to customer.test."""
+"""Detects names such as www.customer.test that are listed instead of the mail domain."""
 
 from collections.abc import Callable, Iterable, Sequence
 
@@ -8,7 +8,7 @@ _WWW = b"\x03www"
 
 
 def websites(names: Iterable[Name], find: Callable[[Name], object | None]) -> list[Name]:
-    """Return the names of websites whose domain is not listed: `find` returns None for it."""
+    """Return the www.DOMAIN names whose DOMAIN is not listed, i.e. `find(DOMAIN)` is None."""
     return [
         name
         for name in names
@@ -16,8 +16,8 @@ def websites(names: Iterable[Name], find: Callable[[Name], object | None]) -> li
     ]
 
 
-def about_websites(found: Sequence[Name]) -> str:
-    """Return what to say of such names."""
-    first, domain = (to_text(name).removesuffix(".") for name in (found[0], found[0][len(_WWW) :]))
-    more = f" ({len(found)} such names in all)" if len(found) > 1 else ""
+def about_websites(names: Sequence[Name]) -> str:
+    """Return the warning for the names that `websites` found."""
+    first, domain = (to_text(name).removesuffix(".") for name in (names[0], names[0][len(_WWW) :]))
+    more = f" ({len(names)} such names in all)" if len(names) > 1 else ""
     return f"{first} is a website, and mail goes to {domain}, which is not listed{more}"

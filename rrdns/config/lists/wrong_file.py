@@ -1,4 +1,4 @@
-"""What a file is that was given as a list of domains and is none: its cause, and the way out."""
+"""Recognizes files mistaken for a domain list (archives, JSON, tables), and suggests a fix."""
 
 import re
 from itertools import zip_longest
@@ -33,7 +33,7 @@ _SEPARATORS = {
     b":": "colons",
     b" ": "blanks",
 }
-# Others are in any text.
+# The separators that indicate a table; colons and spaces occur in any text.
 _OF_TABLES = frozenset({b";", b"\t", b",", b"|"})
 _COLUMN = "a list has a domain a line; to read a column of a table, use command with awk"
 _QUOTES = b"\"'"
@@ -43,17 +43,17 @@ _LOOK_OCTETS = 1 << 14
 
 
 def is_json(data: bytes) -> bool:
-    """Return whether octets begin as a list or an object of JSON."""
+    """Return whether data begins like a JSON array or object."""
     return _JSON.match(data[:_LOOK_OCTETS]) is not None
 
 
 def is_markup(data: bytes) -> bool:
-    """Return whether octets begin as HTML or XML."""
+    """Return whether data begins like HTML or XML."""
     return _MARKUP.match(data[:_LOOK_OCTETS]) is not None
 
 
 def what_else(data: bytes) -> str | None:
-    """Return what the octets of a bad list are, None if they are no other known kind of file."""
+    """Return a message that names the format of an invalid domain list, or None if unknown."""
     for beginning, kind in _BEGINNINGS:
         if data.startswith(beginning):
             return f"this is {kind}"
@@ -70,7 +70,7 @@ def what_else(data: bytes) -> str | None:
         return "these are fields of a form, and a list has a domain a line: ask for JSON instead"
     lines = [line.partition(b"#")[0].strip() for line in re.split(rb"[\r\n]+", head)]
     lines = [line for line in lines if line]
-    # The last one may be cut off.
+    # Only the start of the file was examined, so its last line may be incomplete.
     lines = lines[:-1] if len(data) > _LOOK_OCTETS and len(lines) > 1 else lines
     if any(_RULE.fullmatch(line) for line in lines):
         return (
@@ -86,14 +86,14 @@ def what_else(data: bytes) -> str | None:
         if len(names) > 1 and 2 * len(b"".join(names)) > len(lines[0]):
             return "all names are on one line: write a domain a line"
     common = [each for each in _SEPARATORS if 2 * sum(each in line for line in lines) > len(lines)]
-    found = next(filter(None, (_table(lines, separator) for separator in common)), None)
-    if found is None and len(lines) > 1 and common and common[0] in _OF_TABLES:
+    advice = next(filter(None, (_table(lines, separator) for separator in common)), None)
+    if advice is None and len(lines) > 1 and common and common[0] in _OF_TABLES:
         return f"this is a table with {_SEPARATORS[common[0]]} between its columns: {_COLUMN}"
-    return found
+    return advice
 
 
 def _table(lines: list[bytes], separator: bytes) -> str | None:
-    """Return how to read a table, None if no column of these has names."""
+    """Return advice on extracting the domains from a table, or None if no column has any."""
     word = _SEPARATORS[separator]
     rows = [line.split(None if separator == b" " else separator) for line in lines]
     cells = [[cell.strip(_AROUND) for cell in row] for row in rows]
@@ -121,9 +121,10 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
 def _field_in_quotes(
     lines: list[bytes], cells: list[list[bytes]], column: int, quote: bytes
 ) -> int:
-    """Return which field has the names if quotes are the separators, 0 if there are none.
+    """Return the awk field number of the names with `quote` as separator; 0 if they are unquoted.
 
-    So the names stand alone. Some exports have quotes only around texts, and not around numbers.
+    Splitting at the quotes removes them from the names. The number is counted from a real line,
+    because some exports quote text but not numbers.
     """
     rows = (pair for pair in zip(lines, cells, strict=True) if len(pair[1]) > column)
     line, row = next(pair for pair in rows if _is_name(pair[1][column]))

@@ -26,7 +26,7 @@ def test_without_a_slip_there_is_nothing_to_say() -> None:
 
 
 @pytest.mark.parametrize(
-    ("written", "slip", "advice"),
+    ("written", "typo", "advice"),
     [
         ("server1: {", "server1:{", "put a blank after the colon of each key"),
         ("listen: ", "listen:", "put a blank after the colon of each key"),
@@ -63,9 +63,9 @@ def test_without_a_slip_there_is_nothing_to_say() -> None:
         ("nodes:\n", "=======\nnodes:\n", "and line 4 marks where they differ"),
     ],
 )
-def test_the_advice_fits_the_slip(written: str, slip: str, advice: str) -> None:
+def test_the_advice_fits_the_typo(written: str, typo: str, advice: str) -> None:
     assert written in GOOD
-    first, *_ = check("rrdns.yaml", GOOD.replace(written, slip, 1)).problems
+    first, *_ = check("rrdns.yaml", GOOD.replace(written, typo, 1)).problems
     assert advice in first.message
 
 

@@ -45,7 +45,7 @@ def test_a_directory_that_cannot_be_read_is_not_empty(tmp_path: Path) -> None:
 def test_files_that_were_read_ahead_are_at_hand(
     directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reading, "_SMALL_OCTETS", 10)
+    monkeypatch.setattr(reading, "_SMALL_BYTES", 10)
     small, large, missing = (str(directory / name) for name in ("a.zone", "large", "none"))
     Path(large).write_text("x" * 11)
     reader = Reader()

@@ -75,7 +75,7 @@ def _short_rest(monkeypatch: pytest.MonkeyPatch) -> None:
 async def test_of_many_files_the_first_are_told(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(watch, "_TOLD", 1)
+    monkeypatch.setattr(watch, "_MAX_LOGGED_FILES", 1)
     stage = Stage(tmp_path)
     stage.main.write_text("two, longer")
     stage.domains.write_text("two, longer")

@@ -151,8 +151,8 @@ def test_pieces_of_any_size_say_what_the_lines_say_alone(
     written = [line.partition("#")[0].strip().encode() for line in lines]
     alone = domains._parse((number, line) for number, line in enumerate(written, 1) if line)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(domains, "_PIECE_OCTETS", sizes[0])
-        patch.setattr(domains, "_SMALLER_OCTETS", sizes[1])
+        patch.setattr(domains, "_PIECE_BYTES", sizes[0])
+        patch.setattr(domains, "_SMALLER_BYTES", sizes[1])
         found = _parsed(data)
     assert found == alone
 
