@@ -36,7 +36,7 @@ def listing_of(catalog: Version) -> Listing:
     version = catalog.rrsets.get((VERSION, TXT))
     if version is None or version.rdatas not in _VERSIONS:
         raise ValueError('it is no catalog of version 2: version TXT "2" is missing')
-    found: dict[Name, bytes] = {}
+    labels: dict[Name, bytes] = {}
     handed: dict[bytes, Name] = {}
     for (owner, rrtype), rrset in catalog.rrsets.items():
         if rrtype != PTR or not owner.endswith(ZONES):
@@ -49,12 +49,12 @@ def listing_of(catalog: Version) -> Listing:
         if len(rrset.rdatas) != 1:
             raise ValueError("a member of the catalog has several PTR records")
         name = rrset.rdatas[0].lower()
-        if name in found:
+        if name in labels:
             raise ValueError("the catalog has a member twice")
-        found[name] = label
-    members = found.items() if handed else ()
+        labels[name] = label
+    members = labels.items() if handed else ()
     return Listing(
-        found, {name: handed[label + ZONES] for name, label in members if label + ZONES in handed}
+        labels, {name: handed[label + ZONES] for name, label in members if label + ZONES in handed}
     )
 
 
@@ -66,18 +66,18 @@ def divided(
     A zone that several catalogs list stays with its current catalog (see `members`) until that
     catalog drops it or hands it over. A new zone goes to the first catalog that lists it.
     """
-    found = {catalog: set(listing.labels) for catalog, listing in listings.items()}
-    known: set[Name] = set()
+    assigned = {catalog: set(listing.labels) for catalog, listing in listings.items()}
+    seen: set[Name] = set()
     contested: set[Name] = set()
-    for names in found.values():
-        contested |= known & names
-        known |= names
+    for names in assigned.values():
+        contested |= seen & names
+        seen |= names
     for name in contested:
         keeper = _keeper(name, listings, members)
-        for catalog, names in found.items():
+        for catalog, names in assigned.items():
             if catalog != keeper:
                 names.discard(name)
-    return found
+    return assigned
 
 
 def moved(

@@ -14,7 +14,7 @@ from rrdns.model.zones import Zone
 
 _log = logging.getLogger("rrdns.sources")
 
-_MAX_TOLD = 10
+_MAX_LOGGED = 10
 
 
 def catalogs_of(config: Config) -> Mapping[Name, PrimarySource]:
@@ -42,7 +42,7 @@ def fitting(
             refused[name] = f"{to_text(name)} is no domain of a customer"
         elif zone is not None and zone.whole is not None and zone.whole.file != feed.name:
             refused[name] = f"{to_text(name)} comes from {zone.whole.file} already"
-    _tell(feed, refused.values())
+    _log_refused(feed, refused.values())
     return frozenset(members).difference(refused)
 
 
@@ -56,12 +56,12 @@ def tell_of_kept(
     own = lists[feed.catalog or b""]
     kept = (name for name in listing.labels if name not in own and name not in listing.heirs)
     keepers = ((name, next(each for each in lists if name in lists[each])) for name in kept)
-    _tell(
+    _log_refused(
         feed,
         (f"{to_text(name)} comes from {to_text(other)} already" for name, other in keepers),
     )
 
 
-def _tell(feed: PrimarySource, messages: Iterable[str]) -> None:
-    for message in islice(messages, _MAX_TOLD):
+def _log_refused(feed: PrimarySource, messages: Iterable[str]) -> None:
+    for message in islice(messages, _MAX_LOGGED):
         _log.warning("event=member_refused catalog=%s: %s", feed.name, message)

@@ -85,17 +85,17 @@ async def _fetch(
     got_answer = True
     if known is not None and mute.get(primary, 0.0) <= time.monotonic():
         try:
-            found = await _ask(zone, primary, IXFR, known, bounds)
+            transfer = await _ask(zone, primary, IXFR, known, bounds)
         except TransferError as error:
             if error.fault in _LASTING:
                 raise
             got_answer = error.fault is not Fault.TIMEOUT
         else:
-            return _fetched(found, primary)
-    found = await _ask(zone, primary, AXFR, known, bounds)
+            return _fetched(transfer, primary)
+    transfer = await _ask(zone, primary, AXFR, known, bounds)
     if not got_answer:
         mute[primary] = time.monotonic() + _WHOLE_SECONDS
-    return _fetched(found, primary)
+    return _fetched(transfer, primary)
 
 
 def _fetched(found: PrimaryTransfer, primary: Primary) -> Fetched:
@@ -181,13 +181,13 @@ async def _next(read: Callable[[int], Awaitable[bytes]], text: str) -> bytes:
 
 
 async def _read(connection: socket.socket, count: int) -> bytes:
-    found = b""
-    while len(found) < count:
-        more = await asyncio.get_running_loop().sock_recv(connection, count - len(found))
+    received = b""
+    while len(received) < count:
+        more = await asyncio.get_running_loop().sock_recv(connection, count - len(received))
         if not more:
-            raise asyncio.IncompleteReadError(found, count)
-        found += more
-    return found
+            raise asyncio.IncompleteReadError(received, count)
+        received += more
+    return received
 
 
 async def _within(seconds: float, work: Awaitable[T], fault: Fault, text: str) -> T:

@@ -76,11 +76,11 @@ class PrimaryFetches:
                     raise AwayError(text)
                 asking = self._fetch(name, primaries, held, bounds)
                 if self._under_way == 1 and 0 < len(held.octets or b"") <= _SMALL_OCTETS:
-                    found = await asking
+                    fetched = await asking
                 else:
-                    found = await self._on_loop_thread(asking)
+                    fetched = await self._on_loop_thread(asking)
                 self.is_back(source)
-                return found
+                return fetched
         except TransferError as error:
             if error.fault is Fault.UNREACHABLE:
                 pause = min(_AWAY_SECONDS, held.timers.retry_seconds)

@@ -16,7 +16,7 @@ def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) 
     addresses and many do not sign NOTIFY. That is safe: a NOTIFY only triggers a refresh.
     """
     address = str(ipaddress.ip_address(client))
-    known = [
+    sender_feeds = [
         feed
         for feed in snapshot.feeds
         if any(
@@ -28,9 +28,9 @@ def judge(query: Query, snapshot: Snapshot, client: bytes, key: TsigKey | None) 
     is_theirs = (query.rrtype, query.rrclass) == (SOA, CLASS_IN) and any(
         feed.catalog == query.name
         or (zone is not None and zone.whole is not None and zone.whole.file == feed.name)
-        for feed in known
+        for feed in sender_feeds
     )
-    return NOERROR if is_theirs else NOTAUTH if known else REFUSED
+    return NOERROR if is_theirs else NOTAUTH if sender_feeds else REFUSED
 
 
 def why_ignored(name: Name, snapshot: Snapshot) -> str:

@@ -25,7 +25,7 @@ class Ignored:
 
     def __init__(self, is_given: Callable[[Name], bool]) -> None:
         self._is_given = is_given
-        self._told: dict[tuple[str, str], float] = {}
+        self._muted_until: dict[tuple[str, str], float] = {}
         self._new: set[Name] = set()
 
     def hear(self, zone: Name, client: str, why: str) -> None:
@@ -45,10 +45,10 @@ class Ignored:
     def tell(self, zone: Name, client: str, why: str) -> None:
         """Log why a NOTIFY was ignored, unless this client and reason were logged recently."""
         now = time.monotonic()
-        if self._told.get((client, why), now) > now:
+        if self._muted_until.get((client, why), now) > now:
             return
-        self._told = {key: until for key, until in self._told.items() if until > now}
-        if len(self._told) < _MOST:
-            self._told[client, why] = now + _AGAIN_SECONDS
+        self._muted_until = {key: until for key, until in self._muted_until.items() if until > now}
+        if len(self._muted_until) < _MOST:
+            self._muted_until[client, why] = now + _AGAIN_SECONDS
             shown = to_text(zone)
             _log.warning("event=notify_ignored zone=%s client=%s: %s", shown, client, why)

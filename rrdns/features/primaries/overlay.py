@@ -10,7 +10,7 @@ from rrdns.model.rrtypes import NS, type_text
 from rrdns.model.zones import Profile, RRset, Whole, Zone
 
 # Maximum number of omitted RRsets that are reported individually for one zone.
-_MAX_TOLD = 10
+_MAX_REMARKS = 10
 
 
 def fed_zone(
@@ -21,22 +21,22 @@ def fed_zone(
     `is_signed` says whether the profile uses DNSSEC.
     """
     sets, left = answerable(apex, _by_owner(version))
-    made = overlaid(sets, soa_of(version.soa), profile.contents, feed.overlay)
-    told = [str(each) for each in left[:_MAX_TOLD]]
-    if len(left) > _MAX_TOLD:
-        told.append(f"{len(left)} sets of records are left out in all")
+    merged = overlaid(sets, soa_of(version.soa), profile.contents, feed.overlay)
+    remarks = [str(each) for each in left[:_MAX_REMARKS]]
+    if len(left) > _MAX_REMARKS:
+        remarks.append(f"{len(left)} sets of records are left out in all")
     # Keep this check cheap: there may be 100,000 zones, most of them without signatures.
     if not is_signed and any(rrtype in OF_SIGNING for _, rrtype in version.rrsets):
-        told.append(UNSIGNED)
+        remarks.append(UNSIGNED)
     if NS not in sets.get(b"", {}):
-        told.append("the apex has no NS: those of the profile are answered")
-    for owner, rrtype in made.left_out:
-        told.append(
+        remarks.append("the apex has no NS: those of the profile are answered")
+    for owner, rrtype in merged.left_out:
+        remarks.append(
             f"{to_text(owner + apex)} {type_text(rrtype)} of the profile {profile.name} is left"
             " out: the owner has other records there, beside or above which it cannot stand"
         )
-    whole = Whole(profile.name, feed.name, made.covered)
-    return Zone(apex, made.contents, whole), tuple(told)
+    whole = Whole(profile.name, feed.name, merged.covered)
+    return Zone(apex, merged.contents, whole), tuple(remarks)
 
 
 def expired_zone(
@@ -52,8 +52,8 @@ def expired_zone(
 
 
 def _by_owner(version: Version) -> dict[Prefix, dict[int, RRset]]:
-    found: dict[Prefix, dict[int, RRset]] = {}
+    by_owner: dict[Prefix, dict[int, RRset]] = {}
     for (owner, rrtype), rrset in version.rrsets.items():
         if rrtype not in OF_SIGNING:
-            found.setdefault(owner, {})[rrtype] = rrset
-    return found
+            by_owner.setdefault(owner, {})[rrtype] = rrset
+    return by_owner

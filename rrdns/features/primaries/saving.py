@@ -73,23 +73,23 @@ def _rows(
     confirmed: dict[Name, float] = {}
     offset = time.time() - time.monotonic()
     for name, is_new in changed.items():
-        found = held.get(name)
-        if found is None or found.octets is None:
+        zone = held.get(name)
+        if zone is None or zone.octets is None:
             continue
         if is_new:
-            new[name] = found.good_at + offset, found.octets
+            new[name] = zone.good_at + offset, zone.octets
         else:
-            confirmed[name] = found.good_at + offset
+            confirmed[name] = zone.good_at + offset
     return new, confirmed, [name for name in changed if name not in held]
 
 
 def restored(file: PrimariesFile) -> dict[Name, PrimaryZone]:
     """Load the zones saved before a restart, skipping damaged ones."""
-    found: dict[Name, PrimaryZone] = {}
+    zones: dict[Name, PrimaryZone] = {}
     offset = time.monotonic() - time.time()
     for name, (good_at, octets) in file.load().items():
         try:
-            found[name] = PrimaryZone.of(octets, min(good_at + offset, time.monotonic()))
+            zones[name] = PrimaryZone.of(octets, min(good_at + offset, time.monotonic()))
         except ValueError as error:
             guard(file.path).note_unreadable(ValueError(f"zone {to_text(name)}: {error}"))
-    return found
+    return zones

@@ -21,7 +21,7 @@ from rrdns.model.serials import is_newer
 from rrdns.model.zones import RRset
 
 _QR, _TC = 0x8000, 0x0200
-_MAX_TOLD = 10
+_MAX_REMARKS = 10
 _NO_SOA = "the answer does not begin with the SOA"
 
 
@@ -145,14 +145,14 @@ class PrimaryTransfer:
             raise _invalid("a message is no answer to the question")
         rcode = flags & 15
         if rcode:
-            said = RCODE_MNEMONICS.get(rcode, f"RCODE {rcode}")
-            raise TransferError(Fault.REFUSED, f"it answers {said}")
+            mnemonic = RCODE_MNEMONICS.get(rcode, f"RCODE {rcode}")
+            raise TransferError(Fault.REFUSED, f"it answers {mnemonic}")
         if not questions:
             return HEADER_OCTETS, answers
-        found = read_name(message, HEADER_OCTETS)
-        if found is None or found[0] != self._zone:
+        qname = read_name(message, HEADER_OCTETS)
+        if qname is None or qname[0] != self._zone:
             raise _invalid("a message answers another question")
-        return found[1] + 4, answers
+        return qname[1] + 4, answers
 
     def _read(self, message: bytes, position: int, owners: dict[bytes, Prefix | None]) -> int:
         """Read one record, and return where the next one begins."""
@@ -178,17 +178,17 @@ class PrimaryTransfer:
         if rrtype != SOA:
             self._add(owner, rrtype, ttl_seconds, rdata)
         else:
-            self._bound(RRset(SOA, ttl_seconds, (rdata,)))
+            self._take_soa(RRset(SOA, ttl_seconds, (rdata,)))
         return end
 
     def _leave_out(self, message: bytes, position: int, rrtype: int) -> None:
         """Ignore a record outside the zone or an SOA below the apex, as BIND does."""
         if self._phase is _Phase.FIRST:
             raise _invalid(_NO_SOA)
-        found = read_name(message, position)
-        if found is not None and len(self._left_out) < _MAX_TOLD:
-            where = "below" if is_below(found[0], self._zone) else "outside of"
-            shown = f"{to_text(found[0])} {type_text(rrtype)}"
+        parsed = read_name(message, position)
+        if parsed is not None and len(self._left_out) < _MAX_REMARKS:
+            where = "below" if is_below(parsed[0], self._zone) else "outside of"
+            shown = f"{to_text(parsed[0])} {type_text(rrtype)}"
             self._left_out[f"{shown} is left out: it is {where} {to_text(self._zone)}"] = None
 
     def _owner(
@@ -202,10 +202,10 @@ class PrimaryTransfer:
         pointer = message[position : position + 2]
         if pointer in owners:
             return owners[pointer], position + 2
-        found = read_name(message, position)
-        if found is None:
+        parsed = read_name(message, position)
+        if parsed is None:
             raise _invalid("a record has no valid owner name")
-        name, at = found
+        name, at = parsed
         is_inside = is_below(name, self._zone)
         owner = name[: len(name) - len(self._zone)] if is_inside else None
         if pointer[0] >= POINTER:
@@ -231,7 +231,7 @@ class PrimaryTransfer:
             # RFC 2181, section 5.2: the lowest TTL of a set counts.
             self._sets[owner, rrtype] = ttl_seconds, rdatas
 
-    def _bound(self, soa: RRset) -> None:
+    def _take_soa(self, soa: RRset) -> None:
         """Advance the parser on an SOA, which delimits the transfer and each IXFR step."""
         serial, phase = serial_of(soa.rdatas[0]), self._phase
         if phase is _Phase.FIRST:

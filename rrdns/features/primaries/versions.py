@@ -62,7 +62,7 @@ def _packed(owner: Prefix, rrset: RRset) -> Iterator[bytes]:
 
 def unpack(octets: bytes) -> Version:
     """Deserialize the output of `pack`; raises ValueError for invalid data."""
-    found: dict[tuple[Prefix, int], RRset] = {}
+    rrsets: dict[tuple[Prefix, int], RRset] = {}
     position = 0
     try:
         while position < len(octets):
@@ -74,10 +74,10 @@ def unpack(octets: bytes) -> Version:
                 (length,) = struct.unpack_from("!H", octets, position)
                 position += 2 + length
                 rdatas.append(octets[position - length : position])
-            found[owner, rrtype] = RRset(rrtype, ttl_seconds, tuple(rdatas))
-        soa = found.pop((b"", SOA))
+            rrsets[owner, rrtype] = RRset(rrtype, ttl_seconds, tuple(rdatas))
+        soa = rrsets.pop((b"", SOA))
     except (struct.error, KeyError) as error:
         raise ValueError("these octets are no version of a zone") from error
     if position != len(octets) or len(soa.rdatas[0]) < 22:
         raise ValueError("these octets are cut off")
-    return Version(soa, found)
+    return Version(soa, rrsets)

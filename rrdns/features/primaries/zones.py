@@ -55,10 +55,10 @@ class PrimaryZones:
 
     def left_seconds(self, name: Name) -> int | None:
         """Return the seconds until a zone expires, or None if it was not transferred."""
-        found = self.held.get(name)
-        if found is None or found.octets is None:
+        zone = self.held.get(name)
+        if zone is None or zone.octets is None:
             return None
-        expires_at = found.good_at + found.timers.expire_seconds
+        expires_at = zone.good_at + zone.timers.expire_seconds
         return max(int(expires_at - time.monotonic()), 0)
 
     def feeds(self, config: Config) -> Mapping[Name, PrimarySource]:
@@ -66,11 +66,11 @@ class PrimaryZones:
 
         The result is cached: callers get the same object until the sources or the members change.
         """
-        intake, members, found = self._feeds
+        intake, members, by_name = self._feeds
         if intake is not config.intake or members is not self.members:
-            found = dict(self._named(config.intake))
-            self._feeds = config.intake, self.members, found
-        return found
+            by_name = dict(self._named(config.intake))
+            self._feeds = config.intake, self.members, by_name
+        return by_name
 
     def _named(self, intake: PrimarySettings) -> Iterator[tuple[Name, PrimarySource]]:
         for feed in intake.feeds:
@@ -115,17 +115,19 @@ class PrimaryZones:
             if change is None:
                 return {}
         had = old.zones if old.catalog is None else self._in_force_members.get(old.catalog, ())
-        packed, known = packed_zones(before.zones), frozenset(had)
+        packed, served = packed_zones(before.zones), frozenset(had)
         same = {
-            apex: packed[apex] for apex in self._zones(feed) if apex in known and apex in packed
+            apex: packed[apex] for apex in self._zones(feed) if apex in served and apex in packed
         }
         if change is None:
             return same
         held = {apex: self.held.get(apex, NOTHING) for apex in same}
         has_one = {apex: data for apex, data in same.items() if held[apex].octets is not None}
-        told = {apex for apex in has_one if held[apex].remarks}
-        made, left = under_changes(Shards.of(has_one), {change.new.profile: change}, told)
-        return made.changed({}, left)
+        with_remarks = {apex for apex in has_one if held[apex].remarks}
+        patched, left = under_changes(
+            Shards.of(has_one), {change.new.profile: change}, with_remarks
+        )
+        return patched.changed({}, left)
 
     def adopt(self, config: Config) -> None:
         """Record `config` as the active configuration."""
@@ -165,8 +167,8 @@ class PrimaryZones:
                     profile = config.profiles[feed.profile]
                     put[name] = expired_zone(name, feed, profile, held.version)
                 else:
-                    put[name], told = _made(config, feed, name, version)
-                    new = replace(new, remarks=told)
+                    put[name], notes = _build_zone(config, feed, name, version)
+                    new = replace(new, remarks=notes)
             except Exception as error:
                 # One bad zone must not block the other zones of the batch.
                 refused[name] = str(error) if isinstance(error, ValueError) else repr(error)
@@ -179,13 +181,13 @@ class PrimaryZones:
         zone = config.zones.get(name)
         if zone is None or zone.whole is None:
             return None
-        said = tuple(remarks(zone))
+        notes = tuple(remarks(zone))
         if name not in self.feeds(config):
-            return WholeState(zone.whole.file, str(Standing.CURRENT), remarks=said)
+            return WholeState(zone.whole.file, str(Standing.CURRENT), remarks=notes)
         held, now = self.held.get(name, NOTHING), time.monotonic()
         good_at = None if held.octets is None else held.good_at + time.time() - now
-        standing, said = str(held.standing(now)), (*held.left_out, *held.remarks, *said)
-        return WholeState(zone.whole.file, standing, held.serial, good_at, held.trouble, said)
+        standing, notes = str(held.standing(now)), (*held.left_out, *held.remarks, *notes)
+        return WholeState(zone.whole.file, standing, held.serial, good_at, held.trouble, notes)
 
     def _follow(
         self,
@@ -201,7 +203,7 @@ class PrimaryZones:
         """
         feeds = catalogs_of(config)
         feed, listings = feeds[catalog], {each: self._listing(each) for each in feeds}
-        known, listings[catalog] = listings[catalog].labels, listing_of(version)
+        old_labels, listings[catalog] = listings[catalog].labels, listing_of(version)
         lists = divided(listings, self.members)
         tell_of_kept(feed, listings[catalog], lists)
         moves = moved(lists, self.members)
@@ -217,8 +219,8 @@ class PrimaryZones:
             labels = (listings[each].labels.get(apex) for each in (old, new))
             if listings[old].heirs.get(apex) != new or len(set(labels)) > 1:
                 self._forget(apex, feeds[new])
-        for apex in before & now & known.keys():
-            if listings[catalog].labels[apex] != known[apex]:
+        for apex in before & now & old_labels.keys():
+            if listings[catalog].labels[apex] != old_labels[apex]:
                 self._forget(apex, feed)
         self.anew.update(moves)
         gone = before - now
@@ -262,14 +264,14 @@ class PrimaryZones:
         held = self.held.get(apex, NOTHING)
         version = held.version
         if version is not None and not held.is_expired(time.monotonic()):
-            zone, told = _made(config, feed, apex, version)
-            if told != held.remarks:
-                self.held[apex] = replace(held, remarks=told)
+            zone, notes = _build_zone(config, feed, apex, version)
+            if notes != held.remarks:
+                self.held[apex] = replace(held, remarks=notes)
             return zone
         return expired_zone(apex, feed, config.profiles[feed.profile], version)
 
 
-def _made(
+def _build_zone(
     config: Config, feed: PrimarySource, apex: Name, version: Version
 ) -> tuple[Zone, tuple[str, ...]]:
     is_signed = feed.profile in config.signed
