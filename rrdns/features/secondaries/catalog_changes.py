@@ -71,9 +71,9 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
             lasts[name] = _last(served, name, before.contents)
         else:
             added.append(name)
-            found = gone.get(name, others)
-            if found is not None:
-                lasts[name] = found
+            earlier = gone.get(name, others)
+            if earlier is not None:
+                lasts[name] = earlier
     # A name can be both a zone and a listed domain only if a primary's catalog supplies the zone.
     may_be_both = any(feed.catalog is not None for feed in config.intake.feeds)
     for name, before, now in differences(old, new):
@@ -86,9 +86,9 @@ def membership(served: Snapshot, config: Config, gone: Lasts) -> Membership:
         else:
             # Keep this branch cheap: it may run for a million new domains.
             added.append(name)
-            found = gone.get(name, others)
-            if found is not None:
-                step_over(now, found)
+            earlier = gone.get(name, others)
+            if earlier is not None:
+                step_over(now, earlier)
     if gone and (back := gone.keys() & added):
         gone = {name: last for name, last in gone.items() if name not in back}
     return Membership(
@@ -168,12 +168,12 @@ def overtaken(
     All domains of a profile share its serial. When a domain with a higher serial joins the profile,
     the shared serial must rise, or that domain's serial would go backwards.
     """
-    found = dict(profiles)
+    updated = dict(profiles)
     for name, last in lasts.items():
-        contents = found[name].contents
+        contents = updated[name].contents
         if not is_newer(contents.soa.serial, last):
-            found[name] = Profile(name, changed(contents, last, unix_now))
-    return found
+            updated[name] = Profile(name, changed(contents, last, unix_now))
+    return updated
 
 
 # --- the catalog ------------------------------------------------------------------------------

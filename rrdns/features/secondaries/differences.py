@@ -29,18 +29,18 @@ def difference(old: Rrsets, new: Rrsets) -> tuple[tuple[Owned, ...], tuple[Owned
 
 
 def _without(one: Rrsets, other: Rrsets) -> tuple[Owned, ...]:
-    found = []
+    missing = []
     for key, rrset in one.items():
-        known = other.get(key)
-        if known is rrset:
+        counterpart = other.get(key)
+        if counterpart is rrset:
             continue
         rdatas = rrset.rdatas
-        if known is not None and known.ttl_seconds == rrset.ttl_seconds:
-            there = frozenset(known.rdatas)
+        if counterpart is not None and counterpart.ttl_seconds == rrset.ttl_seconds:
+            there = frozenset(counterpart.rdatas)
             rdatas = tuple(rdata for rdata in rdatas if rdata not in there)
         if rdatas:
-            found.append((key[0], RRset(rrset.rrtype, rrset.ttl_seconds, rdatas)))
-    return tuple(found)
+            missing.append((key[0], RRset(rrset.rrtype, rrset.ttl_seconds, rdatas)))
+    return tuple(missing)
 
 
 def apply(old: Rrsets, removed: Iterable[Owned], added: Iterable[Owned]) -> Rrsets | None:
@@ -48,18 +48,18 @@ def apply(old: Rrsets, removed: Iterable[Owned], added: Iterable[Owned]) -> Rrse
     new = dict(old)
     for owner, gone in removed:
         key = owner, gone.rrtype
-        known = new.pop(key, None)
-        if known is None or not set(gone.rdatas) <= set(known.rdatas):
+        existing = new.pop(key, None)
+        if existing is None or not set(gone.rdatas) <= set(existing.rdatas):
             return None
-        left = tuple(rdata for rdata in known.rdatas if rdata not in gone.rdatas)
+        left = tuple(rdata for rdata in existing.rdatas if rdata not in gone.rdatas)
         if left:
-            new[key] = RRset(known.rrtype, known.ttl_seconds, left)
+            new[key] = RRset(existing.rrtype, existing.ttl_seconds, left)
     for owner, more in added:
         key = owner, more.rrtype
-        known = new.get(key)
-        if known is not None and not set(more.rdatas).isdisjoint(known.rdatas):
+        existing = new.get(key)
+        if existing is not None and not set(more.rdatas).isdisjoint(existing.rdatas):
             return None
-        before = () if known is None else known.rdatas
+        before = () if existing is None else existing.rdatas
         new[key] = RRset(more.rrtype, more.ttl_seconds, (*before, *more.rdatas))
     return new
 

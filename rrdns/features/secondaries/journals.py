@@ -29,12 +29,12 @@ def noted(journals: Journals, old: Mapping[Name, Zone], new: Mapping[Name, Zone]
     changed = list(islice(others, MAX_ZONES + 1))
     if len(changed) > MAX_ZONES:
         return journals
-    found = dict(journals)
+    updated = dict(journals)
     for apex in changed:
         change = _change(apex, before[apex], now[apex])
         if change is not None:
-            found[apex] = followed(found.pop(apex, NO_CHANGES), change)
-    return journals if found == journals else _bounded(found)
+            updated[apex] = followed(updated.pop(apex, NO_CHANGES), change)
+    return journals if updated == journals else _bounded(updated)
 
 
 def _change(apex: Name, old: bytes, new: bytes) -> Change | None:

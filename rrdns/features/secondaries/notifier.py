@@ -97,8 +97,8 @@ class Notifier:
         """The number of zones that the secondary may have an older version of."""
         # Unchecked zones count only if the secondary is not responding. A responsive one will be
         # queried for them soon, and most of them are up to date.
-        told = sum(entry.is_told for entry in self._open.values())
-        return told + len(self._changed) + (len(self._unsure) if self._is_silent else 0)
+        notified = sum(entry.is_told for entry in self._open.values())
+        return notified + len(self._changed) + (len(self._unsure) if self._is_silent else 0)
 
     @property
     def late(self) -> int:
@@ -107,7 +107,7 @@ class Notifier:
 
     def tell(self, zone: Name) -> None:
         """Send a NOTIFY now, and repeat it until the secondary has the zone's serial."""
-        self._tell(zone, FIRST_SECONDS)
+        self._send_notify(zone, FIRST_SECONDS)
 
     def tell_slowly(self, zones: Sequence[Name]) -> None:
         """Queue paced notifications for many changed zones, ahead of those queued earlier."""
@@ -136,15 +136,15 @@ class Notifier:
         if not (self._changed or self._unsure):
             return
         under_way = sum(not entry.is_late for entry in self._open.values())
-        room = min(_BATCH, self._width.zones - under_way, _MOST_OPEN - len(self._open))
+        capacity = min(_BATCH, self._width.zones - under_way, _MOST_OPEN - len(self._open))
         if self._is_silent:
             # Probe an unresponsive secondary with one batch; the rest follows once it replies.
-            room = _BATCH - len(self._open)
-            if room <= 0:
+            capacity = _BATCH - len(self._open)
+            if capacity <= 0:
                 return
         loop = asyncio.get_running_loop()
         started = loop.time()
-        for _ in range(room):
+        for _ in range(capacity):
             if self._changed:
                 self.tell(self._changed.popleft())
             elif self._unsure:
@@ -154,7 +154,7 @@ class Notifier:
 
     # --- sending ------------------------------------------------------------------------------
 
-    def _tell(self, zone: Name, delay_seconds: float) -> None:
+    def _send_notify(self, zone: Name, delay_seconds: float) -> None:
         entry = self._begin(zone, Stage.TOLD, delay_seconds)
         if entry is not None:
             self._send(entry.message)
@@ -191,18 +191,18 @@ class Notifier:
                 message = chain.sign(message, int(time.time()))
         else:
             ident, message, chain, now = entry.ident, entry.message, entry.chain, entry.made_at
-        timer = asyncio.get_running_loop().call_later(delay_seconds, self._go_on, zone)
-        made = OpenZone(soa, ident, message, chain, now, timer, delay_seconds, stage, is_told)
-        self._open[zone], self._zones[ident] = made, zone
-        return made
+        timer = asyncio.get_running_loop().call_later(delay_seconds, self._on_timer, zone)
+        opened = OpenZone(soa, ident, message, chain, now, timer, delay_seconds, stage, is_told)
+        self._open[zone], self._zones[ident] = opened, zone
+        return opened
 
-    def _go_on(self, zone: Name) -> None:
+    def _on_timer(self, zone: Name) -> None:
         """Handle a zone's timer: repeat the NOTIFY, query the serial or stop, by its stage."""
         entry = self._open[zone]
         delay_seconds = min(2 * entry.delay_seconds, LONGEST_SECONDS)
         if entry.stage is Stage.TOLD:
             self._note_silence(zone)
-            self._tell(zone, delay_seconds)
+            self._send_notify(zone, delay_seconds)
             # NSD ignores a NOTIFY for a zone that it lacks, but it does answer an SOA query.
             if zone in self._open:
                 self._send(question(zone, self._open[zone].ident))
@@ -210,17 +210,17 @@ class Notifier:
             self._move(zone, Stage.ASKED, FIRST_SECONDS)
             self._send(question(zone, self._open[zone].ident))
         elif entry.stage is Stage.BEHIND:
-            self._tell(zone, delay_seconds)
+            self._send_notify(zone, delay_seconds)
         elif entry.is_told:
             # The secondary acknowledged the NOTIFY but ignores SOA queries, so stop here.
             self._close(zone)
         else:
-            self._tell(zone, FIRST_SECONDS)
+            self._send_notify(zone, FIRST_SECONDS)
 
     def _move(self, zone: Name, stage: Stage, seconds: float) -> None:
         entry = self._open[zone]
         entry.timer.cancel()
-        timer = asyncio.get_running_loop().call_later(seconds, self._go_on, zone)
+        timer = asyncio.get_running_loop().call_later(seconds, self._on_timer, zone)
         self._open[zone] = replace(entry, stage=stage, timer=timer)
 
     def _note_silence(self, zone: Name) -> None:
@@ -269,9 +269,9 @@ class Notifier:
                 continue
             if (reply := reply_to(message)) is not None:
                 self._take_reply(zone, message, reply[1])
-            elif (found := held(message, zone)) is not None:
-                self._hear()
-                self._take_held(zone, *found)
+            elif (soa_reply := held(message, zone)) is not None:
+                self._note_reply()
+                self._take_held(zone, *soa_reply)
 
     def _take_reply(self, zone: Name, message: bytes, rcode: int) -> None:
         entry = self._open[zone]
@@ -283,7 +283,7 @@ class Notifier:
             return
         if entry.stage is Stage.TOLD:
             self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
-        self._hear()
+        self._note_reply()
 
     def _take_held(self, zone: Name, rcode: int, serial: int | None) -> None:
         """Handle the reply to an SOA query; `serial` is None if the reply contains no SOA."""
@@ -296,7 +296,7 @@ class Notifier:
         if serial is None and not self.is_open:
             # This secondary may refuse all our SOA queries, so rely on NOTIFY alone.
             if not entry.is_told:
-                self._tell(zone, FIRST_SECONDS)
+                self._send_notify(zone, FIRST_SECONDS)
             elif entry.stage is Stage.ASKED:
                 self._close(zone)
         elif serial is None or not is_newer(entry.serial, serial):
@@ -304,7 +304,7 @@ class Notifier:
             if serial is not None and (serial != entry.serial or entry.is_told):
                 self._on_other(zone, serial)
         elif not entry.is_told:
-            self._tell(zone, FIRST_SECONDS)
+            self._send_notify(zone, FIRST_SECONDS)
         elif entry.stage is Stage.ASKED:
             # The transfer may still be running: poll for a while before notifying again.
             if asyncio.get_running_loop().time() - entry.made_at < entry.delay_seconds:
@@ -312,7 +312,7 @@ class Notifier:
             else:
                 self._move(zone, Stage.BEHIND, entry.delay_seconds)
 
-    def _hear(self) -> None:
+    def _note_reply(self) -> None:
         """Record a reply, and resume notifications if the secondary had been unresponsive."""
         self._heard_at = asyncio.get_running_loop().time()
         if self._is_silent:

@@ -35,10 +35,10 @@ def held(message: bytes, zone: Name) -> tuple[int, int | None] | None:
         return None
     flags, questions, answers = struct.unpack_from("!3H", message, 2)
     serial = None
-    found = read_name(message, HEADER_OCTETS)
-    if questions == 1 and answers and found is not None and found[0] == zone:
+    qname = read_name(message, HEADER_OCTETS)
+    if questions == 1 and answers and qname is not None and qname[0] == zone:
         # The first record should be the SOA, whose RDATA ends in five 32-bit numbers, serial first.
-        owner = read_name(message, found[1] + 4)
+        owner = read_name(message, qname[1] + 4)
         if owner is not None and owner[0] == zone and len(message) >= owner[1] + 10:
             rrtype, _, _, octets = struct.unpack_from("!2HIH", message, owner[1])
             end = owner[1] + 10 + octets

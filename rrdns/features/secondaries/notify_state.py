@@ -88,12 +88,12 @@ class OpenZone:
 def socket_to(endpoint: Endpoint, source: str | None) -> socket.socket:
     """Return a non-blocking UDP socket for a secondary, bound to `source` if given."""
     family = socket.AF_INET6 if ":" in endpoint.address else socket.AF_INET
-    made = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK | socket.SOCK_CLOEXEC)
+    sender = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK | socket.SOCK_CLOEXEC)
     if source is not None:
         # If the source address no longer exists on this machine, send from the default one.
         with contextlib.suppress(OSError):
-            made.bind((source, 0))
-    return made
+            sender.bind((source, 0))
+    return sender
 
 
 def source_for(place: Endpoint, listen: Iterable[Endpoint]) -> str | None:

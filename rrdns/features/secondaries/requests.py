@@ -140,13 +140,13 @@ def answer(
             # Report failed SOA queries too: a secondary sends one before each transfer, and gives
             # up if it fails.
             is_told = wants_zone or (query.opcode == OPCODE_QUERY and query.rrtype == SOA)
-            found = _refused(
+            refusal = _refused(
                 query, snapshot, asker, NOTAUTH, why, chain=checked.chain, wants_zone=is_told
             )
-            signed = (refuse(message, checked, unix_now) for message in found.messages)
+            signed = (refuse(message, checked, unix_now) for message in refusal.messages)
             if query.opcode == OPCODE_NOTIFY:
                 return Answer(signed, None, None, query.name, f"its key does not fit: {why}")
-            return Answer(signed, None, found.report)
+            return Answer(signed, None, refusal.report)
         chain = checked.chain
     if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
         return _notified(query, snapshot, asker, chain)
@@ -251,13 +251,13 @@ def _zone(
         report = Report("soa", "ok", query.name, serial, key, is_question=True)
         answers = streams.messages(query, streams.encode(b"", source.soa, apex), opt)
         return Answer(answers, chain, report)
-    known = _known_serial(packet, query) if query.rrtype == IXFR else None
-    if query.rrtype == IXFR and known is None:
+    client_serial = _known_serial(packet, query) if query.rrtype == IXFR else None
+    if query.rrtype == IXFR and client_serial is None:
         return refused(FORMERR, "formerr")
     kind, sent = "axfr", streams.whole(source.soa, source.records, apex)
-    if known is not None:
-        changes = since(source.journal, known, source.soa.rdatas[0])
-        if not is_newer(serial, known) or asker.transport is Transport.UDP:
+    if client_serial is not None:
+        changes = since(source.journal, client_serial, source.soa.rdatas[0])
+        if not is_newer(serial, client_serial) or asker.transport is Transport.UDP:
             # Send only the SOA: either the client is up to date, or it used UDP and must retry over
             # TCP (RFC 1995, section 2).
             kind, sent = "soa", streams.encode(b"", source.soa, apex)
@@ -269,7 +269,7 @@ def _zone(
         if more is not None:
             return refused(SERVFAIL, "busy")
         messages = iter((first,))
-    is_question = kind == "soa" and known is not None and is_newer(serial, known)
+    is_question = kind == "soa" and client_serial is not None and is_newer(serial, client_serial)
     report = Report(kind, "ok", query.name, serial, key, is_question)
     return Answer(messages, chain, report)
 
@@ -305,11 +305,11 @@ def _source(query: Query, snapshot: Snapshot) -> _Source | None:
 
 def _known_serial(packet: bytes, query: Query) -> int | None:
     """Return the client's serial from an IXFR's authority section (RFC 1995, section 3)."""
-    found = read_name(packet, HEADER_OCTETS + len(query.question))
+    parsed = read_name(packet, HEADER_OCTETS + len(query.question))
     answers, authorities = struct.unpack_from("!2H", packet, 6)
-    if answers or not authorities or found is None:
+    if answers or not authorities or parsed is None:
         return None
-    owner, position = found
+    owner, position = parsed
     rrtype, _class, _ttl, octets = struct.unpack_from("!HHIH", packet, position)
     if owner != query.name or rrtype != SOA or octets < _SOA_NUMBERS_OCTETS:
         return None

@@ -74,18 +74,18 @@ class Transfers:
         outgoing = self._open.setdefault(transport, _Outgoing(transport, client))
         outgoing.streams.append(messages)
         self._clients[client] += 1
-        self._stand_in_line(outgoing)
+        self._enqueue(outgoing)
 
     def go_on(self, transport: asyncio.Transport) -> None:
         """Resume a connection's transfer after its write buffer has drained."""
         if (outgoing := self._open.get(transport)) is not None:
-            self._stand_in_line(outgoing)
+            self._enqueue(outgoing)
 
     def end(self, transport: asyncio.Transport) -> None:
         """Drop the transfers of a closed connection."""
         if (outgoing := self._open.pop(transport, None)) is not None:
             while outgoing.streams:
-                self._let_go(outgoing)
+                self._drop_stream(outgoing)
 
     def finish(self, transport: asyncio.Transport) -> bool:
         """Close a connection after its transfers are written; return False if it has none."""
@@ -99,7 +99,7 @@ class Transfers:
         outgoing = self._open.get(transport)
         return outgoing is not None and outgoing.is_taking()
 
-    def _stand_in_line(self, outgoing: _Outgoing) -> None:
+    def _enqueue(self, outgoing: _Outgoing) -> None:
         if not outgoing.in_line:
             outgoing.in_line = True
             self._line.append(outgoing)
@@ -113,7 +113,7 @@ class Transfers:
         outgoing.in_line = False
         self._send(outgoing)
         if self._line:
-            self._stand_in_line(self._line[0])
+            self._enqueue(self._line[0])
 
     def _send(self, outgoing: _Outgoing) -> None:
         transport = outgoing.transport
@@ -130,15 +130,15 @@ class Transfers:
         if message is not None:
             outgoing.write(message)
         else:
-            self._let_go(outgoing)
+            self._drop_stream(outgoing)
             if not outgoing.streams:
                 del self._open[transport]
                 if outgoing.is_last:
                     transport.close()
                 return
-        self._stand_in_line(outgoing)
+        self._enqueue(outgoing)
 
-    def _let_go(self, outgoing: _Outgoing) -> None:
+    def _drop_stream(self, outgoing: _Outgoing) -> None:
         # Dropping the generator closes it, which is how an unfinished transfer gets recorded.
         outgoing.streams.popleft()
         self._clients[outgoing.client] -= 1

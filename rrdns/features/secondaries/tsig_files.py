@@ -41,19 +41,19 @@ def read_secrets(data: bytes, name: str) -> list[Secret]:
     alone = _octets(b"".join(data.split()))
     if alone is not None:
         return [Secret(alone)]
-    found: dict[Secret, None] = {}
+    secrets: dict[Secret, None] = {}
     names, algorithm = set[str](), None
     for word in _WORD.findall(_COMMENT.sub(b"", data)):
         text = word.decode(errors="replace").lower().removesuffix(".")
         octets = None if text == name else _octets(word)
         if octets is not None:
-            found[Secret(octets, frozenset(names), algorithm)] = None
+            secrets[Secret(octets, frozenset(names), algorithm)] = None
             names, algorithm = set(), None
         elif (hashed := _HASH.fullmatch(text)) is not None:
             algorithm = f"hmac-{hashed[1]}"
         elif text not in _SYNTAX and not text.isdecimal():
             names.add(text)
-    return list(found)
+    return list(secrets)
 
 
 def _octets(word: bytes) -> bytes | None:

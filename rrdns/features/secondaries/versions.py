@@ -64,7 +64,7 @@ class SecondaryVersions:
         loop.call_later(_FORGET_SECONDS, self._forget, zone)
         seconds = random.uniform(_SHORTEST_SECONDS, _LONGEST_SECONDS)  # noqa: S311
         self._suspects[zone] = serial, {address}
-        loop.call_later(seconds, self._go_on, zone)
+        loop.call_later(seconds, self._renew_if_conflicting, zone)
 
     def _is_from_here(self, address: str, zone: Name, serial: int) -> bool:
         if address in self._known:
@@ -74,7 +74,7 @@ class SecondaryVersions:
     def _forget(self, zone: Name) -> None:
         self._tries[zone] -= 1
 
-    def _go_on(self, zone: Name) -> None:
+    def _renew_if_conflicting(self, zone: Name) -> None:
         serial, suspects = self._suspects.pop(zone)
         # Check again: the suspects may have transferred the zone from here during the delay.
         if any(self._taken.get((each, zone)) != serial for each in suspects):
