@@ -136,8 +136,8 @@ class Etcd:
         reply = await self._call(
             self._kv.Range, rpc.RangeRequest(key=prefix.encode(), range_end=_end(prefix))
         )
-        found = {_text(each.key): _item(each) for each in reply.kvs}
-        return int(reply.header.revision), found
+        items = {_text(each.key): _item(each) for each in reply.kvs}
+        return int(reply.header.revision), items
 
     async def write(self, values: Mapping[str, bytes | None], lease: int) -> None:
         """Write keys with a lease; None deletes one."""
@@ -177,8 +177,8 @@ class Etcd:
         )
         if reply.succeeded:
             return Item(value, int(reply.header.revision))
-        found = reply.responses[0].response_range.kvs
-        return _item(found[0]) if found else None
+        current = reply.responses[0].response_range.kvs
+        return _item(current[0]) if current else None
 
     # --- watching -----------------------------------------------------------------------------
 

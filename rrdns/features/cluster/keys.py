@@ -107,15 +107,15 @@ def write_member(member: Member) -> bytes:
 def read_member(value: bytes) -> Member | None:
     """Parse a member from JSON; None if it is invalid."""
     try:
-        found = json.loads(value) if len(value) <= _MOST_OCTETS else {}
-        quorum, version, since = found["quorum"], found["version"], found["since"]
+        fields = json.loads(value) if len(value) <= _MOST_OCTETS else {}
+        quorum, version, since = fields["quorum"], fields["version"], fields["since"]
         is_number = type(quorum) is int and quorum > 0
         if not is_number and quorum not in (ANY, MAJORITY, ALL):
             return None
-        if not all(isinstance(each, str) for each in (found["id"], version)):
+        if not all(isinstance(each, str) for each in (fields["id"], version)):
             return None
         # Older releases do not write this field, and send no alerts.
-        tells = found.get("alerts") is True
-        return Member(found["id"], float(since), version, quorum, tells)
+        tells = fields.get("alerts") is True
+        return Member(fields["id"], float(since), version, quorum, tells)
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError):
         return None

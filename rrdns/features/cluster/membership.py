@@ -12,18 +12,18 @@ import random
 import time
 import uuid
 from collections.abc import Mapping, Sequence
+from typing import Protocol
 
 from rrdns.features.cluster.ballot import Ballot
 from rrdns.features.cluster.etcd import Etcd, EtcdError, Event, Item, connect
 from rrdns.features.cluster.keys import Keys, Member, read_target, write_member
-from rrdns.features.cluster.listener import Listener
-from rrdns.features.cluster.override_records import Records, encode
+from rrdns.features.cluster.override_records import Record, Records, encode
 from rrdns.features.cluster.overrides import SharedOverrides
 from rrdns.features.cluster.pool import Pool
 from rrdns.features.cluster.quorum import Votes
 from rrdns.model.settings import ClusterSettings
 from rrdns.model.targets import TargetKey
-from rrdns.selection.overrides import place_text
+from rrdns.selection.overrides import Place, place_text
 
 _log = logging.getLogger("rrdns.cluster")
 
@@ -35,6 +35,19 @@ _RENEWALS = 4
 # as over after this many lease periods without an overwrite.
 _NAMESAKE_LEASES = 2
 _MOST_KEYS = 200_000
+
+
+class Listener(Protocol):
+    """Receives cluster events from `Membership`; called on the event loop."""
+
+    def on_votes(self) -> None:
+        """Handle a change of the other members' votes, or of the connection to etcd."""
+
+    def on_wake(self, target: TargetKey) -> None:
+        """Check a target now, because another member saw its first failure."""
+
+    def on_override(self, place: Place, record: Record) -> None:
+        """Apply an override that an operator set on another member."""
 
 
 class Membership:
@@ -155,15 +168,15 @@ class Membership:
             for endpoint in itertools.cycle(self.settings.etcd.endpoints):
                 try:
                     async with connect(self.settings.etcd, endpoint) as etcd:
-                        await self._belong(etcd)
+                        await self._run_session(etcd)
                 except (EtcdError, OSError, ValueError) as error:
-                    self._tell(f"{endpoint}: {error}")
+                    self._log_connection(f"{endpoint}: {error}")
                 self._disconnect()
                 await asyncio.sleep(_RETRY_SECONDS * (0.5 + random.random()))  # noqa: S311
         finally:
             judging.cancel()
 
-    async def _belong(self, etcd: Etcd) -> None:
+    async def _run_session(self, etcd: Etcd) -> None:
         """Join the cluster over one connection, and stay until an EtcdError is raised."""
         lease = await etcd.grant(self.settings.lease_seconds)
         try:
@@ -173,7 +186,7 @@ class Membership:
             self._ballot.begin_anew(self.pool.votes.get(self.name, ()))
             self._shown_at = time.monotonic()
             self._to_write.set()
-            self._tell(None)
+            self._log_connection(None)
             self.connected = True
             self._listener.on_votes()
             async with asyncio.TaskGroup() as group:
@@ -194,11 +207,11 @@ class Membership:
             await asyncio.sleep(self.settings.lease_seconds / _RENEWALS)
             await etcd.renew(lease)
             self._shown_at = time.monotonic()
-            found = self.pool.members.get(self.name)
-            if found is None or found.id != self._self.id:
-                self._note_namesake(found)
+            registered = self.pool.members.get(self.name)
+            if registered is None or registered.id != self._self.id:
+                self._note_namesake(registered)
                 await etcd.write({self._keys.member(self.name): write_member(self._self)}, lease)
-                if found is None:
+                if registered is None:
                     # The member key was deleted externally, and perhaps the votes too.
                     self._ballot.begin_anew()
                     self._to_write.set()
@@ -225,7 +238,7 @@ class Membership:
             self.connected = False
             self._listener.on_votes()
 
-    def _tell(self, trouble: str | None) -> None:
+    def _log_connection(self, trouble: str | None) -> None:
         before, self._trouble = self._trouble, trouble
         if trouble is not None and before is None:
             _log.warning("event=cluster_disconnected %s", trouble)

@@ -106,16 +106,16 @@ def implied(records: Records, overrides: Overrides, member: str, unix_now: float
     An override may have expired while the server was down, or may predate the cluster. The saved
     records may be slightly out of date, so original stamps are kept and newer records in etcd win.
     """
-    found = {place: each for place, each in records.items() if each.state is None}
+    reconciled = {place: each for place, each in records.items() if each.state is None}
     for place, override in overrides.items():
         each = records.get(place)
         if each is None or each.state is not override.state:
             each = replace(record(override, member, unix_now), stamp=override.since)
-        found[place] = each
+        reconciled[place] = each
     for place, each in records.items():
-        if place not in found and each.left_seconds is not None:
-            found[place] = Record(None, each.stamp, each.member)
-    return found
+        if place not in reconciled and each.left_seconds is not None:
+            reconciled[place] = Record(None, each.stamp, each.member)
+    return reconciled
 
 
 # --- as text ------------------------------------------------------------------------------------
@@ -146,14 +146,14 @@ def encode(record: Record) -> bytes:
 def decode(value: bytes) -> Record | None:
     """Parse a record from JSON; None if it is invalid, as other programs can write to etcd."""
     try:
-        found: dict[str, Any] = json.loads(value) if len(value) <= MOST_OCTETS else {}
-        state = None if found["state"] == "auto" else Verdict(found["state"])
-        left = None if found["left"] is None else _seconds(found["left"])
-        if state is Verdict.UNKNOWN or not isinstance(found["reason"], str):
+        fields: dict[str, Any] = json.loads(value) if len(value) <= MOST_OCTETS else {}
+        state = None if fields["state"] == "auto" else Verdict(fields["state"])
+        left = None if fields["left"] is None else _seconds(fields["left"])
+        if state is Verdict.UNKNOWN or not isinstance(fields["reason"], str):
             return None
-        age = max(_seconds(found["age"]), 0.0)
-        member = str(found["member"])
-        return Record(state, _seconds(found["stamp"]), member, found["reason"], age, left)
+        age = max(_seconds(fields["age"]), 0.0)
+        member = str(fields["member"])
+        return Record(state, _seconds(fields["stamp"]), member, fields["reason"], age, left)
     except (ValueError, KeyError, TypeError, RecursionError):
         return None
 
@@ -172,9 +172,9 @@ def encode_all(records: Records) -> dict[str, Any]:
 
 def decode_all(document: Mapping[str, Any]) -> dict[Place, Record]:
     """Parse the output of `encode_all`, skipping invalid entries."""
-    found = {}
+    records = {}
     for text, value in document.items():
         place, read = place_of(text), decode(str(value).encode())
         if place is not None and read is not None:
-            found[place] = read
-    return found
+            records[place] = read
+    return records

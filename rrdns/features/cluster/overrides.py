@@ -61,9 +61,9 @@ class SharedOverrides:
             # An invalid key, or a stale event: this server already knows that revision.
             return None
         record = self.note(place, item)
-        known = self.known.get(place), self._sent.get(place)
+        own_records = self.known.get(place), self._sent.get(place)
         # Ignore the echo of our own write, even if a newer local override exists by now.
-        if record is None or any(map(record.is_same, known)):
+        if record is None or any(map(record.is_same, own_records)):
             return None
         self.known[place] = record
         return place, record

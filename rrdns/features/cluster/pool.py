@@ -28,9 +28,9 @@ class Pool:
 
     def anew(self) -> "Pool":
         """Return an empty pool to refill from etcd; members count as left until reread."""
-        made = Pool()
-        made.left = {**self.left, **dict.fromkeys(self.members, time.time())}
-        return made
+        pool = Pool()
+        pool.left = {**self.left, **dict.fromkeys(self.members, time.time())}
+        return pool
 
     def late(self, revision: int) -> list[str]:
         """Return the members that have not applied all overrides up to a revision."""

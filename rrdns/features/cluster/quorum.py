@@ -66,11 +66,11 @@ def pooled(
     local health state.
     """
     every = tuple(ballots)
-    found = {}
+    states = {}
     for key, health in own.items():
         cast = [votes[key] for votes in every if key in votes]
-        found[key] = Health(decide(cast, quorum).value) if cast else health
-    return found
+        states[key] = Health(decide(cast, quorum).value) if cast else health
+    return states
 
 
 def pooled_damping(
