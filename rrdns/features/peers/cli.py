@@ -39,20 +39,20 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
     """
     try:
         asked = dict.fromkeys(address for each in servers for address in _addresses(each))
-        found = client.fetch_comparison(client.find_server(path), asked)
+        comparison = client.fetch_comparison(client.find_server(path), asked)
     except RrdnsError as error:
         click.echo(str(error), err=True)
         sys.exit(EXIT_SILENT)
     if as_json:
-        click.echo(json.dumps(found, indent=2))
+        click.echo(json.dumps(comparison, indent=2))
     else:
         from rrdns.cli.columns import others_table
         from rrdns.cli.tables import console, show
 
-        show(console(), others_table(found["other_servers"]))
-        for trouble in found.get("troubles", ()):
+        show(console(), others_table(comparison["other_servers"]))
+        for trouble in comparison.get("troubles", ()):
             click.echo(f"this server: {trouble}", err=True)
-    states = {server["state"] for server in found["other_servers"]}
+    states = {server["state"] for server in comparison["other_servers"]}
     sys.exit(EXIT_SILENT if "silent" in states else EXIT_DIFFERENT if "differs" in states else 0)
 
 
@@ -63,9 +63,9 @@ def _addresses(server: str) -> Iterator[str]:
         yield server
         return
     try:
-        found = getaddrinfo(match[1], match[2] or "53", type=SOCK_DGRAM, flags=AI_ADDRCONFIG)
+        resolved = getaddrinfo(match[1], match[2] or "53", type=SOCK_DGRAM, flags=AI_ADDRCONFIG)
     except (OSError, UnicodeError) as error:
         why = getattr(error, "strerror", None) or error
         raise RrdnsError(f"{match[1]} has no address: {why}") from None
-    for *_, (address, port, *_rest) in found:
+    for *_, (address, port, *_rest) in resolved:
         yield str(Endpoint(str(address), int(port)))

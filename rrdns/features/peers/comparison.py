@@ -95,16 +95,16 @@ def _records(
     kind: Kind, apex: Name, contents: Contents, random_samples: Sequence[float]
 ) -> Iterator[Question]:
     """Yield queries for a zone's static RRsets, or for a sample if there are very many."""
-    found = [
+    queries = [
         Question(kind, owner + apex, rrtype)
         for owner, types in contents.rrsets.items()
         for rrtype in types
         if (kind, rrtype) != (Kind.DOMAIN, MX) and not owner.startswith(_PASSING)
     ]
     yield from (
-        found
-        if len(found) <= _MOST_RECORDS
-        else (found[int(t * len(found))] for t in random_samples)
+        queries
+        if len(queries) <= _MOST_RECORDS
+        else (queries[int(t * len(queries))] for t in random_samples)
     )
 
 
@@ -119,20 +119,20 @@ def said_here(snapshot: Snapshot, question: Question) -> Said:
         return Said({f"TTL {ttl}", *(each.target.address for each in answer.selection.selected)})
     packet = encoded(question.name, question.rrtype, 0)
     reply = respond(packet, snapshot, Asker(Transport.TCP), rotation=lambda _name, _rrtype: 0)
-    found = None if reply is None else read_reply(reply, question.rrtype)
-    return NO_ANSWER if found is None else said(found, question)
+    parsed = None if reply is None else read_reply(reply, question.rrtype)
+    return NO_ANSWER if parsed is None else said(parsed, question)
 
 
 def said(reply: Reply, question: Question) -> Said:
     """Convert a reply into a set of readable strings for comparison."""
     if reply.rcode != NOERROR:
         return frozenset({RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")})
-    found = records(reply, question.rrtype, question.name)
-    texts = {f"TTL {ttl}" for _, ttl in found}
+    answers = records(reply, question.rrtype, question.name)
+    texts = {f"TTL {ttl}" for _, ttl in answers}
     texts |= {text for rdata, _ in records(reply, RRSIG, question.name) if (text := _bogus(rdata))}
     if question.rrtype == SOA:
-        return Said({"the zone", *map(_settings, found), *texts} if found else {"no such zone"})
-    return Said({_text(question, rdata) for rdata, _ in found} | texts)
+        return Said({"the zone", *map(_settings, answers), *texts} if answers else {"no such zone"})
+    return Said({_text(question, rdata) for rdata, _ in answers} | texts)
 
 
 def _settings(soa: tuple[bytes, int]) -> str:
@@ -200,8 +200,8 @@ async def silence(where: Endpoint, asked: Mapping[Question, int], *, over_tcp: b
         return None
     question = encoded(first.name, first.rrtype, 0)
     why = await what_fails(question, where, _LAST_SECONDS, over_tcp=over_tcp)
-    said = f"it gives no answer over {'TCP' if over_tcp else 'UDP'}"
-    return said if why is None else f"{said}: {why}"
+    trouble = f"it gives no answer over {'TCP' if over_tcp else 'UDP'}"
+    return trouble if why is None else f"{trouble}: {why}"
 
 
 async def said_there(where: Endpoint, asked: Mapping[Question, int]) -> dict[Question, Said]:
@@ -212,18 +212,18 @@ async def said_there(where: Endpoint, asked: Mapping[Question, int]) -> dict[Que
     at_once = asyncio.Semaphore(_AT_ONCE)
 
     async def ask(question: Question, parts: int) -> Said:
-        found = Said()
+        merged = Said()
         async with at_once:
             for _ in range(parts):
                 is_signed = question.kind is Kind.KEY
                 reply = await ask_server(where, question.name, question.rrtype, dnssec_ok=is_signed)
                 if reply is None:
                     return NO_ANSWER
-                found |= said(reply, question)
-        return found
+                merged |= said(reply, question)
+        return merged
 
-    found = await asyncio.gather(*(ask(*each) for each in asked.items()))
-    return dict(zip(asked, found, strict=True))
+    answers = await asyncio.gather(*(ask(*each) for each in asked.items()))
+    return dict(zip(asked, answers, strict=True))
 
 
 def is_same(here: Said, there: Said, parts: int) -> bool:

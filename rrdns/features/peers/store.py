@@ -24,8 +24,8 @@ class OthersFile:
         """Replace the file. Raises OSError."""
         differ = [
             [server, kind, to_text(name), rrtype, each.since, sorted(each.here), sorted(each.there)]
-            for server, found in opened.items()
-            for each in found
+            for server, differences in opened.items()
+            for each in differences
             for kind, name, rrtype in (each.question,)
         ]
         write_json(self.path, {"differ": differ})

@@ -110,15 +110,15 @@ class OtherWatch:
             if trouble is not None:
                 self._failures += 1
                 if self._failures >= _SILENT_LOOKS:
-                    self._tell(OtherState.SILENT, trouble=trouble)
+                    self._set_state(OtherState.SILENT, trouble=trouble)
                 return
-        found = await said_there(self._endpoint, parts)
+        answers = await said_there(self._endpoint, parts)
         self._failures = 0
         # Take a new snapshot: the local answers may have changed while the peer was queried.
         snapshot, now = self._snapshot(), time.monotonic()
         opened: list[Open] = []
         unlike: list[Open] = []
-        for question, there in found.items():
+        for question, there in answers.items():
             here = said_here(snapshot, question)
             if not is_same(here, there, parts[question]):
                 unlike.append(Open(question, here, there, now))
@@ -127,11 +127,11 @@ class OtherWatch:
         self.opened = tuple(opened)
         settled = self._settled()
         asked = {each.question for each in settled}
-        told = list(_telling(each for each in unlike if each.question in asked))
-        asked = {each.question for each in told}
-        self._tell(
-            OtherState.DIFFERS if told else OtherState.SAME,
-            tuple(map(_difference, told)),
+        reported = list(_without_redundant(each for each in unlike if each.question in asked))
+        asked = {each.question for each in reported}
+        self._set_state(
+            OtherState.DIFFERS if reported else OtherState.SAME,
+            tuple(map(_difference, reported)),
             sorted({about for each in settled if each.question in asked for about in each.about}),
         )
 
@@ -139,7 +139,7 @@ class OtherWatch:
         now = time.monotonic()
         return [each for each in self.opened if now - each.since >= self._patience(each)]
 
-    def _tell(
+    def _set_state(
         self,
         state: OtherState,
         differences: tuple[Difference, ...] = (),
@@ -173,7 +173,7 @@ def _followed(before: Iterable[Open], whole: Open) -> Iterator[Open]:
         yield whole._replace(here=here, there=there)
 
 
-def _telling(found: Iterable[Open]) -> Iterator[Open]:
+def _without_redundant(found: Iterable[Open]) -> Iterator[Open]:
     """Drop redundant differences: if a server refuses a zone, skip the names below it."""
     refused: set[tuple[Name, Said]] = set()
     for each in found:
