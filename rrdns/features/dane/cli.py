@@ -62,10 +62,10 @@ def tlsa(path: str, host: str | None) -> None:
     ages = _ages(path)
     failed = False
     for each in hosts:
-        found = asyncio.run(_ask_all(each))
-        for line in _lines(each, found, ages):
+        probed = asyncio.run(_ask_all(each))
+        for line in _lines(each, probed, ages):
             click.echo(line)
-        failed = failed or any(shown.has_certificate and not shown.records for shown in found)
+        failed = failed or any(shown.has_certificate and not shown.records for shown in probed)
     if failed:
         sys.exit(EXIT_MISMATCH)
 
@@ -73,11 +73,11 @@ def tlsa(path: str, host: str | None) -> None:
 def _ages(path: str) -> Ages:
     """Return how long the running server has served each record; empty if none is running."""
     try:
-        found = client.fetch_status(client.find_server(path)).get("tlsa", [])
+        records = client.fetch_status(client.find_server(path)).get("tlsa", [])
     except RrdnsError:
         return {}
     now = time.time()
-    return {(each["host"], each["record"]): now - each["since"] for each in found}
+    return {(each["host"], each["record"]): now - each["since"] for each in records}
 
 
 async def _ask_all(host: Host) -> list[Shown]:

@@ -81,12 +81,12 @@ def _paths(certificates: Sequence[x509.Certificate], now: datetime) -> list[list
     """Return the issuer path from the first certificate to itself and each CA above it."""
     # Prefer valid certificates: a chain may hold an expired CA next to its replacement.
     others = sorted(certificates[1:], key=lambda each: not _is_valid(each, now))
-    found = [list(certificates[:1])]
-    for path in found:
+    paths = [list(certificates[:1])]
+    for path in paths:
         above = [each for each in others if _has_issued(each, path[-1])]
         others = [each for each in others if each not in above]
-        found += [[*path, each] for each in above]
-    return found
+        paths += [[*path, each] for each in above]
+    return paths
 
 
 def _is_sound(path: Sequence[x509.Certificate], now: datetime, *, is_trusted: bool = False) -> bool:
@@ -115,9 +115,11 @@ def _is_for_servers(certificate: x509.Certificate) -> bool:
 
 def _may_issue(certificate: x509.Certificate, below: int) -> bool:
     """Return whether this is a CA whose path length allows `below` intermediates under it."""
-    found = _extension(certificate, x509.BasicConstraints)
+    limits = _extension(certificate, x509.BasicConstraints)
     return (
-        found is not None and found.ca and (found.path_length is None or below <= found.path_length)
+        limits is not None
+        and limits.ca
+        and (limits.path_length is None or below <= limits.path_length)
     )
 
 
@@ -145,13 +147,13 @@ def _is_signed_by(key: bytes, certificate: x509.Certificate) -> bool:
 def _is_for(certificate: x509.Certificate, host: str) -> bool:
     names: list[str] = []
     with suppress(Exception):
-        found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
-        names = found.value.get_values_for_type(x509.DNSName)
+        extension = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
+        names = extension.value.get_values_for_type(x509.DNSName)
     if not names:
         # Fall back to the common name if there are no DNS alternative names (RFC 7672, section
         # 3.2.3).
         with suppress(Exception):
-            found_in = certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
-            names = [str(attribute.value) for attribute in found_in]
+            common_names = certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
+            names = [str(attribute.value) for attribute in common_names]
     wanted = (host.lower(), f"*.{host.lower().partition('.')[2]}")
     return any(name.lower() in wanted for name in names)
