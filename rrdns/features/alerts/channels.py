@@ -256,8 +256,8 @@ def _refusals(recipients: Mapping[str, SmtpReply]) -> str:
 
 
 def _reply(code: int, text: bytes | str) -> str:
-    said = text if isinstance(text, str) else text.decode("utf-8", "replace")
-    return " ".join(one_line(f"{code} {said}").split())[:_SHOWN_CHARACTERS]
+    decoded = text if isinstance(text, str) else text.decode("utf-8", "replace")
+    return " ".join(one_line(f"{code} {decoded}").split())[:_SHOWN_CHARACTERS]
 
 
 def _may_gain_privileges() -> bool:
@@ -308,8 +308,8 @@ class Page:
                     why = f"it answered {response.status} {response.reason}"
                     raise HookError(f"{why}: write the address that it leads to")
                 if not response.ok:
-                    said = _said(await response.content.read(_KEPT_OCTETS))
-                    text = f"it answered {response.status} {response.reason}{said}"
+                    detail = _error_detail(await response.content.read(_KEPT_OCTETS))
+                    text = f"it answered {response.status} {response.reason}{detail}"
                     raise _error_of_status(response.status)(text)
         except FetchError as error:
             raise HookError(str(error)) from None
@@ -332,7 +332,7 @@ def _error_of_status(status: int) -> type[HookError]:
     return HookError if status >= 500 or status in _MISCONFIGURED else RefusedError
 
 
-def _said(page: bytes) -> str:
+def _error_detail(page: bytes) -> str:
     """Format a short error body, such as Slack's `no_text`, as a suffix; empty for HTML."""
     text = " ".join(one_line(page.decode("utf-8", "replace")).split())
     return f": {text[:_SHOWN_CHARACTERS]}" if text and not text.startswith("<") else ""
@@ -346,11 +346,11 @@ class _Program(asyncio.SubprocessProtocol):
 
     def __init__(self) -> None:
         self.ended = asyncio.Event()
-        self._told = b""
+        self._stderr = b""
 
     def pipe_data_received(self, fd: int, data: bytes) -> None:  # noqa: ARG002 - stderr alone
         """Keep the last few kilobytes of stderr."""
-        self._told = (self._told + data)[-_KEPT_OCTETS:]
+        self._stderr = (self._stderr + data)[-_KEPT_OCTETS:]
 
     def process_exited(self) -> None:
         """Set the `ended` event."""
@@ -359,7 +359,7 @@ class _Program(asyncio.SubprocessProtocol):
     @property
     def said(self) -> str:
         """The last line of stderr as a suffix for an error message; empty if there is none."""
-        last = one_line(self._told.decode("utf-8", "replace").strip().rpartition("\n")[2])
+        last = one_line(self._stderr.decode("utf-8", "replace").strip().rpartition("\n")[2])
         return f": {last[:_SHOWN_CHARACTERS]}" if last else ""
 
 

@@ -109,16 +109,16 @@ class Conditions:
         self._history.note(now, samples)
         self._since = now if self._since is None else min(self._since, now)
         moment = Moment(now, samples, self._history)
-        found = {
+        holding = {
             (name, labels): value
             for name, condition in self._conditions.items()
             for labels, value in condition.at(moment).items()
         }
         active_rules = {name for name, _ in known} & self._unsure.keys()
         doubts = {name: self._unsure[name].at(moment) for name in active_rules}
-        self._seen = self._seen.intersection(known).union(found)
+        self._seen = self._seen.intersection(known).union(holding)
         return Found(
-            found,
+            holding,
             {
                 (name, labels)
                 for name, labels in known
@@ -151,10 +151,10 @@ class Conditions:
         for alerts, over in ((resolved, True), (firing, False)):
             reasons = Reasons(document, over=over)
             # Even in a truncated notification, a firing group shows a firing alert.
-            room = _MOST_ALERTS - len(entries) - (over and bool(firing))
+            capacity = _MOST_ALERTS - len(entries) - (over and bool(firing))
             entries += [
                 self._entry(each, reasons, flow, view.unix_now, over=over)
-                for each in sorted(alerts, key=self._urgency)[:room]
+                for each in sorted(alerts, key=self._urgency)[:capacity]
             ]
         labels = _common([each["labels"] for each in entries])
         return {

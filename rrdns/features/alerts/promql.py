@@ -85,9 +85,9 @@ class History:
         moment = Moment(now, samples, self)
         for selector, seconds in self._kept_seconds.items():
             before = self._series.get(selector, {})
-            self._series[selector] = found = {}
+            self._series[selector] = updated = {}
             for labels, value in moment.vector(selector).items():
-                series = found[labels] = before.get(labels) or deque()
+                series = updated[labels] = before.get(labels) or deque()
                 if len(series) > 1 and series[-2][1] == series[-1][1] == value:
                     # A run of equal values needs only its first and last sample.
                     series.pop()
@@ -115,9 +115,9 @@ class Condition:
 
     def at(self, moment: Moment) -> Vector:
         """Evaluate the condition; return the label sets for which it holds, with their values."""
-        found = self._term(moment)
-        assert isinstance(found, Mapping)  # noqa: S101 - a condition is about series
-        return found
+        vector = self._term(moment)
+        assert isinstance(vector, Mapping)  # noqa: S101 - a condition is about series
+        return vector
 
     # --- parsing ------------------------------------------------------------------------------
 
@@ -132,8 +132,8 @@ class Condition:
         return None
 
     def _take(self, kind: str) -> str:
-        found, text = self._words.popleft()
-        if found != kind and text != kind:
+        token_kind, text = self._words.popleft()
+        if token_kind != kind and text != kind:
             raise ValueError(f"{text!r} stands where {kind} should be")
         return text
 
@@ -198,9 +198,9 @@ class Condition:
 
         def aggregate(moment: Moment) -> Value:
             groups: dict[Labels, list[float]] = {}
-            found = inner(moment)
-            assert isinstance(found, Mapping)  # noqa: S101
-            for labels, value in found.items():
+            vector = inner(moment)
+            assert isinstance(vector, Mapping)  # noqa: S101
+            for labels, value in vector.items():
                 groups.setdefault(_only(labels, by), []).append(value)
             return {labels: function(values) for labels, values in groups.items()}
 
@@ -211,11 +211,11 @@ def _words(text: str) -> Iterable[tuple[str, str]]:
     at = 0
     text = text.rstrip()
     while at < len(text):
-        found = _WORD.match(text, at)
-        if found is None:
+        token = _WORD.match(text, at)
+        if token is None:
             raise ValueError(f"{text[at:]!r} is not understood")
-        yield found.lastgroup or "", found[found.lastgroup or 0]
-        at = found.end()
+        yield token.lastgroup or "", token[token.lastgroup or 0]
+        at = token.end()
 
 
 # --- evaluation -------------------------------------------------------------------------------

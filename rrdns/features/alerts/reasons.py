@@ -47,8 +47,8 @@ class Reasons:
             return "; ".join(one["message"] for one in files if one["file"] == labels["file"])
         if "server" in labels:
             others = self._status.get("other_servers", ())
-            found = (one for one in others if one["address"] in labels["server"])
-            return next((_other(one, labels.get("about", "")) for one in found), "")
+            peers = (one for one in others if one["address"] in labels["server"])
+            return next((_other(one, labels.get("about", "")) for one in peers), "")
         return self._nodes.get(place) or self._sources.get(labels.get("source")) or ""
 
 

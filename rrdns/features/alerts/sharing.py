@@ -13,8 +13,8 @@ _OTHER_SECONDS = 5.0
 
 def told_here(alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool]) -> frozenset[str]:
     """Return the cluster-wide names of the shared alerts that this server marks as sent."""
-    told = (key for key, each in alerts.items() if each.told and is_shared(key[0]))
-    return frozenset(map(common_name, told))
+    sent = (key for key, each in alerts.items() if each.told and is_shared(key[0]))
+    return frozenset(map(common_name, sent))
 
 
 class Sharing:
@@ -29,7 +29,7 @@ class Sharing:
         self._is_shared = is_shared
         self._cluster = cluster = view.cluster
         self._unix_now = view.unix_now
-        self._tellers: dict[str | None, str | None] = {}
+        self._senders: dict[str | None, str | None] = {}
         if cluster is None:
             return
         settings = view.config.cluster
@@ -51,11 +51,11 @@ class Sharing:
         if self._stays_alone is not None:
             return self._stays_alone
         address = dict(key[1]).get("address")
-        if address not in self._tellers:
-            self._tellers[address] = self._teller(address)
-        return self._tellers[address] == self._cluster.name
+        if address not in self._senders:
+            self._senders[address] = self._choose_sender(address)
+        return self._senders[address] == self._cluster.name
 
-    def _teller(self, address: str | None) -> str | None:
+    def _choose_sender(self, address: str | None) -> str | None:
         cluster = self._cluster
         assert cluster is not None  # noqa: S101
         own = self._checked.get(cluster.name, set())
@@ -90,12 +90,12 @@ class Sharing:
         """
         if self._cluster is None or not self._cluster.told:
             return alerts
-        told, group = self._cluster.told, f"{self._unix_now:.3f}"
+        sent_by_peers, group = self._cluster.told, f"{self._unix_now:.3f}"
         return {
             key: replace(each, told=group)
             if each.told is None
             and self._is_shared(key[0])
-            and common_name(key) in told
+            and common_name(key) in sent_by_peers
             and (has_returned or not self.is_ours(key))
             else each
             for key, each in alerts.items()

@@ -54,7 +54,7 @@ class AlertFile:
 
 def _restored(entry: Mapping[str, Any]) -> Alert:
     labels = frozenset((str(name), str(value)) for name, value in entry["labels"].items())
-    told = entry["told"]
+    group = entry["told"]
     return Alert(
         (str(entry["rule"]), labels),
         float(entry["value"]),
@@ -62,5 +62,5 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         float(entry["held_seconds"]),
         # Files from older releases lack this field.
         float(entry.get("away_seconds", 0.0)),
-        told=None if told is None else str(told),
+        told=None if group is None else str(group),
     )

@@ -12,11 +12,11 @@ _SCALES: Final = (("G", 1e9), ("M", 1e6), ("k", 1e3))
 
 def written(text: str, labels: Labels, value: float) -> str:
     """Fill in a rule's template with these labels and this value, as Prometheus would."""
-    known = dict(labels)
+    label_values = dict(labels)
 
     def fill(found: re.Match[str]) -> str:
         if found[1] is not None:
-            return known.get(found[1], "")
+            return label_values.get(found[1], "")
         if found[2] == "humanizeDuration":
             return _duration(value)
         return _scaled(value) if found[2] == "humanize" else f"{value:g}"
