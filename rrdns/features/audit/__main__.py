@@ -39,20 +39,20 @@ class _Lines:
 
     def __init__(self) -> None:
         self._waiting: list[str] = []
-        self._told_at = time.monotonic()
+        self._flushed_at = time.monotonic()
 
     def add(self, domain: Name, findings: tuple[Finding, ...]) -> None:
         """Buffer one domain's result; raises OSError if the server has exited."""
         self._waiting.append(json.dumps(entry(domain, findings)) + "\n")
-        if time.monotonic() - self._told_at > _TOGETHER_SECONDS:
-            self.tell()
+        if time.monotonic() - self._flushed_at > _TOGETHER_SECONDS:
+            self.flush()
 
-    def tell(self) -> None:
+    def flush(self) -> None:
         """Write the buffered lines to stdout."""
         sys.stdout.write("".join(self._waiting))
         sys.stdout.flush()
         self._waiting.clear()
-        self._told_at = time.monotonic()
+        self._flushed_at = time.monotonic()
 
 
 def _give_way() -> None:
@@ -76,7 +76,7 @@ def main() -> int:
     except KeyboardInterrupt:
         return 130
     finally:
-        lines.tell()
+        lines.flush()
     return 0
 
 

@@ -119,15 +119,15 @@ def audit(
         first, *more = system_resolvers() if named is None else (named,)
         per_second = rate or settings.queries_per_second
         terms = Terms(first, per_second, settings.spf_include, recheck, tuple(more))
-    found = {} if resume is None else _resumed(resume, wanted)
-    subjects = (Subject(*pair) for pair in wanted.items() if pair[0] not in found)
+    results = {} if resume is None else _resumed(resume, wanted)
+    subjects = (Subject(*pair) for pair in wanted.items() if pair[0] not in results)
     with contextlib.ExitStack() as stack:
         keep = _keeper(stack, resume)
-        progress = _progress(stack, len(wanted), len(found))
+        progress = _progress(stack, len(wanted), len(results))
 
         def note(domain: Name, findings: Any) -> None:
-            found[domain] = allowed(exceptions, entry(domain, findings))
-            keep(found[domain])
+            results[domain] = allowed(exceptions, entry(domain, findings))
+            keep(results[domain])
             progress()
 
         try:
@@ -138,13 +138,13 @@ def audit(
             sys.exit(EXIT_NOT_ASKED)
         except KeyboardInterrupt:
             stack.close()
-            _show([found[domain] for domain in wanted if domain in found], form)
+            _show([results[domain] for domain in wanted if domain in results], form)
             hint = "" if resume else "; with --resume FILE, an audit can be continued"
-            click.echo(f"interrupted after {len(found)} of {len(wanted)} domains{hint}", err=True)
+            click.echo(f"interrupted after {len(results)} of {len(wanted)} domains{hint}", err=True)
             sys.exit(EXIT_INTERRUPTED)
     if resume is not None:
         Path(resume).unlink(missing_ok=True)
-    entries = [found[domain] for domain in wanted]
+    entries = [results[domain] for domain in wanted]
     _show(entries, form)
     sys.exit(EXIT_FINDINGS if any(each["findings"] for each in entries) else 0)
 
@@ -165,14 +165,14 @@ def _beginning() -> Iterator[None]:
 def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]:
     """Return the findings of an interrupted audit."""
     names = {to_text(domain).removesuffix("."): domain for domain in wanted}
-    found = {}
+    results = {}
     with contextlib.suppress(FileNotFoundError):
         for line in Path(file).read_text(encoding="utf-8").splitlines():
             # The last line may be incomplete.
             with contextlib.suppress(ValueError, KeyError, TypeError):
                 document = json.loads(line)
-                found[names[document["domain"]]] = document
-    return found
+                results[names[document["domain"]]] = document
+    return results
 
 
 def _keeper(stack: contextlib.ExitStack, file: str | None) -> Callable[[Document], None]:

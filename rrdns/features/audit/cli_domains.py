@@ -42,22 +42,24 @@ def expected_by_domain(
     RrdnsError.
     """
     served = _Served(path, config)
-    known = _listed_quietly(config) if domains else {}
-    wanted = {each: None if config.profile_of(each) else known.get(each) for each in domains}
+    listed_profiles = _listed_quietly(config) if domains else {}
+    wanted = {
+        each: None if config.profile_of(each) else listed_profiles.get(each) for each in domains
+    }
     if file is not None or not wanted:
         listed, problems = _listed(config, file)
         tell(problems)
         wanted |= listed
-    found = {domain: served.one(domain, name) for domain, name in wanted.items()}
-    if about := websites(found, found.get):
+    expectations = {domain: served.one(domain, name) for domain, name in wanted.items()}
+    if about := websites(expectations, expectations.get):
         click.echo(f"warning: {about_websites(about)}", err=True)
     if not domains and file is None:
-        found.update(served.all())
-    if not found:
+        expectations.update(served.all())
+    if not expectations:
         raise RrdnsError(
             "there is no domain to audit: name some, or give a list of them with --file"
         )
-    return found
+    return expectations
 
 
 class _Served:
@@ -106,9 +108,11 @@ class _Served:
         return self._more
 
     def _of_entry(self, entry: Mapping[str, Any]) -> Expected:
-        found = self._by_profile.get(entry["profile"], self._first)
+        wanted = self._by_profile.get(entry["profile"], self._first)
         # A transferred zone has its own NS records, which are unknown here, so expect none.
-        return replace(found, nameservers=frozenset()) if entry["source"] in self._feeds else found
+        return (
+            replace(wanted, nameservers=frozenset()) if entry["source"] in self._feeds else wanted
+        )
 
 
 def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
@@ -140,12 +144,12 @@ def accepted(config: Config) -> tuple[Exceptions, Sequence[Problem]]:
 
 def about_files(path: str, config: Config) -> Iterator[Problem]:
     """Yield warnings about problems in the files named in the `audit` section."""
-    found = [*accepted(config)[1]]
+    problems = [*accepted(config)[1]]
     try:
-        found += _listed(config)[1]
+        problems += _listed(config)[1]
     except UnreadableError as error:
-        found.append(Problem(path, 1, 1, "audit.file", str(error)))
-    for problem in found[:MAX_TOLD]:
+        problems.append(Problem(path, 1, 1, "audit.file", str(error)))
+    for problem in problems[:MAX_TOLD]:
         yield replace(problem, severity=Severity.WARNING)
 
 

@@ -79,15 +79,15 @@ def expected_of_zone(zone: Zone, common: Expected) -> Expected:
 
 def _nameservers(contents: Contents) -> frozenset[Name]:
     """Return the apex NS names of a zone; empty before its first transfer."""
-    found = contents.rrsets.get(b"", {}).get(NS)
-    return frozenset() if found is None else frozenset(name.lower() for name in found.rdatas)
+    rrset = contents.rrsets.get(b"", {}).get(NS)
+    return frozenset() if rrset is None else frozenset(name.lower() for name in rrset.rdatas)
 
 
 def exchanges_of(profile: Profile) -> tuple[Exchange, ...]:
     """Return the MX records of a profile, sorted by preference."""
     rdatas = profile.contents.rrsets[b""][MX].rdatas
-    found = (Exchange(int.from_bytes(data[:2], "big"), data[2:]) for data in rdatas)
-    return tuple(sorted(found, key=lambda each: (each.preference, to_text(each.name))))
+    exchanges = (Exchange(int.from_bytes(data[:2], "big"), data[2:]) for data in rdatas)
+    return tuple(sorted(exchanges, key=lambda each: (each.preference, to_text(each.name))))
 
 
 def exchanges_of_hosts(hosts: Iterable[Host]) -> tuple[Exchange, ...]:

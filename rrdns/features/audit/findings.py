@@ -28,17 +28,17 @@ def judge(
 
     `spf_include` is the name that SPF records must include, or None to skip that check.
     """
-    found = [*_delegation(domain, expected, observed)]
-    if observed.bogus and not any(finding.code is Code.DS_FOREIGN for finding in found):
+    findings = [*_delegation(domain, expected, observed)]
+    if observed.bogus and not any(finding.code is Code.DS_FOREIGN for finding in findings):
         text = (
             f"Resolvers that validate DNSSEC refuse every answer of {shown(domain)}, so senders"
             " cannot deliver mail. Mend its signatures, or remove its DS record at the registry."
         )
-        found.append(Finding(Code.UNANSWERED, text, "DNSSEC validation fails"))
-    found += _mail(domain, expected, observed)
+        findings.append(Finding(Code.UNANSWERED, text, "DNSSEC validation fails"))
+    findings += _mail(domain, expected, observed)
     if observed.outcome in (Outcome.FOUND, Outcome.NO_DATA):
-        found += judge_policies(domain, expected, observed, spf_include)
-    return tuple(sorted(found, key=lambda finding: RANKS[finding.code]))
+        findings += judge_policies(domain, expected, observed, spf_include)
+    return tuple(sorted(findings, key=lambda finding: RANKS[finding.code]))
 
 
 # --- MX -----------------------------------------------------------------------------------------
@@ -101,17 +101,17 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
         for written, exchange in zip(observed.mx, reached, strict=True)
         if exchange.name not in expected.ours
     ]
-    slip = next(filter(None, (_slip(each.name, expected, observed) for each in foreign)), "")
+    typo = next(filter(None, (_likely_typo(each.name, expected, observed) for each in foreign)), "")
     if len(foreign) == len(reached):
         text = (
             f"No MX record of {name} names our filter, so its mail is not filtered"
-            f"{slip and ': '}{slip}. Replace them by: {listed(expected.mx)}."
+            f"{typo and ': '}{typo}. Replace them by: {listed(expected.mx)}."
         )
         yield Finding(Code.MX_NONE_OF_OURS, text, listed(observed.mx))
         return
     if foreign:
         text = (
-            f"{name} has an MX record beside ours, and {slip or _WAY_AROUND}."
+            f"{name} has an MX record beside ours, and {typo or _WAY_AROUND}."
             f" Remove: {listed(foreign).removesuffix('.')}."
         )
         yield Finding(Code.MX_FOREIGN, text, listed(observed.mx))
@@ -134,7 +134,7 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
     yield from _completeness(name, expected, observed, reached)
 
 
-def _slip(exchange: Name, expected: Expected, observed: Observed) -> str:
+def _likely_typo(exchange: Name, expected: Expected, observed: Observed) -> str:
     """Describe the likely typing mistake behind an unusable MX host name; empty if none."""
     if exchange == ROOT:
         return "0 . says that the domain takes no mail"
@@ -167,11 +167,12 @@ def _completeness(
 def _same_order(expected: Iterable[Exchange], reached: Iterable[Exchange]) -> bool:
     """Return whether the exchanges have the expected order."""
     # If a host appears in two MX records, use the lower preference value.
-    found = {name: preference for preference, name in sorted(reached, reverse=True)}
+    preferences = {name: preference for preference, name in sorted(reached, reverse=True)}
     return all(
-        _sign(first.preference - second.preference) == _sign(found[first.name] - found[second.name])
+        _sign(first.preference - second.preference)
+        == _sign(preferences[first.name] - preferences[second.name])
         for first, second in combinations(expected, 2)
-        if first.name in found and second.name in found
+        if first.name in preferences and second.name in preferences
     )
 
 

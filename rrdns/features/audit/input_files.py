@@ -39,7 +39,7 @@ NO_EXCEPTIONS = Exceptions({})
 
 def read_exceptions(data: bytes, file: str) -> tuple[Exceptions, tuple[Problem, ...]]:
     """Read lines of ``DOMAIN CODE`` or ``DOMAIN *``; a comma or colon may stand between them."""
-    found: dict[Name, set[str]] = {}
+    ignored: dict[Name, set[str]] = {}
     problems = []
     for number, octets in enumerate(in_utf_8(data).splitlines(), start=1):
         line = without_comment(octets).decode("utf-8", "surrogateescape")
@@ -50,10 +50,10 @@ def read_exceptions(data: bytes, file: str) -> tuple[Exceptions, tuple[Problem, 
                 raise ValueError("write a domain and a code, or a domain and * for all codes")
             if words[1] != ALL_CODES and words[1] not in RANKS:
                 raise ValueError(f"{shown(words[1])} is no code; there are: {', '.join(RANKS)}")
-            found.setdefault(_domain(words[0]), set()).add(words[1])
+            ignored.setdefault(_domain(words[0]), set()).add(words[1])
         except ValueError as error:
             problems.append(Problem(file, number, 1, "", str(error)))
-    codes = {domain: frozenset(of_it) for domain, of_it in found.items()}
+    codes = {domain: frozenset(of_it) for domain, of_it in ignored.items()}
     return Exceptions(codes), tuple(problems)
 
 
@@ -65,27 +65,27 @@ def read_domains(
     In tabular input such as CSV, the first column is the domain. The second is used only if it
     names one of `profiles`.
     """
-    found: dict[Name, str | None] = {}
+    domains: dict[Name, str | None] = {}
     # Some programs write CR CR LF.
     problems, text = [], in_utf_8(data).replace(b"\r\r\n", b"\n")
     rows = text.splitlines()
     for piece in parse_domain_file(text):
-        found.update(dict.fromkeys(piece.names))
+        domains.update(dict.fromkeys(piece.names))
         for number, _ in piece.errors:
             row = without_comment(rows[number - 1]).decode("utf-8", "surrogateescape")
             try:
                 domain, profile = _of_row(row, profiles)
-                found[domain] = profile
+                domains[domain] = profile
             except ValueError as error:
                 problems.append(Problem(file, number, 1, "", str(error)))
-    if len(found) <= max(len(problems), 1):
+    if len(domains) <= max(len(problems), 1):
         # Cut the hint at its colon: the rest is advice for the `domains` section, not for the
         # audit.
         kind = (what_else(text) or "").partition(":")[0]
-        has_names = kind.startswith("this is a table") and (found or "column 1 has" in kind)
+        has_names = kind.startswith("this is a table") and (domains or "column 1 has" in kind)
         if kind and not has_names:
             return {}, (Problem(file, 1, 1, "", f"{kind}: begin each line with a domain"),)
-    return found, tuple(problems)
+    return domains, tuple(problems)
 
 
 def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
@@ -98,8 +98,8 @@ def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
         raise ValueError("write one domain a line, and after it its profile if you like")
     profile = next(filter(_may_be_profile, words), None)
     if profile not in (None, *profiles):
-        known = ", ".join(profiles) or "none"
-        raise ValueError(f"there is no profile {profile!r}; there are: {known}")
+        choices = ", ".join(profiles) or "none"
+        raise ValueError(f"there is no profile {profile!r}; there are: {choices}")
     return _domain(domain.strip(_AROUND)), profile
 
 

@@ -39,8 +39,8 @@ class Policies:
         texts = await self._asker.texts(b"\x08_mta-sts" + domain)
         # Senders ignore the policy if there are several TXT records or no id (RFC 8461, section
         # 3.1).
-        found = [text for text in texts or () if _ANNOUNCEMENT.match(text)]
-        if len(found) != 1 or not _ID.search(found[0]):
+        announcements = [text for text in texts or () if _ANNOUNCEMENT.match(text)]
+        if len(announcements) != 1 or not _ID.search(announcements[0]):
             return None
         async with self._at_once:
             text = await self._fetch(to_text(b"\x07mta-sts" + domain).removesuffix("."))

@@ -56,15 +56,17 @@ class Looker:
             failure = RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")
             delegation, _ = await self._delegation(domain)
             return Observed(Outcome.FAILED, failure, delegation=delegation)
-        found = [(rdata, ttl) for rdata, ttl in records(reply, MX) if len(rdata) > 2]
-        mx = tuple(sorted(Exchange(int.from_bytes(data[:2], "big"), data[2:]) for data, _ in found))
+        answers = [(rdata, ttl) for rdata, ttl in records(reply, MX) if len(rdata) > 2]
+        mx = tuple(
+            sorted(Exchange(int.from_bytes(data[:2], "big"), data[2:]) for data, _ in answers)
+        )
         delegation, ds = await self._delegation(domain)
         delegated_to_us = bool(delegation & expected.nameservers)
         return Observed(
             Outcome.FOUND if mx else Outcome.NO_DATA,
             bogus=bogus,
             mx=mx,
-            mx_ttl_seconds=await self._ttl(domain, max((ttl for _, ttl in found), default=0)),
+            mx_ttl_seconds=await self._ttl(domain, max((ttl for _, ttl in answers), default=0)),
             has_address=bool(mx or await self._asker.addresses(domain)),
             aliases=await self._aliases(mx, expected),
             delegation=delegation,
@@ -91,7 +93,7 @@ class Looker:
 
     async def _aliases(self, mx: Iterable[Exchange], expected: Expected) -> dict[Name, Name]:
         others = [each.name for each in mx if each.name not in expected.ours and each.name != ROOT]
-        found = {}
+        aliases = {}
         for name in others:
             end, addresses = await self._ends.get(name)
             if end not in expected.ours:
@@ -100,8 +102,8 @@ class Looker:
                 )
                 end = next(ours, end)
             if end != name:
-                found[name] = end
-        return found
+                aliases[name] = end
+        return aliases
 
     async def _end_of_chain(self, name: Name) -> tuple[Name, tuple[bytes, ...]]:
         """Follow an MX host's CNAMEs; return the final name (root if NXDOMAIN) and its A data."""
@@ -157,12 +159,12 @@ class Looker:
             name = parent_of(name)
 
     async def _addresses_of_some(self, servers: tuple[Name, ...]) -> tuple[str, ...]:
-        found: list[str] = []
+        addresses: list[str] = []
         for server in sorted(servers):
-            found += await self._addresses.get(server)
-            if len(found) >= _SERVERS_KNOWN:
+            addresses += await self._addresses.get(server)
+            if len(addresses) >= _SERVERS_KNOWN:
                 break
-        return tuple(found[:_SERVERS_KNOWN])
+        return tuple(addresses[:_SERVERS_KNOWN])
 
 
 def parent_of(name: Name) -> Name:

@@ -76,14 +76,14 @@ class SpfReader:
         if len(others) <= MOST_VOID_LOOKUPS:
             # So few terms cannot exceed the void lookup limit, so skip the queries for `a` terms.
             others = [each for each in others if each.rrtype == MX]
-        found, void = [], []
+        mistakes, void = [], []
         for written, name, rrtype, _ in others:
             is_own = exchanges and (name, rrtype) == (domain, MX)
             rdatas = range(exchanges) if is_own else await self._rdatas.get((name, rrtype))
             if rrtype == MX and len(rdatas or ()) > MOST_LOOKUPS:
-                found.append(f"{written!r} leads to more than {MOST_LOOKUPS} MX hosts")
+                mistakes.append(f"{written!r} leads to more than {MOST_LOOKUPS} MX hosts")
             if rdatas is not None and not rdatas:
                 void.append(written)
         if len(void) > MOST_VOID_LOOKUPS:
-            found.append(f"there is nothing at {', '.join(map(repr, void))}")
-        return found
+            mistakes.append(f"there is nothing at {', '.join(map(repr, void))}")
+        return mistakes

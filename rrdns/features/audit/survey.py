@@ -68,9 +68,9 @@ async def _examine(subject: Subject, looker: Looker, terms: Terms, on_result: Re
         observed = await looker.look(subject.domain, subject.expected)
         return judge(subject.domain, subject.expected, observed, terms.spf_include)
 
-    found = await look()
+    findings = await look()
     # A BYPASS finding names the mailbox provider. That is never transient, so it needs no recheck.
-    if any(each.code is not Code.BYPASS for each in found):
+    if any(each.code is not Code.BYPASS for each in findings):
         await asyncio.sleep(terms.second_look_seconds)
-        found = confirmed(found, await look())
-    on_result(subject.domain, found)
+        findings = confirmed(findings, await look())
+    on_result(subject.domain, findings)

@@ -23,7 +23,7 @@ def _wanted(path: Path, more: str, *domains: str, file: str | None = None) -> di
 
 
 def _preferences(wanted: Expected) -> list[int]:
-    """What tells the two profiles apart."""
+    """Return the MX preferences, in which the two profiles differ."""
     return [exchange.preference for exchange in wanted.mx]
 
 

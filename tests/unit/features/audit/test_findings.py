@@ -99,7 +99,7 @@ def test_an_alias_of_ours_is_ours_but_told() -> None:
         (from_text("mx9.example.com."), "mx9.example.com does not exist"),
     ],
 )
-def test_the_text_tells_a_slip_from_a_way_around(wrong, why):
+def test_the_text_distinguishes_a_typo_from_a_bypass(wrong, why):
     gone = {from_text("mx9.example.com."): ROOT}
     observed = replace(seen((10, MX1), (20, MX2), (30, wrong)), aliases=gone)
     (finding,) = judge(DOMAIN, EXPECTED, observed)

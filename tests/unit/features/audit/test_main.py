@@ -34,5 +34,5 @@ def test_lines_go_to_the_server_together(
     lines.add(from_text(names[1]), ())
     told = capsys.readouterr().out.splitlines()
     assert [json.loads(line)["domain"] for line in told] == list(names)
-    lines.tell()
+    lines.flush()
     assert capsys.readouterr().out == ""
