@@ -40,7 +40,7 @@ class FetchedList(NamedTuple):
 
 
 def not_asked(config: Config) -> str:
-    """Return the end of a summary, such as ``, and those of 2 databases, not asked``."""
+    """Return the summary suffix that counts the sources that were not fetched, if any."""
     words = Counter(origin.what for _, origin in _kinds(config))
     listed = [f"{count} {word}{'' if count == 1 else 's'}" for word, count in words.items()]
     return f", and those of {' and '.join(listed)}, not asked" if listed else ""

@@ -55,7 +55,7 @@ class Command(Kind):
         return self.run[:1] if "/" in self.shown else ()
 
     def checked(self, here: Here) -> Self:
-        """Validate the settings, and resolve a relative path against the configuration's."""
+        """Validate the settings, and make a relative program path absolute."""
         if not self.shown:
             here.error("run", "name a program to run")
         if "/" not in self.shown:
@@ -88,7 +88,7 @@ class CommandFetcher(Fetcher):
             raise FetchError(Trouble.LOCAL, f"cannot run {run[0]}: {reason}") from None
         try:
             async with asyncio.timeout(timeout):
-                printed, said = await asyncio.gather(
+                printed, stderr_tail = await asyncio.gather(
                     _read(process.stdout), _read(process.stderr, keep_all=False)
                 )
                 code = await process.wait()
@@ -96,7 +96,9 @@ class CommandFetcher(Fetcher):
             raise FetchError(Trouble.TIMEOUT, f"not done within {timeout:g} s") from None
         finally:
             await _end(process)
-        last = said.decode("utf-8", "replace").strip().rpartition("\n")[2][:_SHOWN_CHARACTERS]
+        last = (
+            stderr_tail.decode("utf-8", "replace").strip().rpartition("\n")[2][:_SHOWN_CHARACTERS]
+        )
         if code:
             why = f"it {how_ended(code)}" + (f": {last}" if last else "")
             raise FetchError(Trouble.REFUSED, why)
@@ -119,14 +121,14 @@ def _why_not(run: Sequence[str], error: Exception) -> str:
 
 async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -> bytes:
     """Read a stream to its end; without `keep_all`, keep only the last 64 KiB."""
-    found = bytearray()
+    content = bytearray()
     while stream is not None and (piece := await stream.read(_PIECE_OCTETS)):
-        found += piece
+        content += piece
         if not keep_all:
-            del found[:-_PIECE_OCTETS]
-        if len(found) > MAX_OCTETS:
+            del content[:-_PIECE_OCTETS]
+        if len(content) > MAX_OCTETS:
             raise FetchError(Trouble.INVALID, f"it printed more than {MAX_OCTETS} octets")
-    return bytes(found)
+    return bytes(content)
 
 
 async def _end(process: Process) -> None:

@@ -12,7 +12,7 @@ _NAME = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")
 
 def read_headers(path: str | None) -> dict[str, str]:
     """Return the headers in a file; lines that begin with # are comments. Raises FetchError."""
-    found = {}
+    headers = {}
     lines = () if path is None else read_secret(path).splitlines()
     for number, line in enumerate(lines, 1):
         written = line.strip().removesuffix("\\").strip()
@@ -25,5 +25,5 @@ def read_headers(path: str | None) -> dict[str, str]:
             # Do not quote the line in the error: it may contain a secret.
             text = f"{path}, line {number}: write a header a line, as NAME: VALUE"
             raise FetchError(Trouble.LOCAL, text)
-        found[name] = value
-    return found
+        headers[name] = value
+    return headers

@@ -26,12 +26,12 @@ _UNICODE = frozenset({"utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", 
 
 async def read_body(response: "ClientResponse") -> bytes:
     """Return the raw response body; raises FetchError if it exceeds the size limit."""
-    found = BytesIO()
+    body = BytesIO()
     async for piece in response.content.iter_chunked(_PIECE_OCTETS):
-        found.write(piece)
-        if found.tell() > MAX_OCTETS:
+        body.write(piece)
+        if body.tell() > MAX_OCTETS:
             raise too_long()
-    return found.getvalue()
+    return body.getvalue()
 
 
 def too_long() -> FetchError:
@@ -64,20 +64,20 @@ def unpacked(body: bytes, codings: str) -> bytes:
 
 
 def _inflated(rest: bytes, window: int) -> bytes:
-    found = BytesIO()
+    output = BytesIO()
     try:
         while rest:
             inflate = zlib.decompressobj(window)
             # Limit the output, as a defence against decompression bombs.
-            found.write(inflate.decompress(rest, MAX_OCTETS + 1 - found.tell()))
-            if found.tell() > MAX_OCTETS:
+            output.write(inflate.decompress(rest, MAX_OCTETS + 1 - output.tell()))
+            if output.tell() > MAX_OCTETS:
                 raise too_long()
             if not inflate.eof:
                 raise FetchError(Trouble.INVALID, "the page ends in the middle of its packed text")
             rest = inflate.unused_data.lstrip(b"\0")
     except zlib.error:
         raise FetchError(Trouble.INVALID, "the page's packed text is damaged") from None
-    return found.getvalue()
+    return output.getvalue()
 
 
 def in_charset(body: bytes, charset: str | None) -> bytes:
@@ -98,16 +98,16 @@ def validators(headers: Mapping[str, str]) -> dict[str, str]:
     changed, sent = (_seconds(headers.get(key)) for key in ("Last-Modified", "Date"))
     if changed is not None and (sent is None or sent - changed < 1):
         return {}
-    known = {"If-None-Match": "ETag", "If-Modified-Since": "Last-Modified"}
-    return {ask: headers[said] for ask, said in known.items() if said in headers}
+    conditions = {"If-None-Match": "ETag", "If-Modified-Since": "Last-Modified"}
+    return {ask: headers[source] for ask, source in conditions.items() if source in headers}
 
 
 def again_after(headers: Mapping[str, str]) -> float | None:
     """Return the seconds to wait from Retry-After (RFC 9110, section 10.2.3), or None."""
-    said = headers.get("Retry-After", "").strip()
-    if said.isascii() and said.isdigit():
-        return min(float(said), _MOST_WAIT_SECONDS)
-    until = _seconds(said)
+    value = headers.get("Retry-After", "").strip()
+    if value.isascii() and value.isdigit():
+        return min(float(value), _MOST_WAIT_SECONDS)
+    until = _seconds(value)
     return None if until is None else min(max(until - time.time(), 0.0), _MOST_WAIT_SECONDS)
 
 

@@ -23,9 +23,9 @@ _DEPTH = 4
 
 def path(value: Tree) -> str:
     """Validate a path from the configuration; an empty path selects the whole document."""
-    found = text(value)
-    _steps(found)
-    return found
+    written = text(value)
+    _steps(written)
+    return written
 
 
 def find(document: Any, written: str) -> Iterator[Any]:
@@ -38,16 +38,16 @@ def find(document: Any, written: str) -> Iterator[Any]:
     if document is None or isinstance(document, bool):
         # PHP scripts return null or false when their database query fails.
         raise ValueError(f"the page is {str(document).lower().replace('none', 'null')} and no list")
-    found = [document]
+    selected = [document]
     for step in _steps(written):
-        following = [each for value in found for each in _next(value, step)]
+        following = [each for value in selected for each in _next(value, step)]
         if following and all(value is None for value in following):
             raise ValueError(
                 f"the page has no {_wanted(step)} where the path {written} has it"
                 f"{_advice(document)}"
             )
-        found = following
-    names = [each for value in found for each in _items(value, [value])]
+        selected = following
+    names = [each for value in selected for each in _items(value, [value])]
     if names and all(isinstance(name, dict | list) for name in names):
         where = f"where the path {written} ends" if written else "in the page"
         raise ValueError(f"there are objects and no names {where}{_advice(document)}")
@@ -120,11 +120,11 @@ def _wanted(step: Step) -> str:
 
 def _advice(document: Any) -> str:
     """Return an error suffix that suggests a path to domain-like values; empty if none."""
-    found = _path_of_a_name(document, _DEPTH)
-    if found is None:
+    suggested = _path_of_a_name(document, _DEPTH)
+    if suggested is None:
         return ""
-    why = "its keys are the domains: " if found.endswith("*~") else ""
-    return f"; {why}write path: {found!r}"
+    why = "its keys are the domains: " if suggested.endswith("*~") else ""
+    return f"; {why}write path: {suggested!r}"
 
 
 def _path_of_a_name(value: Any, depth: int) -> str | None:

@@ -75,8 +75,8 @@ def next_link(links: Mapping[str, Mapping[str, Any]]) -> str | None:
 def _header_words(headers: Mapping[str, str]) -> Iterator[tuple[str, Any]]:
     for name, value in headers.items():
         word = name.lower().removeprefix("x-").removeprefix("wp-").replace("-", "")
-        if word == "contentrange" and (found := _RANGE.fullmatch(value)):
-            yield "total", int(found[1])
+        if word == "contentrange" and (matched := _RANGE.fullmatch(value)):
+            yield "total", int(matched[1])
         elif word in _COUNTED and value.isascii() and value.isdigit():
             yield word, int(value[:18])
 
@@ -94,11 +94,11 @@ def _words(found: Mapping[str, Any], depth: int = 0) -> Iterator[tuple[str, Any]
 
 
 def _largest(words: Mapping[str, Any], keys: Set[str]) -> int:
-    found = [words[key] for key in keys & words.keys()]
+    values = [words[key] for key in keys & words.keys()]
     # PHP often encodes numbers from a database as strings.
-    texts = [each for each in found if isinstance(each, str) and each.isascii()]
+    texts = [each for each in values if isinstance(each, str) and each.isascii()]
     numbers = [int(each[:18]) for each in texts if each.isdigit()]
-    return max((each for each in [*numbers, *found] if type(each) is int), default=0)
+    return max((each for each in [*numbers, *values] if type(each) is int), default=0)
 
 
 def on_same_host(page: str, link: str) -> str | None:
@@ -106,7 +106,7 @@ def on_same_host(page: str, link: str) -> str | None:
 
     The page's scheme and port are kept, because applications behind a proxy often get them wrong.
     """
-    own, found = urlsplit(page), urlsplit(urljoin(page, link))
-    if found.hostname != own.hostname:
+    own, target = urlsplit(page), urlsplit(urljoin(page, link))
+    if target.hostname != own.hostname:
         return None
-    return urlunsplit((own.scheme, own.netloc, found.path, found.query, ""))
+    return urlunsplit((own.scheme, own.netloc, target.path, target.query, ""))

@@ -135,15 +135,15 @@ class SqlFetcher(Fetcher):
         # A normal read of a WAL database creates -wal and -shm files, which this user may not be
         # allowed to do. Open it as immutable instead, and verify that it did not change.
         before = stamp(path)
-        found = self._fetch_from(immutable(url))
+        texts = self._fetch_from(immutable(url))
         if stamp(path) != before or not is_wal_at_rest(path):
             raise FetchError(Trouble.INVALID, "the database changed while it was read")
-        return found
+        return texts
 
     def _fetch_from(self, url: "URL") -> Texts:
         with connected(url, _QUERY_SECONDS) as connection:
-            found = self._joined(connection) if url.get_backend_name() == "postgresql" else None
-            return self._rows(connection, self._query.query) if found is None else found
+            texts = self._joined(connection) if url.get_backend_name() == "postgresql" else None
+            return self._rows(connection, self._query.query) if texts is None else texts
 
     async def fetch_some(self, names: Sequence[str]) -> Texts | None:
         """Run the query for `names` only; return None if it fails or any name is missing."""
@@ -156,9 +156,9 @@ class SqlFetcher(Fetcher):
     def _fetch_some(self, names: Sequence[str]) -> Texts | None:
         query = _SOME.replace("QUERY", self._inner_query().replace("%", "%%"))
         with connected(self._url(), CONNECT_SECONDS) as connection:
-            found = self._rows(connection, query, names)
-        lines = {line for text in found.values() for line in text.decode().splitlines()}
-        return found if lines.issuperset(names) else None
+            texts = self._rows(connection, query, names)
+        lines = {line for text in texts.values() for line in text.decode().splitlines()}
+        return texts if lines.issuperset(names) else None
 
     def _inner_query(self) -> str:
         return self._query.query.strip().removesuffix(";")
@@ -174,7 +174,7 @@ class SqlFetcher(Fetcher):
 
         driver: Any = connection.connection.driver_connection
         query = self._inner_query()
-        found, total = dict[str | None, BytesIO](), 0
+        buffers, total = dict[str | None, BytesIO](), 0
         counts: dict[str | None, int] = {}
         try:
             # The binary format avoids hex-encoding the bytea chunks.
@@ -186,7 +186,7 @@ class SqlFetcher(Fetcher):
                         return None
                     counts[profile] = rows
                     total = _checked(total + len(piece))
-                    found.setdefault(profile, BytesIO()).write(piece)
+                    buffers.setdefault(profile, BytesIO()).write(piece)
         except QueryCanceled:
             raise
         except Error:
@@ -195,7 +195,7 @@ class SqlFetcher(Fetcher):
         finally:
             driver.rollback()
             limit(connection, _QUERY_SECONDS)
-        texts = {profile: text.getvalue() for profile, text in found.items()}
+        texts = {profile: text.getvalue() for profile, text in buffers.items()}
         if any(text.count(b"\n") + 1 != counts[profile] for profile, text in texts.items()):
             return None
         return _by_profile({profile: _as_written(text) for profile, text in texts.items()})
@@ -206,7 +206,7 @@ class SqlFetcher(Fetcher):
         result = connection.exec_driver_sql(query, (list(some),) if some else None)
         if not result.returns_rows:
             raise FetchError(Trouble.INVALID, "the query returns no rows: write a SELECT")
-        found, total = dict[str | None, BytesIO](), 0
+        buffers, total = dict[str | None, BytesIO](), 0
         # Read in batches: a million Python strings take many times the memory of their bytes.
         for rows in result.partitions(_ROWS):
             names: dict[str | None, list[Any]] = {}
@@ -216,8 +216,8 @@ class SqlFetcher(Fetcher):
             for profile, some in names.items():
                 piece = written_lines(some) + b"\n"
                 total = _checked(total + len(piece))
-                found.setdefault(profile, BytesIO()).write(piece)
-        return _by_profile({profile: text.getvalue() for profile, text in found.items()})
+                buffers.setdefault(profile, BytesIO()).write(piece)
+        return _by_profile({profile: text.getvalue() for profile, text in buffers.items()})
 
     async def listen(self, on_change: OnChange) -> None:
         """Call `on_change` for each NOTIFY on the channel; only PostgreSQL has that."""
@@ -233,11 +233,11 @@ def _checked(octets: int) -> int:
 
 def _by_profile(texts: Texts) -> Texts:
     """Strip padding from the profile names, and merge the lists whose names become equal."""
-    found: dict[str | None, bytes] = {}
+    merged: dict[str | None, bytes] = {}
     for written, text in texts.items():
         profile = (written or "").strip() or None
-        found[profile] = found[profile] + b"\n" + text if profile in found else text
-    return found
+        merged[profile] = merged[profile] + b"\n" + text if profile in merged else text
+    return merged
 
 
 def _as_written(text: bytes) -> bytes:

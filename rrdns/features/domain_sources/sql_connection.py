@@ -125,10 +125,10 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
             engine = create_engine(url, poolclass=NullPool, connect_args=_arguments(url, seconds))
         connection = engine.connect()
     except SQLAlchemyError as error:
-        said = reason(error, url)
-        if url.password and _REFUSED.search(said) and _NOT_ALONE.match(str(url.password)):
-            said += "; its file has to have the password alone, without quotes, blanks and words"
-        raise FetchError(Trouble.UNREACHABLE, said) from None
+        message = reason(error, url)
+        if url.password and _REFUSED.search(message) and _NOT_ALONE.match(str(url.password)):
+            message += "; its file has to have the password alone, without quotes, blanks and words"
+        raise FetchError(Trouble.UNREACHABLE, message) from None
     except Exception as error:
         # For example an unknown option, or a library missing for the authentication method.
         options = f" with {', '.join(url.query)}" if url.query else ""
@@ -150,10 +150,10 @@ def _arguments(url: "URL", seconds: float) -> dict[str, Any]:
         return {"timeout": CONNECT_SECONDS}
     if kind == "postgresql":
         # Set client_encoding: a database without an encoding would return bytes instead of text.
-        found = {"connect_timeout": CONNECT_SECONDS, "client_encoding": "utf8", **_LIVELINESS}
+        defaults = {"connect_timeout": CONNECT_SECONDS, "client_encoding": "utf8", **_LIVELINESS}
     else:
-        found = {"connect_timeout": CONNECT_SECONDS, "read_timeout": seconds + CONNECT_SECONDS}
-    return {key: value for key, value in found.items() if key not in url.query}
+        defaults = {"connect_timeout": CONNECT_SECONDS, "read_timeout": seconds + CONNECT_SECONDS}
+    return {key: value for key, value in defaults.items() if key not in url.query}
 
 
 def limit(connection: "Connection", seconds: float) -> None:
@@ -183,35 +183,35 @@ def limit(connection: "Connection", seconds: float) -> None:
 def _failed(error: Exception, url: "URL") -> FetchError:
     from sqlalchemy.exc import SQLAlchemyError
 
-    found = getattr(error, "orig", None) or error
-    codes = {getattr(found, "sqlstate", None), *getattr(found, "args", ())[:1]}
-    if codes & _TOO_LONG or str(found) == "interrupted":
+    cause = getattr(error, "orig", None) or error
+    codes = {getattr(cause, "sqlstate", None), *getattr(cause, "args", ())[:1]}
+    if codes & _TOO_LONG or str(cause) == "interrupted":
         return FetchError(Trouble.TIMEOUT, f"the query took too long: {reason(error, url)}")
     if isinstance(error, SQLAlchemyError):
-        way_out = _WAYS_OUT.get(str(getattr(found, "sqlstate", None)), "")
+        way_out = _WAYS_OUT.get(str(getattr(cause, "sqlstate", None)), "")
         return FetchError(Trouble.REFUSED, reason(error, url) + way_out)
     return FetchError(Trouble.INVALID, f"its result cannot be read: {reason(error, url)}")
 
 
 def reason(error: Exception, url: "URL") -> str:
     """Return the database's error on one line, without the query and the password."""
-    found = getattr(error, "orig", None) or error
+    cause = getattr(error, "orig", None) or error
     # Use PostgreSQL's diagnostic fields: its full message quotes the query, and includes a number
     # that changes each time.
-    about = getattr(found, "diag", None)
-    if len(found.args) == 2 and isinstance(found.args[1], str):
+    about = getattr(cause, "diag", None)
+    if len(cause.args) == 2 and isinstance(cause.args[1], str):
         # MySQL errors are (number, message); keep only the message.
-        found = Exception(found.args[1])
+        cause = Exception(cause.args[1])
     parts = (about.message_primary, about.message_hint) if about else ()
-    said = "; ".join(part for part in parts if part) or str(found) or type(found).__name__
-    line = " ".join(said.split())
+    message = "; ".join(part for part in parts if part) or str(cause) or type(cause).__name__
+    line = " ".join(message.split())
     return line.replace(str(url.password), "***") if url.password else line
 
 
 def parameters(url: "URL") -> dict[str, Any]:
     """Convert an SQLAlchemy URL to libpq connection parameters."""
-    _, found = url.get_dialect()().create_connect_args(url)
-    return {**_arguments(url, 0), **found}
+    _, options = url.get_dialect()().create_connect_args(url)
+    return {**_arguments(url, 0), **options}
 
 
 def immutable(url: "URL") -> "URL":

@@ -83,8 +83,8 @@ async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) 
 def names_of(message: str) -> list[str]:
     """Return the names in a NOTIFY payload; empty unless it is a JSON list of strings."""
     try:
-        found = json.loads(message)
+        payload = json.loads(message)
     except (ValueError, RecursionError):
         return []
-    names = [name for name in found if name is not None] if isinstance(found, list) else []
+    names = [name for name in payload if name is not None] if isinstance(payload, list) else []
     return names if all(isinstance(name, str) for name in names) else []

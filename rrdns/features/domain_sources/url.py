@@ -132,10 +132,10 @@ class WebFetcher(Fetcher):
                     max_field_size=_HEADER_OCTETS,
                 ) as session,
             ):
-                found = await self._pages(session)
-                if len(found) > 1:
-                    return {None: await self._settle(session, b"\n".join(found))}
-        return {None: found[0]} if found else None
+                pages = await self._pages(session)
+                if len(pages) > 1:
+                    return {None: await self._settle(session, b"\n".join(pages))}
+        return {None: pages[0]} if pages else None
 
     async def _settle(self, session: "ClientSession", lines: bytes) -> bytes:
         """Reread a paginated list until two consecutive reads agree, counting the last fetch.
@@ -156,15 +156,15 @@ class WebFetcher(Fetcher):
         url, seen, pages = self._url, set[str](), list[_Page]()
         while url not in seen:
             seen.add(url)
-            found = await self._request(session, url, {} if pages else self._known)
-            if found is None:
+            fetched = await self._request(session, url, {} if pages else self._known)
+            if fetched is None:
                 return []
-            pages.append(found)
+            pages.append(fetched)
             if sum(len(page.lines) for page in pages) > MAX_OCTETS:
                 raise too_long()
-            if found.next.link is None:
+            if fetched.next.link is None:
                 break
-            link = on_same_host(url, found.next.link)
+            link = on_same_host(url, fetched.next.link)
             if link is None:
                 text = "its next page is on another host: give the address of a page that has all"
                 raise FetchError(Trouble.INVALID, text)
@@ -190,8 +190,8 @@ class WebFetcher(Fetcher):
             self._known = validators(response.headers)
             link = next_link(response.links)
         read = partial(self._read, body, response.charset, response.headers)
-        found = await in_thread(read, _TIMEOUT_SECONDS)
-        return found if link is None else found._replace(next=Next(link))
+        page = await in_thread(read, _TIMEOUT_SECONDS)
+        return page if link is None else page._replace(next=Next(link))
 
     def _refused(self, response: "ClientResponse") -> FetchError:
         where = ", a part of the page" if response.status == 206 else ""
@@ -303,10 +303,10 @@ def _document(body: bytes) -> Any:
 
 def reason_of(error: Exception) -> str:
     """Return the OS-level text of an error, because aiohttp's text includes the address."""
-    found = getattr(error, "os_error", None) or error
-    code = getattr(found, "errno", None)
+    cause = getattr(error, "os_error", None) or error
+    code = getattr(cause, "errno", None)
     # For these error codes asyncio puts the address into strerror, so use the standard text.
-    return os.strerror(code) if code in _REFUSALS else _words_of(found)
+    return os.strerror(code) if code in _REFUSALS else _words_of(cause)
 
 
 def _words_of(error: Exception) -> str:
@@ -318,5 +318,5 @@ def about_tls(error: Exception) -> str:
     why = getattr(getattr(error, "certificate_error", error), "verify_message", None)
     if why:
         return f"{why}; if it is right, add its authority to those that this machine trusts"
-    said = reason_of(error)
-    return "the port has no TLS: write http://" if "WRONG_VERSION_NUMBER" in said else said
+    reason = reason_of(error)
+    return "the port has no TLS: write http://" if "WRONG_VERSION_NUMBER" in reason else reason
