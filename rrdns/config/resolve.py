@@ -25,16 +25,17 @@ from rrdns.config.validation import Checked
 from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.alerts.config import alert_settings
 from rrdns.features.alerts.model import AlertSettings
-from rrdns.features.audit.config import audit_settings
+from rrdns.features.audit.schema import audit_settings
 from rrdns.features.cluster.config import cluster_settings
-from rrdns.features.dane.config import CertificateFile, KeyDigest, TlsaReader
+from rrdns.features.dane.config import TlsaReader
+from rrdns.features.dane.schema import CertificateFile, KeyDigest
 from rrdns.features.dnssec.config import lint_signatures, read_settings, still_signed
 from rrdns.features.domain_sources.config import read_sources
 from rrdns.features.mta_sts.config import announce
 from rrdns.features.primaries.config import given_names, read_intake, waiting_zones
 from rrdns.features.secondaries.config import lint_transfers, read_keys, read_transfers
 from rrdns.features.whole_zones.config import read_whole_zones
-from rrdns.features.whole_zones.readings import Earlier, FindFiles
+from rrdns.features.whole_zones.model import Earlier, FindFiles
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host

@@ -39,12 +39,12 @@ from rrdns.config.slow_checks import (
     command_forms,
     switchable,
 )
-from rrdns.features.alerts.config import AlertsModel
-from rrdns.features.audit.config import AuditModel
-from rrdns.features.cluster.config import ClusterModel
-from rrdns.features.dane.config import tlsa_item
+from rrdns.features.alerts.schema import AlertsModel
+from rrdns.features.audit.schema import AuditModel
+from rrdns.features.cluster.schema import ClusterModel
+from rrdns.features.dane.schema import tlsa_item
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
-from rrdns.features.whole_zones.overlay import MX_OF_APEX, PARTS, RECORDS
+from rrdns.features.whole_zones.schema import MX_OF_APEX, PARTS, RECORDS
 from rrdns.model import settings
 from rrdns.model.hosts import Host, MinHealthy, Policy
 from rrdns.model.settings import DEFAULT_CONTROL, DEFAULT_STATE_DIRECTORY, Endpoint

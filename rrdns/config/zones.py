@@ -12,7 +12,7 @@ from rrdns.config.record_values import Apex, presentation
 from rrdns.config.records import RdataParser, RecordReader, Rrsets, refuse_signing
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import ProfileModel, SoaModel, ZoneModel
-from rrdns.features.dane.config import PREFIX
+from rrdns.features.dane.schema import PREFIX
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, as_written, is_below, prefix_to_text, to_text

@@ -5,12 +5,12 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.secondaries.model import Journal, Listing, Transfers
 from rrdns.model.conditions import Conditions
 from rrdns.model.hosts import Selection
 from rrdns.model.names import Name
+from rrdns.model.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.model.settings import Limits
 from rrdns.model.targets import Health, Override, TargetKey
 from rrdns.model.zones import Profile, Zone

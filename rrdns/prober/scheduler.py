@@ -13,12 +13,12 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Final
 
-from rrdns.features.cluster.quorum import is_news
 from rrdns.health.combined import cautions, configured, step_slow
 from rrdns.health.event_counts import Tally
 from rrdns.health.events import describe_change, describe_fits, describe_result, describe_warning
 from rrdns.health.lateness import BEAT_SECONDS, Pulse, excuses
 from rrdns.health.state import TargetState, health, new_state, next_interval_seconds, step
+from rrdns.health.votes import is_news
 from rrdns.health.watched import Passed, Watched, is_probed, watch
 from rrdns.model.targets import (
     Caution,

@@ -7,7 +7,7 @@ from pathlib import Path
 from rrdns.config.files.loader import Loaded, load
 from rrdns.config.files.reading import Reader, Stamp, stamp
 from rrdns.config.sources import SourceFile
-from rrdns.features.whole_zones.files import Known
+from rrdns.features.whole_zones.model import Known
 from rrdns.features.whole_zones.replacing import with_last_good
 from rrdns.model.errors import RrdnsError
 from rrdns.model.texts import in_utf_8

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from rrdns.config.files.loader import Loaded, load
 from rrdns.config.lists.shrinking import Counts, lost
-from rrdns.features.whole_zones.files import Known
+from rrdns.features.whole_zones.model import Known
 from rrdns.features.whole_zones.service import kept_zones
 from rrdns.model.errors import Problem, RrdnsError, Severity
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config

@@ -12,7 +12,7 @@ from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.name_validation import ListChange, read_change
 from rrdns.config.lists.reserved_names import taken_by
-from rrdns.features.domain_sources.config import API
+from rrdns.features.domain_sources.model import API
 from rrdns.features.primaries.model import WholeState
 from rrdns.features.primaries.service import Primaries
 from rrdns.model.domain_changes import Changes

@@ -19,9 +19,10 @@ from rrdns.config.lists.list_log import change_text, has_many_changes, read_list
 from rrdns.config.lists.name_validation import note_contested, read_texts
 from rrdns.config.lists.reserved_names import taken_by
 from rrdns.config.lists.shrinking import lost, why_held_back
-from rrdns.features.domain_sources.config import API, ApiDomains, former_lists
+from rrdns.features.domain_sources.config import ApiDomains, former_lists
 from rrdns.features.domain_sources.fetcher import Texts, fetcher_for
 from rrdns.features.domain_sources.first_fetch import FirstLists
+from rrdns.features.domain_sources.model import API
 from rrdns.features.domain_sources.polling import ListSource
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks

@@ -16,7 +16,8 @@ from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.shrinking import Counts
 from rrdns.features.dnssec.changes import has_lost_its_key, key_changes
 from rrdns.features.mta_sts.config import lost_names
-from rrdns.features.whole_zones.files import Changed, Known, read_changed
+from rrdns.features.whole_zones.files import Changed, read_changed
+from rrdns.features.whole_zones.model import Known
 from rrdns.features.whole_zones.profile_reload import MANY_FILES, load_without_files
 from rrdns.features.whole_zones.replacing import with_last_good, with_packed
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity

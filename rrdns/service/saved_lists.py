@@ -10,7 +10,7 @@ from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
 from rrdns.config.lists.list_log import change_text, digest_of, whole_text
-from rrdns.features.domain_sources.config import API
+from rrdns.features.domain_sources.model import API
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import DomainMap
 from rrdns.model.settings import Config

@@ -7,13 +7,7 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
 
-from rrdns.features.secondaries.catalog_changes import (
-    first_listing,
-    membership,
-    next_listing,
-    since_start,
-    with_held,
-)
+from rrdns.features.secondaries.catalog_changes import first_listing, next_listing
 from rrdns.features.secondaries.journal_service import ZoneJournals
 from rrdns.features.secondaries.model import NO_CHANGES, Listing
 from rrdns.model.domains import DomainMap
@@ -30,6 +24,7 @@ from rrdns.store.saver import Saver
 from rrdns.store.serials import SerialFile, Serials
 from rrdns.table.serials import numbering as serials
 from rrdns.table.serials.configuration import above, continued, is_ahead, renumbered
+from rrdns.table.serials.membership import membership, since_start, with_held
 from rrdns.table.serials.numbering import Numbered
 from rrdns.table.serials.profile_members import losers, maybe_moved, members
 from rrdns.table.table import Table

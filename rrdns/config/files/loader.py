@@ -14,8 +14,9 @@ from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import Checked, check
 from rrdns.features.dnssec import signed_zone_list as memory
-from rrdns.features.domain_sources.kinds import Item
-from rrdns.features.whole_zones.files import Known, ZoneFiles
+from rrdns.features.domain_sources.schema import Item
+from rrdns.features.whole_zones.files import ZoneFiles
+from rrdns.features.whole_zones.model import Known
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config

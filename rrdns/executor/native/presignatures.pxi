@@ -18,7 +18,7 @@ cdef struct presigned_t:
     const step_t *steps
 
 cdef struct block_t:
-    # The seals of some domains, as `rrdns.features.dnssec.presignatures` stores them.
+    # The seals of some domains, as `rrdns.model.presignatures` stores them.
     const uint64_t *hashes
     const uint32_t *ends
     const uint8_t *records

@@ -1,5 +1,5 @@
 # The answers of signed domains: steps that all domains of a profile share, and each domain's seal. It
-# follows `rrdns.features.dnssec.presigned_answers.Sealed.at` and `rrdns.features.dnssec.presignatures.Seals.get`.
+# follows `rrdns.features.dnssec.presigned_answers.Sealed.at` and `rrdns.model.presignatures.Seals.get`.
 
 cdef enum:
     # The kinds of `sealed.Kind`.

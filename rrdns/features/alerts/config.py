@@ -1,56 +1,18 @@
 """The configuration's `alerts`: who is told when something is wrong."""
 
 import posixpath
-import re
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING
 
-from rrdns.config import hostnames, scalars, urls
-from rrdns.config.document import Tree
-from rrdns.config.fields import FilePath, Texts, listed
+from rrdns.config import urls
 from rrdns.config.hostnames import absolute
 from rrdns.config.report import Report
-from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator
 from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.alerts.schema import AlertsModel
 from rrdns.model.names import suffix_offsets
 from rrdns.model.rrtypes import MX
 
 if TYPE_CHECKING:
     from rrdns.config.lint import World
-
-# A program gets it as an argument: nothing in it may look like an option, or like a program.
-_MAILBOX = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._+=~-]*(@.+)?")
-
-
-def mailbox(value: Tree) -> str:
-    """Read whom mail is for: an address, or a user of this machine."""
-    found = scalars.text(value)
-    if re.search(r"[^,\s]+[,;]\s*\S", found):
-        raise ValueError("write several as a list: [ops@example.com, root]")
-    if not _MAILBOX.fullmatch(found):
-        raise ValueError(
-            f"{scalars.shown(found)} is no mail address: write it like ops@example.com"
-        )
-    return hostnames.recipient(value) if "@" in found else found
-
-
-class HookModel(Model):
-    """`alerts.url`: an address that takes JSON."""
-
-    url: Annotated[str, PlainValidator(urls.page)]
-    headers_file: FilePath | None = None
-
-
-def _alone(value: Any) -> Any:
-    """Return an address alone as the mapping that it stands for."""
-    return value if isinstance(value, dict) else {"url": value}
-
-
-class AlertsModel(Model):
-    """`alerts`."""
-
-    mail: Annotated[list[Annotated[str, PlainValidator(mailbox)]], BeforeValidator(listed)] = []
-    command: Texts = ()
-    url: Annotated[HookModel, BeforeValidator(_alone)] | None = None
 
 
 def _is_filtered(recipient: str, world: "World") -> bool:

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING
 
 from rrdns import __version__
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
-from rrdns.features.cluster.quorum import is_doubted, pooled, pooled_damping, vote
+from rrdns.features.cluster.quorum import pooled, pooled_damping
 from rrdns.features.cluster.store import NOTHING, KeptOverrides, SharedOverridesFile
 from rrdns.health.isolation import Light, Sight, look
 from rrdns.health.state import TargetState
+from rrdns.health.votes import is_doubted, vote
 from rrdns.model.conditions import Conditions
 from rrdns.model.settings import ClusterSettings, Config
 from rrdns.model.targets import Health, Quorum, TargetKey

@@ -1,19 +1,11 @@
 """The `tlsa` of a host: which certificates its nodes show, for senders that use DANE (RFC 7672)."""
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
 
-from rrdns.config.document import Scalar, Tree
 from rrdns.config.report import Report
-from rrdns.config.scalars import file_path
-from rrdns.config.scalars import text as read_text
 from rrdns.config.sources import SourceFile
+from rrdns.features.dane.schema import EXPECTED_FORM, CertificateFile, KeyDigest
 
-# Returns the SHA-256 digest of the public key in a PEM file's first certificate.
-KeyDigest = Callable[[bytes], bytes]
-
-# Where the records of a host are: mail comes to port 25.
-PREFIX = b"\x03_25\x04_tcp"
 # What tools write into a record beside its fields: parentheses, and colons between octets.
 _LEFT_OUT = {ord("("): " ", ord(")"): " ", ord(":"): None}
 # RFC 7218.
@@ -23,22 +15,6 @@ _ACRONYMS = (
     {"FULL": "0", "SHA2-256": "1", "SHA2-512": "2"},
 )
 _DIGEST_OCTETS = {1: 32, 2: 64}
-_WANTED = 'must be a record such as "3 1 1 8CE1..." or {certificate: FILE}'
-
-
-class CertificateFile(NamedTuple):
-    """A PEM file, as the configuration names it."""
-
-    name: str
-
-
-def tlsa_item(value: Tree) -> str | CertificateFile:
-    """Read one item of the list: a record's text, or the file of a certificate."""
-    if isinstance(value, Scalar):
-        return read_text(value)
-    if isinstance(value, dict) and set(value) == {"certificate"}:
-        return CertificateFile(file_path(value["certificate"]))
-    raise ValueError(_WANTED)
 
 
 class TlsaReader:
@@ -91,7 +67,7 @@ def _rdata(text: str) -> bytes:
         )
         data = bytes.fromhex("".join(words[3:]))
     except ValueError:
-        raise ValueError(_WANTED) from None
+        raise ValueError(EXPECTED_FORM) from None
     if usage not in (2, 3):
         raise ValueError(
             f"senders of mail ignore the usage {usage}: take 3, or 2 for an authority"

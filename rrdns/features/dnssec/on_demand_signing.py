@@ -9,9 +9,9 @@ from dataclasses import replace
 from rrdns.dns.query import Query
 from rrdns.executor.envelope import Plan
 from rrdns.executor.python import PythonExecutor
-from rrdns.features.dnssec.presignatures import Presignatures
 from rrdns.features.dnssec.presigner import Task
 from rrdns.model.names import Name, suffix_offsets
+from rrdns.model.presignatures import Presignatures
 from rrdns.table.table import Entry, Table
 
 

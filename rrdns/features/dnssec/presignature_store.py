@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from hashlib import blake2b
 from pathlib import Path
 
-from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, NO_PRESIGNATURES, Presignatures
+from rrdns.model.presignatures import LAYOUT_OCTETS, NO_PRESIGNATURES, Presignatures
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 

@@ -11,8 +11,8 @@ from enum import IntEnum
 
 from rrdns.dns.message import Encoded
 from rrdns.dns.query import HEADER_OCTETS, MAX_POINTER, POINTER, pointer_to
-from rrdns.features.dnssec.presignatures import FIRST_SIGNATURE, LAYOUT_OCTETS, SIGNATURE_OCTETS
 from rrdns.model.names import MAX_NAME_OCTETS, Name, labels
+from rrdns.model.presignatures import FIRST_SIGNATURE, LAYOUT_OCTETS, SIGNATURE_OCTETS
 from rrdns.model.rrtypes import NSEC, RRSIG
 
 # Type, class, TTL, and the length of the RDATA.

@@ -10,9 +10,9 @@ from hashlib import blake2b
 
 from rrdns.dns.places import cut_above
 from rrdns.features.dnssec.model import APEX, MOST_ASKED, Signed
-from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS, Presignatures
 from rrdns.features.dnssec.signer import canonical
 from rrdns.model.names import ROOT, Name, Prefix
+from rrdns.model.presignatures import LAYOUT_OCTETS, Presignatures
 from rrdns.model.rrtypes import DNSKEY, NS, NSEC, SOA
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, Profile, RRset

@@ -12,13 +12,13 @@ from itertools import chain, islice
 from rrdns.features.dnssec.changes import has_lost_its_key
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presignature_store import PresignatureFile
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.dnssec.presigner import Task
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.zones import Holder
 from rrdns.model.abridged import abridged
 from rrdns.model.domains import have_same_blocks, newer_domains
 from rrdns.model.names import Name, to_text
+from rrdns.model.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.model.shards import differing
 from rrdns.process.memory import give_back_free_pages
 from rrdns.process.threads import in_background

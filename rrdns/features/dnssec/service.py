@@ -24,13 +24,13 @@ from rrdns.features.dnssec.first_keys import (
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.keys import Key, changes
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.features.dnssec.shared_keys import following, profile_of, with_earlier_keys
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.signer import Signer, Windows
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.dnssec.zones import Holder, World, sign_all
 from rrdns.model.index import Index
+from rrdns.model.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.state_files import StateFileProblem

@@ -5,11 +5,11 @@ from functools import partial
 from typing import Final
 
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS
 from rrdns.features.dnssec.presigned_answers import Kind, PresignedAnswer, Sample, Step, presigned
 from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.table_denial import denial_of
 from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix
+from rrdns.model.presignatures import LAYOUT_OCTETS
 from rrdns.model.rrtypes import DNSKEY
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Profile

@@ -14,9 +14,9 @@ from rrdns.config.document import Tree
 from rrdns.config.report import Report
 from rrdns.config.schema import DomainsModel
 from rrdns.config.schema_reader import Model
+from rrdns.features.domain_sources.model import API
 from rrdns.model.sources import Source
 
-API = "api"
 _DIGITS = 16
 
 

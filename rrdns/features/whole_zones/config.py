@@ -17,10 +17,10 @@ from rrdns.config.schema import RootModel
 from rrdns.features.whole_zones.apexes import comes_before, why_not
 from rrdns.features.whole_zones.fast_reader import Cover, cover_of
 from rrdns.features.whole_zones.file_names import is_copy, is_of_server, is_part
+from rrdns.features.whole_zones.model import Earlier, FindFiles, WholeFile
 from rrdns.features.whole_zones.notes import first_remarks, replaced_note, tell_left_out
 from rrdns.features.whole_zones.overlay import REVISION, overlaid
 from rrdns.features.whole_zones.owner_records import read_records
-from rrdns.features.whole_zones.readings import Earlier, FindFiles, WholeFile
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name, to_text

@@ -13,7 +13,8 @@ from typing import TypeAlias
 
 from rrdns.features.mta_sts import model as mtasts
 from rrdns.features.whole_zones.file_names import plainly_named_after
-from rrdns.features.whole_zones.overlay import MX_BELOW, NAMESERVERS, has_policy, over
+from rrdns.features.whole_zones.overlay import has_policy, over
+from rrdns.features.whole_zones.schema import MX_BELOW, NAMESERVERS
 from rrdns.model.names import Name, Prefix
 from rrdns.model.packed_zones import packed_origin, packed_set
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS

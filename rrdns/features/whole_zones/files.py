@@ -5,7 +5,7 @@ import hashlib
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -14,7 +14,7 @@ from rrdns.config.files.reading import Reader, Stamp, listing
 from rrdns.config.resolve import Resolved
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.file_names import doubt, named_after
-from rrdns.features.whole_zones.readings import Earlier, WholeFile
+from rrdns.features.whole_zones.model import Known, KnownFile, WholeFile
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
 
@@ -36,39 +36,6 @@ def read_zone_file(path: Path, origin: Name | None) -> "ZoneText":
         return read_zone(_octets(path), str(path), origin, include=include)
     except ValueError as error:
         raise UnreadableError(f"cannot read the zone file {path}: {error}") from None
-
-
-class KnownFile(NamedTuple):
-    """A zone file without errors: a digest of its octets and those of the files it includes.
-
-    `stamps` has their stamps, by absolute path. `is_kept`: a restart goes by what was made of it,
-    because to parse it takes long. It had not changed for a moment when it was read, so another
-    change cannot have the same stamp.
-    """
-
-    digest: bytes
-    stamps: tuple[tuple[str, Stamp | None], ...]
-    is_kept: bool = False
-
-    @property
-    def written_at(self) -> float:
-        """The time of the last change, in unix seconds."""
-        return max((at.changed_ns / 1e9 for _, at in self.stamps if at is not None), default=0.0)
-
-
-@dataclass(frozen=True, slots=True)
-class Known:
-    """What a load can go by, so that it reads only the zone files that changed.
-
-    `kept` has those of `files` that a start found in the state directory. `sha256_with` makes the
-    configuration's digest of `digest`, that of its zone files.
-    """
-
-    files: Mapping[str, KnownFile] = field(default_factory=dict)
-    earlier: Earlier = field(default_factory=Earlier)
-    kept: Mapping[str, KnownFile] = field(default_factory=dict)
-    sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
-    digest: bytes = b""
 
 
 class ZoneFiles:

@@ -5,15 +5,11 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from rrdns.features.mta_sts import model as mtasts
+from rrdns.features.whole_zones.schema import MX_BELOW, MX_OF_APEX, NAMESERVERS, RECORDS
 from rrdns.model.names import ROOT, Prefix, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, SOA
 from rrdns.model.zones import Contents, RRset, Soa
 
-MX_OF_APEX: Final = "mx"
-MX_BELOW: Final = "mx-below"
-NAMESERVERS: Final = "nameservers"
-RECORDS: Final = "records"
-PARTS: Final = (MX_OF_APEX, MX_BELOW, NAMESERVERS, RECORDS)
 # Raise it when the rules of this module change, so that cached zones are made anew.
 REVISION: Final = 2
 

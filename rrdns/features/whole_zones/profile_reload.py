@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from rrdns.config.files.loader import Loaded, Recall, load
 from rrdns.config.files.reading import Reader
-from rrdns.features.whole_zones.files import Known
+from rrdns.features.whole_zones.model import Known
 from rrdns.features.whole_zones.profile_update import with_known_zones
 from rrdns.model.settings import Config
 

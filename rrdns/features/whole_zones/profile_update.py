@@ -3,8 +3,8 @@
 from collections.abc import Collection
 from dataclasses import replace
 
+from rrdns.features.whole_zones.model import Earlier
 from rrdns.features.whole_zones.packed_overlay import Change, Changes, change_of, under_changes
-from rrdns.features.whole_zones.readings import Earlier
 from rrdns.model.domains import have_same_blocks
 from rrdns.model.errors import Severity
 from rrdns.model.names import Name

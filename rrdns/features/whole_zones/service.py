@@ -11,8 +11,7 @@ from pathlib import Path
 
 from rrdns import __version__
 from rrdns.config.files.reading import Stamp
-from rrdns.features.whole_zones.files import Known, KnownFile
-from rrdns.features.whole_zones.readings import Earlier
+from rrdns.features.whole_zones.model import Earlier, Known, KnownFile
 from rrdns.features.whole_zones.store import MadeZone, ZoneCacheFile
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name

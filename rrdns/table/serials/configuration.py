@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-from rrdns.features.secondaries.catalog_changes import Lasts, Membership, overtaken
 from rrdns.features.secondaries.contents import soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.domains import DomainMap
@@ -15,6 +14,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
 from rrdns.table.serials import numbering as serials
+from rrdns.table.serials.membership import Lasts, Membership, overtaken
 from rrdns.table.serials.numbering import Numbered, floor_of
 
 _NEWS_SECONDS = 10

@@ -6,11 +6,11 @@ from hashlib import sha256
 
 from rrdns.features.dnssec.algorithms import ECDSAP256SHA256
 from rrdns.features.dnssec.keys import Key, Timing
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES
 from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.signer import Windows
 from rrdns.features.dnssec.zones import Holder, World, sign_all
 from rrdns.model.names import Name, from_text, suffix_offsets
+from rrdns.model.presignatures import NO_PRESIGNATURES
 from rrdns.model.snapshot import Snapshot
 
 NOW = 1_800_000_000

@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
 from rrdns.dns.cookie import server_cookie
-from rrdns.features.whole_zones.overlay import PARTS, overlaid
+from rrdns.features.whole_zones.overlay import overlaid
+from rrdns.features.whole_zones.schema import PARTS
 from rrdns.model.hosts import Host, Member, MinHealthy
 from rrdns.model.index import targets_of
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets

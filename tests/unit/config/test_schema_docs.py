@@ -9,9 +9,9 @@ from rrdns.config import schema, slow_checks
 from rrdns.config.files.loader import load
 from rrdns.config.schema import MtaStsModel
 from rrdns.config.schema_reader import Model
-from rrdns.features.alerts.config import AlertsModel, HookModel
+from rrdns.features.alerts.schema import AlertsModel, HookModel
 from rrdns.features.domain_sources.command import Command
-from rrdns.features.domain_sources.kinds import Item
+from rrdns.features.domain_sources.schema import Item
 from rrdns.features.domain_sources.sql import SqlQuery
 from rrdns.features.domain_sources.url import WebPage
 from rrdns.features.secondaries import schema as transferschema

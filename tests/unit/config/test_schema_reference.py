@@ -10,7 +10,7 @@ from support.wrong import wrong
 from rrdns.config import schema, slow_checks
 from rrdns.config.document import read_document
 from rrdns.config.schema_reader import Model, ValidationError
-from rrdns.features.domain_sources.kinds import Item
+from rrdns.features.domain_sources.schema import Item
 from rrdns.features.secondaries import schema as transferschema
 
 PAGE = (Path(__file__).parents[3] / "docs/configuration.md").read_text()

@@ -6,9 +6,9 @@ from rrdns.dns.cookie import SECRET_OCTETS
 from rrdns.dns.options import EDE_NOT_AUTHORITATIVE
 from rrdns.dns.query import HEADER_OCTETS
 from rrdns.executor import rate_limit as ratelimit
-from rrdns.features.dnssec.presignatures import LAYOUT_OCTETS
 from rrdns.features.dnssec.presigned_answers import Kind
 from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS
+from rrdns.model.presignatures import LAYOUT_OCTETS
 from rrdns.model.rrtypes import FIRST_META, LAST_META, TYPE_MNEMONICS
 from rrdns.table.table import SLOTS
 

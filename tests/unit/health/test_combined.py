@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from rrdns.features.cluster.quorum import vote
 from rrdns.health import combined
 from rrdns.health.combined import cautions, configured, failure, inherited, passed, step_slow
 from rrdns.health.events import describe_change, describe_warning
 from rrdns.health.state import health, lapse, new_state, next_interval_seconds, step
+from rrdns.health.votes import vote
 from rrdns.health.watched import watch
 from rrdns.model.targets import (
     AgentSettings,

@@ -1,17 +1,6 @@
-from dataclasses import replace
-
 import pytest
 
-from rrdns.features.cluster.quorum import (
-    decide,
-    disagreement,
-    is_doubted,
-    is_news,
-    pooled,
-    pooled_damping,
-    vote,
-)
-from rrdns.health.state import TargetState, new_state, unprobed_state
+from rrdns.features.cluster.quorum import decide, disagreement, pooled, pooled_damping
 from rrdns.model.conditions import Condition
 from rrdns.model.targets import (
     ALL,
@@ -31,25 +20,6 @@ OK, REFUSED, LOCAL = (
     ProbeResult(reason) for reason in (Reason.OK, Reason.UNREACHABLE, Reason.LOCAL)
 )
 ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
-
-
-@pytest.mark.parametrize(
-    ("state", "cast"),
-    [
-        (TargetState(UP, 0.0, last=OK), UP),
-        (TargetState(DOWN, 0.0, last=REFUSED), DOWN),
-        # One failure does not change a verdict, nor a vote.
-        (TargetState(UP, 0.0, last=REFUSED), UP),
-        (new_state(0.0), None),
-        (TargetState(UNKNOWN, 0.0, last=REFUSED), None),
-        # From before a restart, and of a target that is never checked.
-        (TargetState(DOWN, 0.0), None),
-        (unprobed_state(0.0), None),
-        (TargetState(DOWN, 0.0, last=LOCAL), None),
-    ],
-)
-def test_only_what_a_server_sees_itself_is_a_vote(state: TargetState, cast: Verdict | None) -> None:
-    assert vote(state) is cast
 
 
 @pytest.mark.parametrize(
@@ -89,15 +59,6 @@ def test_servers_disagree_where_votes_differ() -> None:
     assert disagreement(ONE, [{ONE: UP}, {ONE: DOWN}])
     assert not disagreement(ONE, [{ONE: UP}, {ONE: UP}, {}])
     assert not disagreement(TWO, [{ONE: UP}])
-
-
-def test_a_first_failure_and_another_vote_are_news() -> None:
-    well, doubted = TargetState(UP, 0.0, last=OK), TargetState(UP, 0.0, failures=1, last=REFUSED)
-    twice, dead = replace(doubted, failures=2), TargetState(DOWN, 0.0, failures=3, last=REFUSED)
-    assert [is_doubted(state) for state in (well, doubted, dead)] == [False, True, False]
-    assert is_news(well, doubted)
-    assert not is_news(doubted, twice)
-    assert is_news(twice, dead)
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,8 @@ from support.worlds.reports import make_report, said
 
 from rrdns.config.document import Scalar
 from rrdns.config.sources import SourceFile
-from rrdns.features.dane.config import CertificateFile, TlsaReader, tlsa_item
+from rrdns.features.dane.config import TlsaReader
+from rrdns.features.dane.schema import CertificateFile, tlsa_item
 
 DIGEST = "ab" * 32
 RDATA = b"\3\1\1" + bytes.fromhex(DIGEST)

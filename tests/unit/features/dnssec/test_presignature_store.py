@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from rrdns.features.dnssec.presignature_store import PresignatureFile
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES
 from rrdns.model.names import from_text
+from rrdns.model.presignatures import NO_PRESIGNATURES
 
 NAMES = [from_text(f"d{number}.test.") for number in range(3)]
 

@@ -8,10 +8,10 @@ import pytest
 from support.worlds.signing import DAY, NOW, presigned, signed
 from support.worlds.tables import CONFIGURATION, configure
 
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, SIGNATURE_OCTETS, Presignatures
 from rrdns.features.dnssec.presigner import Task
 from rrdns.features.dnssec.signer import Signer
 from rrdns.model.names import Name, from_text
+from rrdns.model.presignatures import NO_PRESIGNATURES, SIGNATURE_OCTETS, Presignatures
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 

@@ -12,7 +12,7 @@ from rrdns.config.files.loader import Loaded, load
 from rrdns.config.files.reading import Reader, stamp
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones.files import read_changed, read_whole_file
-from rrdns.features.whole_zones.readings import WholeFile
+from rrdns.features.whole_zones.model import WholeFile
 from rrdns.model.names import from_text
 from rrdns.model.zone_map import packed_zones
 

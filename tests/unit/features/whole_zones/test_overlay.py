@@ -2,7 +2,8 @@
 
 from dataclasses import replace
 
-from rrdns.features.whole_zones.overlay import PARTS, Overlaid, overlaid, remaining
+from rrdns.features.whole_zones.overlay import Overlaid, overlaid, remaining
+from rrdns.features.whole_zones.schema import PARTS
 from rrdns.model.names import ROOT, Prefix, from_text
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, TXT, A
 from rrdns.model.rrtypes import SOA as TYPE_OF_SOA

@@ -11,7 +11,7 @@ from support.waiting import until
 from rrdns.config.files.loader import Loaded, load
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones import service as zonecache
-from rrdns.features.whole_zones.readings import WholeFile
+from rrdns.features.whole_zones.model import WholeFile
 from rrdns.features.whole_zones.service import kept_zones
 from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.model.names import Name, from_text

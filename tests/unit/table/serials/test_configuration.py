@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 from support.worlds.tables import CONFIGURATION, configure
 
-from rrdns.features.secondaries.catalog_changes import Membership
 from rrdns.features.secondaries.model import Catalog, Listing, Transfers
 from rrdns.model.names import from_text
 from rrdns.model.serials import is_newer
@@ -13,6 +12,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.serials.configuration import continued, is_ahead, renumbered
+from rrdns.table.serials.membership import Membership
 from rrdns.table.serials.numbering import Numbered, digest
 
 NOW = 1_798_000_000

@@ -1,8 +1,8 @@
 """The seals of domains: found by their names, in blocks that changes share."""
 
-from rrdns.features.dnssec import presignatures as module
-from rrdns.features.dnssec.presignatures import NO_PRESIGNATURES, Presignatures
+from rrdns.model import presignatures as module
 from rrdns.model.names import Name, from_text
+from rrdns.model.presignatures import NO_PRESIGNATURES, Presignatures
 
 
 def named(count: int) -> dict[Name, bytes]:

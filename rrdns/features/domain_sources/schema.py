@@ -6,10 +6,10 @@ The module of a kind is imported for the first configuration that has such a sou
 from importlib import import_module
 from typing import Annotated, Any
 
+from rrdns.config.document import Tree
 from rrdns.config.fields import read_by
 from rrdns.config.schema import DomainsModel
 from rrdns.config.schema_reader import Read, WrapValidator
-from rrdns.features.domain_sources.config import ApiDomains, api_domains
 
 
 class _Later:
@@ -38,10 +38,16 @@ def _kind(module: str, name: str) -> Any:
     return Annotated[_Later(module, name), WrapValidator(_unless_none)]
 
 
+def _api_domains(value: Tree) -> object:
+    from rrdns.features.domain_sources.config import api_domains
+
+    return api_domains(value)
+
+
 class Item(DomainsModel):
     """One of `domains`."""
 
     sql: _kind("sql", "SqlQuery") = None  # type: ignore[valid-type]
     url: _kind("url", "WebPage") = None  # type: ignore[valid-type]
     command: _kind("command", "Command") = None  # type: ignore[valid-type]
-    api: Annotated[ApiDomains | None, read_by(api_domains)] = None
+    api: Annotated[Any, read_by(_api_domains)] = None

@@ -1,4 +1,4 @@
-"""A new kind of source is one module, and one line in `kinds.py`: here is one as an example."""
+"""A new kind of source is one module, and one line in `schema.py`: here is one as an example."""
 
 from pathlib import Path
 from typing import Self
@@ -11,7 +11,7 @@ from support.worlds.tables import rcode
 from rrdns.config import fields
 from rrdns.config.files import loader as files
 from rrdns.config.files.loader import load
-from rrdns.features.domain_sources import kinds
+from rrdns.features.domain_sources import schema
 from rrdns.features.domain_sources.config import Here
 from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Kind, Texts, Trouble
 from rrdns.model.errors import ConfigError
@@ -55,7 +55,7 @@ class MailboxesFetcher(Fetcher):
         return {None: "\n".join(names).encode()}
 
 
-class Item(kinds.Item):
+class Item(schema.Item):
     """One of `domains`."""
 
     mailboxes: Mailboxes | None = None

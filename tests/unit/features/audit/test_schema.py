@@ -1,7 +1,7 @@
 """The settings of `audit`."""
 
 from rrdns.config.validation import check
-from rrdns.features.audit.config import AuditModel, audit_settings
+from rrdns.features.audit.schema import AuditModel, audit_settings
 from rrdns.model.names import from_text
 from rrdns.model.settings import AuditSettings, Endpoint
 

@@ -2,16 +2,19 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from rrdns.config.lists.domain_set import NOTHING_READ, ReadDomains
 from rrdns.config.zones import FileRecords
-from rrdns.features.whole_zones.fast_reader import Cover
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
 from rrdns.model.packed_zones import HEAD, origin_of, packed_origin
 from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
+
+if TYPE_CHECKING:
+    from rrdns.config.files.reading import Stamp
+    from rrdns.features.whole_zones.fast_reader import Cover
 
 
 class WholeFile(NamedTuple):
@@ -54,7 +57,7 @@ class Earlier:
     terms: Mapping[str, str] = field(default_factory=dict)
     apexes: Mapping[str, Name] = field(default_factory=dict)
     warnings: Mapping[str, tuple[Problem, ...]] = field(default_factory=dict)
-    covers: Mapping[str, Cover | None] = field(default_factory=dict)
+    covers: Mapping[str, "Cover | None"] = field(default_factory=dict)
     patterns: Mapping[str, str] = field(default_factory=dict)
     domains: ReadDomains = NOTHING_READ
 
@@ -90,3 +93,36 @@ class Earlier:
 def _is_from(data: bytes, profile: str, file: str) -> bool:
     """Return whether this is what `origin_of` returns, which takes longer."""
     return data.startswith(packed_origin(profile, file), HEAD.unpack_from(data)[3])
+
+
+class KnownFile(NamedTuple):
+    """A zone file without errors: a digest of its octets and those of the files it includes.
+
+    `stamps` has their stamps, by absolute path. `is_kept`: a restart goes by what was made of it,
+    because to parse it takes long. It had not changed for a moment when it was read, so another
+    change cannot have the same stamp.
+    """
+
+    digest: bytes
+    stamps: tuple[tuple[str, "Stamp | None"], ...]
+    is_kept: bool = False
+
+    @property
+    def written_at(self) -> float:
+        """The time of the last change, in unix seconds."""
+        return max((at.changed_ns / 1e9 for _, at in self.stamps if at is not None), default=0.0)
+
+
+@dataclass(frozen=True, slots=True)
+class Known:
+    """What a load can go by, so that it reads only the zone files that changed.
+
+    `kept` has those of `files` that a start found in the state directory. `sha256_with` makes the
+    configuration's digest of `digest`, that of its zone files.
+    """
+
+    files: Mapping[str, KnownFile] = field(default_factory=dict)
+    earlier: Earlier = field(default_factory=Earlier)
+    kept: Mapping[str, KnownFile] = field(default_factory=dict)
+    sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
+    digest: bytes = b""

@@ -1,0 +1,58 @@
+"""The keys of the section `cluster`."""
+
+import re
+from typing import Annotated
+
+from rrdns.config import scalars
+from rrdns.config.document import Tree
+from rrdns.config.fields import FilePath, Word, listed, some
+from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
+from rrdns.model.settings import ClusterSettings, EtcdSettings
+
+_CLUSTER = ClusterSettings(EtcdSettings(()))
+_KEY_PREFIX = re.compile(r"(?:/[A-Za-z0-9._-]+)+")
+_ETCD_URL = re.compile(r"https?://(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})/?")
+
+
+def key_prefix(value: Tree) -> str:
+    """Read what keys in etcd begin with, such as ``/rrdns``."""
+    found = scalars.text(value).rstrip("/")
+    if not _KEY_PREFIX.fullmatch(found):
+        raise ValueError(
+            f"{scalars.shown(found)} is no prefix such as /rrdns: letters, digits, '.-_/'"
+        )
+    return found
+
+
+def etcd_url(value: Tree) -> str:
+    """Read an endpoint of etcd, such as ``https://192.0.2.1:2379``."""
+    found = scalars.text(value)
+    match = _ETCD_URL.fullmatch(found)
+    if match is None or not 1 <= int(match[1]) <= 65535:
+        raise ValueError(f'{scalars.shown(found)} is no endpoint such as "https://192.0.2.1:2379"')
+    return found.rstrip("/")
+
+
+class EtcdModel(Model):
+    """`cluster.etcd`: where etcd is, and how this server identifies itself."""
+
+    endpoints: Annotated[
+        list[Annotated[str, PlainValidator(etcd_url)]],
+        BeforeValidator(listed),
+        WrapValidator(some([], "endpoint")),
+    ]
+    ca: FilePath | None = None
+    certificate: FilePath | None = None
+    key: FilePath | None = None
+    username: Word | None = None
+    password_file: FilePath | None = None
+
+
+class ClusterModel(Model):
+    """`cluster`: several servers that pool their verdicts."""
+
+    etcd: EtcdModel
+    prefix: Annotated[str, PlainValidator(key_prefix)] = _CLUSTER.prefix
+    name: Word | None = None
+    quorum: Annotated[int | str, PlainValidator(scalars.quorum)] = _CLUSTER.quorum
+    lease: Annotated[int, PlainValidator(scalars.whole_seconds(5, 600))] = _CLUSTER.lease_seconds
