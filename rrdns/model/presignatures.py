@@ -1,11 +1,12 @@
-"""The seals of filtered domains: the signatures that were made ahead for each, in little memory.
+"""A compact, immutable map from domain name to the domain's precomputed signatures.
 
-A seal consists of octets: 8 that tell its layout (which signatures it has, and of which records), 8
-with the end and the beginning of their validity as RRSIG has them, and 64 for each signature.
+A "presignature" is one byte string for a domain: an 8-byte layout digest that identifies the signed
+RRsets and keys, 8 bytes of expiration and inception in RRSIG format, and 64 bytes for each
+signature.
 
-Blocks hold the seals, one record after the other: the domain's name in wire format, then its seal.
-Beside a block are the hashes of its names in their order, and where each record begins. So a domain
-costs 12 octets beyond its name and its seal, and the garbage collector has nothing to look at.
+A block concatenates records, each a domain name in wire format followed by its presignature, and
+indexes them by sorted name hashes and offsets. The overhead is 12 bytes for each domain, and there
+are no per-domain objects for the garbage collector to scan.
 """
 
 from array import array
@@ -21,15 +22,15 @@ TIMES_OCTETS: Final = 8
 SIGNATURE_OCTETS: Final = 64
 FIRST_SIGNATURE: Final = LAYOUT_OCTETS + TIMES_OCTETS
 _UNSIGNED: Final = (1 << 64) - 1
-# Names for each block: when all are made anew, and when they have grown so far.
+# Average names per block: the target when blocks are built, and the limit that forces a rebuild.
 _FEW, _MANY = 128, 1024
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Block:
-    """The seals of some domains: `hashes` in their order, as unsigned numbers of 64 bits.
+    """One hash bucket of presignatures; `hashes` are the sorted 64-bit hashes of its names.
 
-    `ends` has where the record of each ends in `records`, after a 0.
+    Record i is `records[ends[i]:ends[i + 1]]`.
     """
 
     hashes: "array[int]"
@@ -55,10 +56,10 @@ class Block:
 
 
 class Presignatures:
-    """The seals of domains by their names. Nothing changes an object once it is there.
+    """An immutable map from domain name to precomputed signatures.
 
-    `blocks[hash(name) & mask]` is the block that may have a name; their number is a power of two.
-    Of two names with one hash of 64 bits, which is keyed, one has no seal.
+    A name is in `blocks[hash(name) & mask]`; the number of blocks is a power of two. If two names
+    collide in the keyed 64-bit hash, only one of them is stored.
     """
 
     __slots__ = ("_count", "blocks", "mask")
@@ -70,7 +71,7 @@ class Presignatures:
 
     @classmethod
     def of(cls, records: Iterable[bytes], count: int) -> "Presignatures":
-        """Return the seals of about `count` records, each a name and its seal."""
+        """Build the map from about `count` records, each a name followed by its presignature."""
         number = 1 << (count // _FEW).bit_length()
         found: list[dict[int, bytes]] = [{} for _ in range(number)]
         for record in records:
@@ -87,7 +88,7 @@ class Presignatures:
             yield from block
 
     def get(self, name: Name) -> bytes | None:
-        """Return the seal of a domain, None if it has none."""
+        """Return the precomputed signatures of a domain, or None."""
         hashed = hash(name) & _UNSIGNED
         block = self.blocks[hashed & self.mask]
         index = bisect_left(block.hashes, hashed)
@@ -99,9 +100,9 @@ class Presignatures:
         return block.records[start + len(name) : block.ends[index + 1]]
 
     def changed(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> "Presignatures":
-        """Return these with the seals of `put`, and without the names of `drop`.
+        """Return a copy with the entries of `put` added and the names of `drop` removed.
 
-        It shares all blocks but those of the names.
+        Unchanged blocks are shared with the original.
         """
         changes: dict[int, dict[int, bytes | None]] = {}
         for name in (*drop, *put):

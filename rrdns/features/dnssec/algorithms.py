@@ -1,4 +1,4 @@
-"""The algorithms of DNSSEC by their numbers, and those that zones are signed with (RFC 8624)."""
+"""DNSSEC algorithm numbers and mnemonics, and the two that rrdns signs with (RFC 8624)."""
 
 from typing import Final
 
@@ -23,13 +23,13 @@ PRIVATE_OCTETS: Final = 32
 
 
 def check_algorithm(number: int) -> None:
-    """Raise ValueError, with what to do, for an algorithm that nothing is signed with here."""
+    """Raise ValueError, with advice for the operator, if rrdns cannot sign with an algorithm."""
     if number not in (ECDSAP256SHA256, ED25519):
         raise ValueError(refusal(number))
 
 
 def refusal(number: int) -> str:
-    """Return what to do about a key of another algorithm."""
+    """Return the error message for a key with an unsupported algorithm."""
     name = MNEMONICS.get(number, "an unknown one")
     return (
         f"algorithm {number} is not supported ({name}): let the old server replace this key by one"

@@ -1,4 +1,4 @@
-"""What changed in who signs what, in words, for the log and for `rrdns reload`."""
+"""Describes changes of signed zones and their keys, for the log and for `rrdns reload`."""
 
 from collections.abc import Iterator, Mapping
 
@@ -14,7 +14,7 @@ _SHOWN = 5
 
 
 def key_changes(old: Mapping[Holder, Signed], new: Mapping[Holder, Signed]) -> Iterator[str]:
-    """Yield a line for each kind of change between what two snapshots have."""
+    """Yield up to three log lines: zones newly signed, with changed keys, and no longer signed."""
     if old is new:
         return
     before, now = _tags(old), _tags(new)
@@ -33,9 +33,9 @@ def key_changes(old: Mapping[Holder, Signed], new: Mapping[Holder, Signed]) -> I
 
 
 def has_lost_its_key(name: Name, old: Snapshot, new: Snapshot) -> bool:
-    """Return whether a zone or domain was signed, and no more with any of the same keys.
+    """Return whether a zone or domain was signed and keeps none of its keys in the new snapshot.
 
-    Its answers are bogus then while the parent has the old DS.
+    Its answers are then bogus for as long as the parent publishes the old DS.
     """
     before = _dnskeys(name, old)
     return bool(before) and before.isdisjoint(_dnskeys(name, new))
@@ -50,7 +50,7 @@ def _dnskeys(name: Name, snapshot: Snapshot) -> frozenset[bytes]:
 
 
 def _tags(signed: Mapping[Holder, Signed]) -> dict[str, str]:
-    """Return the tags of the keys, by the names of zones and profiles; domains have none."""
+    """Return the key tags by zone or profile name, omitting domains that use a profile's keys."""
     of_profiles = {each.signer for holder, each in signed.items() if isinstance(holder, str)}
     return {
         holder_text(holder): ", ".join(str(key.tag) for key in each.signer.terms.keys)

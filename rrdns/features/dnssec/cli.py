@@ -1,4 +1,4 @@
-"""The verbs of signed zones: their state, the DS for the parent, new keys, the way back."""
+"""The `rrdns dnssec` commands: status, DS records, rollover, withdrawal, import and export."""
 
 import json
 import time
@@ -28,12 +28,12 @@ from rrdns.model.settings import Config
 
 
 class HolderName(DomainName):
-    """A domain name, or profile:PROFILE; its value is the text that the server knows it by."""
+    """A click argument that is a domain name or profile:PROFILE, in the API's spelling."""
 
     def convert(  # type: ignore[override]
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> str:
-        """Return the text."""
+        """Return profile:PROFILE unchanged, or else the normalized domain name."""
         text = str(value)
         if text.startswith("profile:"):
             return text
@@ -61,14 +61,14 @@ def dnssec() -> None:
 @click.pass_obj
 def status(path: str, name: str | None, as_json: bool) -> None:
     """Show the keys of signed zones, and what happens next with them."""
-    found = client.fetch_signed(client.find_server(path), name)
-    zones = found["zones"] if name is None else [found]
+    report = client.fetch_signed(client.find_server(path), name)
+    zones = report["zones"] if name is None else [report]
     if as_json:
-        click.echo(json.dumps(found, indent=1))
+        click.echo(json.dumps(report, indent=1))
         return
-    for trouble in (*found.get("troubles", ()), *found.get("others", ())):
+    for trouble in (*report.get("troubles", ()), *report.get("others", ())):
         click.echo(trouble)
-    if not zones and not found.get("troubles"):
+    if not zones and not report.get("troubles"):
         click.echo("no zone is signed: set dnssec: true at a zone or profile")
     for zone in zones:
         for line in _lines(zone):
@@ -87,20 +87,20 @@ def ds(path: str, name: str | None, digest: str, form: str) -> None:
     Without NAME: those of all signed zones. Each domain of a profile has a DS of its own.
     """
     server = client.find_server(path)
-    found = client.fetch_signed(server, name)
+    report = client.fetch_signed(server, name)
     kind = "dnskey" if form == "dnskey" else digest
-    if name is not None and kind not in found["records"]:
+    if name is not None and kind not in report["records"]:
         raise click.UsageError("each domain of a profile has a DS of its own: name the domain")
-    zones = found["zones"] if name is None else [found]
-    _warn(found)
+    zones = report["zones"] if name is None else [report]
+    _warn(report)
     for zone in zones:
         for rdata in zone["records"].get(kind, ()):
             click.echo(f"{name or zone['zone']}. IN {form.upper()} {rdata}")
 
 
-def _warn(found: dict[str, Any]) -> None:
-    """Tell what must be mended before a DS is handed in."""
-    for trouble in (*found.get("troubles", ()), *found.get("others", ())):
+def _warn(report: dict[str, Any]) -> None:
+    """Print the problems that must be fixed before a DS is submitted to the parent."""
+    for trouble in (*report.get("troubles", ()), *report.get("others", ())):
         click.echo(f"warning: {trouble}", err=True)
 
 
@@ -173,9 +173,9 @@ def import_(path: str, name: str, file: str, zsk: bool) -> None:
     config = load(path, tolerant=True).config
     directory = _directory(config)
     try:
-        holder, told = _holder(config, name), read_file_name(Path(file).name)
-        if isinstance(holder, bytes) and told is not None and told.owner != holder:
-            raise ValueError(f"by its name, this is a key of {to_text(told.owner)}")
+        holder, file_name = _holder(config, name), read_file_name(Path(file).name)
+        if isinstance(holder, bytes) and file_name is not None and file_name.owner != holder:
+            raise ValueError(f"by its name, this is a key of {to_text(file_name.owner)}")
         owner = owner_of(holder)
         key = import_file(Path(file).name, Path(file).read_bytes(), owner, timing, zsk=zsk)
     except ValueError as error:
@@ -203,9 +203,9 @@ def export(path: str, name: str, directory: str) -> None:
         raise click.UsageError("each domain of a profile takes a copy of its key: name the domain")
     owner = apex
     if not source.read([apex])[apex]:
-        # The server knows the profile of a domain, whatever list it is on.
-        found = client.fetch_signed(client.find_server(path), name)
-        owner = owner_of(holder_of(found["zone"]))
+        # No key of its own: ask the server for the domain's profile, as only it has all lists.
+        report = client.fetch_signed(client.find_server(path), name)
+        owner = owner_of(holder_of(report["zone"]))
     read = lasting(source.read([owner])[owner], now)
     keys = [replace(key, owner=apex) for key in read if key.is_published(now)]
     if not keys:
@@ -222,7 +222,7 @@ def export(path: str, name: str, directory: str) -> None:
 
 
 def _holder(config: Config, name: str) -> Holder:
-    """Return whose key a verb names; a domain of a profile has none."""
+    """Return the zone or profile that NAME denotes; refuse a domain that uses a profile's key."""
     holder = holder_of(name)
     profile = config.domains.get(holder) if isinstance(holder, bytes) else None
     if profile is not None and holder not in config.zones:
@@ -237,9 +237,9 @@ def _directory(config: Config) -> KeyDirectory:
     return KeyDirectory(Path(config.dnssec.keys))
 
 
-def _change(path: str, name: str, verb: str, *, confirmed: bool) -> None:
-    found = client.post_signed(client.find_server(path), name, verb, confirmed=confirmed)
-    for line in _lines(found):
+def _change(path: str, name: str, action: str, *, confirmed: bool) -> None:
+    report = client.post_signed(client.find_server(path), name, action, confirmed=confirmed)
+    for line in _lines(report):
         click.echo(line)
 
 

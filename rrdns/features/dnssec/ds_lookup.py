@@ -1,4 +1,4 @@
-"""The DS records of a zone at its parent, as a resolver sees them."""
+"""Queries a resolver for the DS records that a zone's parent publishes."""
 
 from rrdns.dns.client.replies import records
 from rrdns.dns.client.resolver import Asker, CannotAskError
@@ -11,20 +11,20 @@ _COVERED, _TTL = slice(0, 2), slice(4, 8)
 
 
 async def ask_parent(asker: Asker, apex: Name, now: int) -> Parent:
-    """Return the DS at the parent; raises CannotAskError where the resolver does not know.
+    """Return the parent's DS records; raises CannotAskError without a reliable answer.
 
-    The TTL is the one that the parent gives: a cache counts it down, but the signature has it
-    (RFC 4034, section 3.1.4).
+    A cache counts TTLs down, so the original TTL is taken from the RRSIG if there is one (RFC 4034,
+    section 3.1.4).
     """
     reply = await asker.ask(apex, DS, validated=False, dnssec_ok=True)
     if reply is None:
         raise CannotAskError(f"the resolver {asker.resolver} gives no answer")
     if reply.rcode not in (NOERROR, NXDOMAIN):
-        # That it knows nothing does not mean that there is no DS.
+        # An error such as SERVFAIL does not prove that there is no DS.
         rcode = RCODE_MNEMONICS.get(reply.rcode, reply.rcode)
         raise CannotAskError(f"the resolver {asker.resolver} answers {rcode}")
     if records(reply, SOA, apex, authority=True):
-        # It is that of the zone itself, which knows nothing of its DS (RFC 4035, section 3.1.4.1).
+        # The zone's own SOA: the child answered, and it has no DS (RFC 4035, section 3.1.4.1).
         whom = f"the resolver {asker.resolver} asks the zone's own name servers for its DS"
         raise CannotAskError(f"{whom}, not the parent's: set dnssec.parent_resolver to another one")
     found = records(reply, DS, apex)

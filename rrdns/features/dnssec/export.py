@@ -1,7 +1,7 @@
-"""What other name servers need to go on signing with a key of rrdns.
+"""Key export: the files and instructions for moving a signed zone to BIND, Knot or PowerDNS.
 
-All of them read the two files of BIND. But only PowerDNS takes a key with the flags 257 for one
-that signs everything: the others have to be told.
+All three read BIND's key files. Only PowerDNS treats a lone key with flags 257 as a combined
+signing key (CSK); BIND and Knot must be configured for that.
 """
 
 from collections.abc import Sequence
@@ -15,9 +15,9 @@ _BITS = 256
 
 
 def state_text(key: Key, now: int, *, is_single: bool) -> str:
-    """Return the .state file with which BIND continues with a key, instead of making a new one.
+    """Return the .state file that makes BIND keep using a key instead of generating one.
 
-    `is_single` tells that the zone has no ZSK, so that this one signs its records, too.
+    `is_single` means that the zone has no ZSK, so this key signs all its records.
     """
     signs_keys, signs_rest = key.is_entry_point, is_single or not key.is_entry_point
     since, at = key.timing.activate or now, stamp(now)
@@ -44,7 +44,7 @@ def have_no_zsk(keys: Sequence[Key]) -> bool:
 
 
 def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]]:
-    """Return by server what to do with the exported files; `zone` is its name without a dot."""
+    """Return import instructions by name server product; `zone` has no trailing dot."""
     algorithm = MNEMONICS[keys[0].algorithm].lower()
     files = [f"{directory}/{key.file_stem}" for key in keys]
     are_single = have_no_zsk(keys)
@@ -55,7 +55,7 @@ def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]
     kinds = {key.file_stem: "ksk" if key.is_entry_point else "zsk" for key in keys}
     policy = f"a dnssec-policy for {algorithm} without a lifetime, such as default"
     if len(keys) > 1 or keys[0].algorithm != ECDSAP256SHA256:
-        # BIND's default has one key of this algorithm, and would replace any others.
+        # BIND's default policy has one ECDSA P-256 key, and would replace any other keys.
         each = "".join(
             f" {'csk' if are_single else kind} lifetime unlimited algorithm {algorithm};"
             for kind in kinds.values()

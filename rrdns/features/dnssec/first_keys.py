@@ -1,7 +1,7 @@
-"""The first key of a zone: it is made only if the zone is not signed with another one already.
+"""Generates the first key of a zone, unless the zone is already signed elsewhere.
 
-The parent may have the DS of that other key, and then answers that are signed with ours are bogus.
-`may_be_made` blocks for some seconds: it is for the threads that prepare a configuration.
+The parent may publish the DS of that other key, which would make our answers bogus. `first_keys`
+queries peers and blocks for some seconds: call it from the thread that prepares a configuration.
 """
 
 import asyncio
@@ -27,21 +27,22 @@ from rrdns.model.settings import Config, Endpoint
 
 _log = logging.getLogger("rrdns")
 
-# A start is held up for so long at most, and only before the first key of a zone.
+# Timeouts for querying peers: a short one that delays a start, and a longer one otherwise.
 _START_SECONDS = 0.5
 _SECONDS = 1.5
-# Of servers that begin to sign at the same moment, the first in `nameservers` makes the key.
+# If several servers start signing at once, the first in `nameservers` generates the key. The rest
+# wait this long and query again.
 _TURN_SECONDS = 3.0
 _QUESTIONS_PER_SECOND = 100.0
 _IF_LOST = ". If nobody has them, see rrdns dnssec generate --help"
 
 
 class FirstKeyError(KeyFileError):
-    """The first key of a zone cannot be written: so the zone never was signed."""
+    """The first key of a zone cannot be written, so the zone has never been signed."""
 
 
 class OtherKeyError(KeyFileError):
-    """The zone is signed with a key that is not here."""
+    """The zone is signed with a key that this server does not have."""
 
 
 class UndecidedError(KeyFileError):
@@ -57,16 +58,16 @@ def first_keys(
     is_start: bool,
     known: Mapping[Holder, Keys] | None = None,
 ) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
-    """Make the first keys of zones and profiles; return them, and why others get none now.
+    """Create first keys for zones and profiles; return the keys, and an error for each refusal.
 
-    `known` has the keys of all others: profiles and their whole zones sign with the same. A profile
-    gets its key with its first domain: before that, nobody can be asked about it.
+    `known` has the existing keys, because profiles and their whole zones start with a shared key. A
+    profile gets its key with its first domain: until then there is no name to query peers for.
     """
     keys: dict[Holder, Keys] = {}
     found = ChainMap(keys, dict(known or {}))
     shared = {holder: like_others(config, holder, found, now) for holder in holders}
-    asked, refusals = _asked(config, directory, shared)
-    more, silent = _company(config, asked, shared, is_start=is_start)
+    asked, refusals = _plan_queries(config, directory, shared)
+    more, silent = _query_peers(config, asked, shared, is_start=is_start)
     refusals |= more
     for holder, each in asked.items():
         profile = profile_of(config, holder)
@@ -98,10 +99,10 @@ def first_keys(
     return keys, refusals
 
 
-def _asked(
+def _plan_queries(
     config: Config, directory: KeyDirectory, shared: Mapping[Holder, Keys]
 ) -> tuple[dict[Holder, Company], dict[Holder, KeyFileError]]:
-    """Return what to ask about each zone and profile, and which may get no key."""
+    """Return the peers to query for each zone or profile, and errors where no key is allowed."""
     asked: dict[Holder, Company] = {}
     refusals: dict[Holder, KeyFileError] = {}
     whole = {profile_of(config, holder): holder for holder in shared if isinstance(holder, bytes)}
@@ -109,21 +110,21 @@ def _asked(
         each = company(config, holder, secondaries(config))
         if each.apex is None:
             each = each._replace(apex=whole.get(str(holder)))
-        # Those who sign with a key that is there need not agree on who makes one.
+        # A server that copies an existing key need not wait for its turn to generate one.
         asked[holder] = each._replace(place=0) if keys else each
         if not (keys or config.dnssec.generate or profile_of(config, holder)):
             refusals[holder] = directory.lacks(holder_text(holder))
     return asked, refusals
 
 
-def _company(
+def _query_peers(
     config: Config,
     asked: Mapping[Holder, Company],
     shared: Mapping[Holder, Keys],
     *,
     is_start: bool,
 ) -> tuple[dict[Holder, KeyFileError], dict[Holder, str]]:
-    """Return why zones get no key now; and the servers that did not answer, for the others."""
+    """Query peers and parents; return the refusals, and the addresses of silent peers by zone."""
     asked = {
         holder: each
         for holder, each in asked.items()
@@ -135,11 +136,11 @@ def _company(
         begun, seconds = time.monotonic(), _START_SECONDS if is_start else _SECONDS
         seen, parents = asyncio.run(_ask(config, asked, shared, seconds))
         for holder, each in seen.items():
-            why = _strange_key(config, holder, each, shared[holder]) or parents.get(holder)
+            why = _foreign_key_message(config, holder, each, shared[holder]) or parents.get(holder)
             if why is not None:
                 refusals[holder] = OtherKeyError(why)
             silent[holder] = ", ".join(one.address for one, keys in each.items() if keys is None)
-        # One that is not there is known at once; one that says nothing in time may be slow.
+        # A peer that is down fails at once. One that timed out may just be slow: retry later.
         is_late = is_start and time.monotonic() - begun >= seconds
         asked = {
             holder: each._replace(place=0)
@@ -155,8 +156,8 @@ def _company(
     return refusals, silent
 
 
-def _strange_key(config: Config, holder: Holder, seen: Seen, ours: Keys) -> str | None:
-    """Say which server signs with none of the keys that a zone or profile is to get."""
+def _foreign_key_message(config: Config, holder: Holder, seen: Seen, ours: Keys) -> str | None:
+    """Return a message naming a peer that signs with none of the keys in `ours`, or None."""
     known = {key.dnskey for key in ours}
     strange = {one: keys for one, keys in seen.items() if keys and known.isdisjoint(keys)}
     return told_key(config, holder, strange, ())
@@ -168,7 +169,7 @@ async def _ask(
     shared: Mapping[Holder, Keys],
     seconds: float,
 ) -> tuple[dict[Holder, Seen], dict[Holder, str]]:
-    """Return what the name servers of each say, and for which the parent has a DS."""
+    """Return the peers' DNSKEYs by zone, and a message for each zone with a foreign DS."""
     resolver, parents = config.dnssec.parent_resolver, dict[Holder, str]()
 
     async def ask_parents(asker: Asker) -> None:
@@ -194,7 +195,7 @@ async def _ask(
 
 
 def unasked(holder: Holder, found: Company) -> str | None:
-    """Say which name servers cannot be asked for their keys; None if all can."""
+    """Return a warning naming the name servers whose addresses are unknown, or None."""
     if not found.unknown:
         return None
     names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
@@ -205,7 +206,7 @@ def unasked(holder: Holder, found: Company) -> str | None:
 
 
 def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) -> str | None:
-    """Say which server has other keys than ours, which are `keys`; None if nobody has."""
+    """Return a message about the first peer whose DNSKEYs differ from our `keys`, or None."""
     known, now, name = list(keys), int(time.time()), holder_text(holder)
     ours = {key.dnskey for key in known if key.is_published(now)}
     ended = {key.dnskey for key in known} - ours
@@ -219,8 +220,10 @@ def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) ->
             text = "which has ended here: copy the key files there, and reload"
             return f"{server.address} has the key {tag_of(min(old))} of {name}, {text}"
         if ours & theirs:
-            return _half_told(config, holder, server, known, theirs - ours, ours - theirs)
-        # The one that a DS points to, if the zone has others for its records.
+            return _partial_mismatch_message(
+                config, holder, server, known, theirs - ours, ours - theirs
+            )
+        # Prefer the KSK to any ZSK in the message, because the DS points to the KSK.
         rdata = max(theirs, key=lambda rdata: rdata[1] & 1)
         tag = tag_of(rdata)
         if ours:
@@ -233,7 +236,7 @@ def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) ->
     return None
 
 
-def _half_told(
+def _partial_mismatch_message(
     config: Config,
     holder: Holder,
     server: Endpoint,
@@ -241,9 +244,9 @@ def _half_told(
     theirs: Set[bytes],
     ours: Set[bytes],
 ) -> str:
-    """Say which key one of two servers lacks: one is being replaced, and was not copied yet.
+    """Return a message naming the key that we or a peer lack in the middle of a rollover.
 
-    `theirs` are the keys that only the other one has, and `ours` those that it lacks.
+    `theirs` are the DNSKEYs that only the peer has, and `ours` those that only we have.
     """
     name = holder_text(holder)
     if theirs:

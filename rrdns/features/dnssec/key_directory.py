@@ -1,4 +1,4 @@
-"""The directory of DNSSEC keys: two files for each key, as BIND has them."""
+"""The directory of DNSSEC keys: a .key and a .private file for each key, in BIND's format."""
 
 import math
 import os
@@ -31,35 +31,35 @@ from rrdns.store.files import replace_file
 
 _KINDS = (".key", ".private")
 _OF_OTHERS = stat.S_IRWXG | stat.S_IRWXO
-# By directory: a step of a rollover and a renewal may write one key at once, in two threads.
+# One lock per directory: a rollover step and a renewal may write the same key from two threads.
 _writing: dict[str, threading.Lock] = {}
 
 
 class KeyFileError(RrdnsError):
-    """Unusable key files: a line for each, with the file's name and what to do."""
+    """Key files are unusable. The message has a line for each file, with its name and a remedy."""
 
 
 class KeyDirectory:
-    """The key files of one directory. `read` lists them each time, and `find` once for all.
+    """The key files of one directory. `read` lists it on every call, `find` only once.
 
-    `known` has keys that were read before, by the name of their files and what these were like.
+    `known` caches parsed keys by path, each with the stat data of its files.
     """
 
     def __init__(self, path: Path, known: "dict[str, tuple[object, Key]] | None" = None) -> None:
         self.path = path
         self._known = {} if known is None else known
         self._strays = StrayKeys(path)
-        # What `find` noticed although the keys of a zone or profile can be used.
+        # Warnings from `find` about zones and profiles whose keys are usable nevertheless.
         self.remarks: dict[Holder, str] = {}
-        # And of files that others could read.
+        # Warnings about private key files that group or others may access.
         self.exposed: list[str] = []
         # The errors of needed files that cannot be read, by file name.
         self.unreadable: dict[str, str] = {}
 
     def read(self, owners: Collection[Name]) -> Mapping[Name, tuple[Key, ...]]:
-        """Return the keys of each owner, in the order of their tags; an owner without any has none.
+        """Return the keys of each owner name, sorted by tag; the tuple is empty if there are none.
 
-        Raises KeyFileError with all errors; files of other owners are ignored.
+        Raises one KeyFileError that lists all errors. Files of other owners are ignored.
         """
         listed = _by_owner(self.files())
         found, errors = dict[Name, tuple[Key, ...]](), list[str]()
@@ -74,10 +74,10 @@ class KeyDirectory:
 
     def _read(self, files: Mapping[str, KeyFileName], now: int) -> tuple[Key, ...]:
         found, errors, is_needed = list[Key](), dict[str, str](), False
-        for name, told in files.items():
+        for name, key_name in files.items():
             try:
-                found.append(self._known_key(name, told))
-                self._look_at_mode(self.path / f"{name}.private")
+                found.append(self._known_key(name, key_name))
+                self._check_mode(self.path / f"{name}.private")
                 continue
             except OSError as error:
                 errors[f"{name}.private"] = f"{error.filename}: {_why_unreadable(error)}"
@@ -89,14 +89,14 @@ class KeyDirectory:
             raise KeyFileError("\n".join(errors.values()))
         return tuple(sorted(found, key=lambda key: key.tag))
 
-    def _look_at_mode(self, private: Path) -> None:
+    def _check_mode(self, private: Path) -> None:
         if private.stat().st_mode & _OF_OTHERS:
-            # A copy or a restored backup has such modes, and without its key a zone is down.
+            # Only warn: copies and restored backups often have loose modes, and the key is needed.
             text = "group or others may use this file: run chmod 600"
             self.exposed.append(f"{private}: {text} {private}")
 
     def _is_over(self, stem: str, now: int) -> bool:
-        """Return whether nobody needs a key that cannot be used: old servers keep such files."""
+        """Return whether an unusable key is revoked or deleted, so its errors can be ignored."""
         for kind in _KINDS:
             with suppress(OSError):
                 if is_over(start_of(self.path / f"{stem}{kind}"), now):
@@ -110,9 +110,9 @@ class KeyDirectory:
     def find(
         self, holder: Holder, now: int, *, was_signed: bool, may_be_made: bool
     ) -> tuple[Key, ...] | None:
-        """Return the keys of a zone or profile, none if it was withdrawn; None if it needs a first.
+        """Return the keys of a zone or profile: () if withdrawn, None if it needs a first key.
 
-        `was_signed` tells that it had one. Raises KeyFileError.
+        With `was_signed`, a missing key is an error. Raises KeyFileError.
         """
         owner, name = owner_of(holder), holder_text(holder)
         read = self._read(self._listed.get(owner, {}), now)
@@ -120,7 +120,7 @@ class KeyDirectory:
         if early is not None:
             since, at = (_clock(each) for each in (early.timing.activate or 0, now))
             text = f"signs from {since}, and this machine's clock says {at}"
-            hint = f"if that is right, {self._renewal(name, early)}"
+            hint = f"if that is right, {self._activation_hint(name, early)}"
             self.remarks[holder] = f"the key {early.tag} of {name} {text}: {hint}"
         if any(key.is_active(now) for key in found):
             if not any(key.is_entry_point for key in found):
@@ -132,8 +132,8 @@ class KeyDirectory:
         if found:
             message = f"none of the keys of {name} signs now: see the times in their files"
             if all(key.timing.activate is None for key in found):
-                # dnssec-keygen -G, or a key that was made to lie ready.
-                message = f"no key of {name} is to sign: {self._renewal(name, found[0])}"
+                # A standby key without an activation time, as from `dnssec-keygen -G`.
+                message = f"no key of {name} is to sign: {self._activation_hint(name, found[0])}"
             raise KeyFileError(f"{self.path}: {message}")
         if was_signed:
             message = f"the key of {name} is gone: put its files back, the zone is bogus without it"
@@ -147,60 +147,64 @@ class KeyDirectory:
         return None
 
     def lacks(self, name: str) -> KeyFileError:
-        """Return the error for a zone or profile that may get no key here."""
+        """Return the error for a zone or profile that has no key and may not generate one."""
         message = f"there is no key of {name}: put its files there, or set dnssec.generate"
         return KeyFileError(f"{self.path}: {message}")
 
-    def _renewal(self, name: str, key: Key) -> str:
-        """Return how a key gets the times of one that signs from now on."""
+    def _activation_hint(self, name: str, key: Key) -> str:
+        """Return advice naming the command that activates a key immediately."""
         return f"run rrdns dnssec import {name} {self.path / key.file_stem}.private"
 
     def files(self) -> Mapping[str, KeyFileName]:
-        """Return the names of the key files, without .key or .private, and the fields in them."""
+        """Return the owner, algorithm and tag of each key, by file name without the suffix."""
         try:
             names = {entry.name for entry in self.path.iterdir()}
         except FileNotFoundError:
             return {}
         except OSError as error:
-            # Whoever copied the directory as root copied what is in it, too.
+            # Recursive: if root copied the directory, the files in it belong to root as well.
             why = _why_unreadable(error, "chown -R")
             message = f"{self.path}: the directory of keys {why}"
             self.unreadable["."] = message
             raise KeyFileError(message) from error
-        # A private key alone counts as well: its name has all that the public file would add.
+        # A .private file is enough: its name and content determine the .key file.
         found = {Path(name).stem: read_file_name(name) for name in names if name.endswith(_KINDS)}
-        return {stem: told for stem, told in sorted(found.items()) if told is not None}
+        return {stem: key_name for stem, key_name in sorted(found.items()) if key_name is not None}
 
-    def _known_key(self, stem: str, told: KeyFileName) -> Key:
-        """Return a key, which is read again only if its files have changed."""
+    def _known_key(self, stem: str, key_name: KeyFileName) -> Key:
+        """Return a key from the cache, reading it again only if its files have changed."""
         files = [_stamp(self.path / f"{stem}{kind}") for kind in _KINDS]
         path = str(self.path / stem)
         if path not in self._known or self._known[path][0] != files:
-            self._known[path] = files, self._key(stem, told)
+            self._known[path] = files, self._key(stem, key_name)
         return self._known[path][1]
 
-    def _key(self, stem: str, told: KeyFileName) -> Key:
+    def _key(self, stem: str, key_name: KeyFileName) -> Key:
         private = self.path / f"{stem}.private"
         secret = start_of(private)
         try:
             public = start_of(self.path / f"{stem}.key")
         except OSError:
-            return read_private(told, secret)
+            return read_private(key_name, secret)
         try:
             key = read_key(public, secret)
         except ValueError:
-            # A copy may have ended halfway: the name has all that the public file would add.
+            # The .key file may be truncated: try to derive the key from the .private file alone.
             with suppress(ValueError):
-                return read_private(told, secret)
+                return read_private(key_name, secret)
             raise
-        if (key.owner, key.algorithm, key.tag) != (told.owner, told.algorithm, told.tag):
+        if (key.owner, key.algorithm, key.tag) != (
+            key_name.owner,
+            key_name.algorithm,
+            key_name.tag,
+        ):
             raise ValueError(f"the file has another name than its key: {key.file_stem}")
         return key
 
     def write(self, key: Key, state: str | None = None) -> None:
-        """Write both files of a key atomically, and BIND's `state`; on return they are on the disk.
+        """Write both files of a key, and BIND's .state file if given, atomically and durably.
 
-        Raises KeyFileError, also if another key has the same tag: their files would have one name.
+        Raises KeyFileError, also if a different key has the same tag and thus the same file name.
         """
         with _writing.setdefault(str(self.path), threading.Lock()):
             self._write(key, state)
@@ -222,7 +226,7 @@ class KeyDirectory:
                 mode = 0o600 if kind == "private" else 0o666
                 replace_file(self.path / f"{key.file_stem}.{kind}", text, mode=mode)
             if os.geteuid() == 0:
-                # A verb that root runs must not lock the service out.
+                # When root runs a command, the new files must stay readable for the service.
                 owner = self.path.stat()
                 for kind in texts:
                     file = self.path / f"{key.file_stem}.{kind}"
@@ -232,18 +236,18 @@ class KeyDirectory:
             raise KeyFileError(message) from error
 
     def _make_directory(self) -> None:
-        """Make the directory for whoever has the one above: mostly, that is the service's user."""
+        """Create the directory; as root, give it to its parent's owner (the service's user)."""
         with suppress(FileExistsError):
             self.path.parent.mkdir(parents=True, exist_ok=True)
             self.path.mkdir(mode=0o700)
             if os.geteuid() == 0:
                 above = self.path.parent.stat()
-                # That user could put a link in its place.
+                # Follow no symlink: the parent's owner could swap the directory for one.
                 os.chown(self.path, above.st_uid, above.st_gid, follow_symlinks=False)
 
     def generate(self, owner: Name, algorithm: int, timing: Timing) -> Key:
         """Make a key and write it; raises KeyFileError."""
-        tags = {told.tag for told in self.files().values() if told.owner == owner}
+        tags = {key_name.tag for key_name in self.files().values() if key_name.owner == owner}
         key = self.make(owner, algorithm, timing, tags)
         self.write(key)
         return key
@@ -252,7 +256,7 @@ class KeyDirectory:
     def make(owner: Name, algorithm: int, timing: Timing, tags: Collection[int] = ()) -> Key:
         """Return a new key that signs everything (CSK), with none of `tags`; it is not written."""
         while True:
-            # One number in 2^32 is not a valid key of the curve.
+            # Retry, because one random number in 2^32 is not a valid P-256 private key.
             with suppress(ValueError):
                 key = Key(owner, 257, algorithm, secrets.token_bytes(32), timing)
                 if key.tag not in tags:
@@ -261,13 +265,13 @@ class KeyDirectory:
 
 def _by_owner(files: Mapping[str, KeyFileName]) -> Mapping[Name, Mapping[str, KeyFileName]]:
     found: dict[Name, dict[str, KeyFileName]] = {}
-    for stem, told in files.items():
-        found.setdefault(told.owner, {})[stem] = told
+    for stem, key_name in files.items():
+        found.setdefault(key_name.owner, {})[stem] = key_name
     return found
 
 
 def _stamp(path: Path) -> tuple[int, ...]:
-    """Return what is another one after any change of a file; nothing if there is none."""
+    """Return stat data that changes whenever a file does; () if the file is missing."""
     try:
         found = path.stat()
     except OSError:
@@ -277,7 +281,7 @@ def _stamp(path: Path) -> tuple[int, ...]:
 
 def _why_unreadable(error: OSError, command: str = "chown") -> str:
     if isinstance(error, PermissionError):
-        # The server's own process says this, so it is the user who has to be able to read it.
+        # This runs in the server, so the current user is the one who needs access.
         return f"cannot be read: {error.strerror}: run {command} {_user()} {error.filename}"
     if isinstance(error, FileNotFoundError):
         return f"cannot be read: {error.strerror}: copy it, too, or take it from the backup"

@@ -1,4 +1,4 @@
-"""Reads keys as others write them: BIND's two files, Knot's PEM files, what PowerDNS exports."""
+"""Parses private keys in the formats of BIND, Knot (PEM) and PowerDNS."""
 
 import base64
 import binascii
@@ -17,7 +17,7 @@ KSK, ZSK = 257, 256
 _PROTOCOL = 3
 _REVOKED = 0x0080
 _FILE_NAME = re.compile(r"K(.*\.)\+(\d{3})\+(\d{5})\.(key|private)")
-# From this number on, BIND has the secrets of TSIG in such files.
+# BIND uses algorithm numbers from here on for TSIG secrets, which it stores in similar files.
 _FIRST_HMAC = 157
 _ALGORITHM = re.compile(rb"^Algorithm: *(\d{1,3})\b", re.MULTILINE)
 _DELETE = re.compile(rb"^(?:; *)?Delete: *(\d{14})\b", re.MULTILINE)
@@ -25,7 +25,7 @@ _DELETE = re.compile(rb"^(?:; *)?Delete: *(\d{14})\b", re.MULTILINE)
 
 @dataclass(frozen=True, slots=True)
 class KeyFileName:
-    """What the name of a key file tells."""
+    """The fields of a key file name, `K<owner>+<algorithm>+<tag>`."""
 
     owner: Name
     algorithm: int
@@ -33,7 +33,7 @@ class KeyFileName:
 
 
 def read_file_name(name: str) -> KeyFileName | None:
-    """Return what a file's name tells; None for a file that is no key's."""
+    """Parse the name of a key file; return None if it is not that of a DNSSEC key."""
     found = _FILE_NAME.fullmatch(name)
     if found is None or int(found[2]) >= _FIRST_HMAC:
         return None
@@ -51,7 +51,7 @@ def _escaped(found: re.Match[str]) -> str:
 def read_key(public: bytes, private: bytes) -> Key:
     """Return the key of a .key file and its .private file.
 
-    Raises ValueError with what is wrong; no message has a part of the secret.
+    Raises ValueError. The message never contains secret material.
     """
     owner, flags, algorithm, octets = _read_public(_text(public))
     check_algorithm(algorithm)
@@ -66,14 +66,14 @@ def read_key(public: bytes, private: bytes) -> Key:
 
 
 def is_secret(data: bytes) -> bool:
-    """Return whether a file of any name has the private key of a zone, and not that of TSIG."""
+    """Return whether file content is a DNSSEC private key (PEM or BIND), not a TSIG secret."""
     text = in_utf_8(data)
     found = _ALGORITHM.search(text) if b"Private-key-format:" in text else None
     return b"PRIVATE KEY-----" in text or (found is not None and int(found[1]) < _FIRST_HMAC)
 
 
 def is_over(data: bytes, now: int) -> bool:
-    """Return whether a file says that its key is revoked, or was to go before now."""
+    """Return whether a key file marks its key as revoked, or has a Delete time in the past."""
     with suppress(ValueError):
         if _public_fields(_text(data))[1] & _REVOKED:
             return True
@@ -81,8 +81,8 @@ def is_over(data: bytes, now: int) -> bool:
     return found is not None and from_stamp(found[1].decode()) <= now
 
 
-def read_private(told: KeyFileName, private: bytes) -> Key:
-    """Return the key of a .private file alone; its name tells whether it is a KSK or a ZSK.
+def read_private(key_name: KeyFileName, private: bytes) -> Key:
+    """Return the key of a lone .private file; the tag in its name decides between KSK and ZSK.
 
     Raises ValueError as `read_key` does.
     """
@@ -91,14 +91,14 @@ def read_private(told: KeyFileName, private: bytes) -> Key:
     check_algorithm(algorithm)
     octets, timing = _private_octets(fields_found), _timing(fields_found)
     for flags in (KSK, ZSK):
-        key = Key(told.owner, flags, algorithm, octets, timing)
-        if key.tag == told.tag:
+        key = Key(key_name.owner, flags, algorithm, octets, timing)
+        if key.tag == key_name.tag:
             return key
     raise ValueError("its .key file is missing, and the name is not that of this key: copy both")
 
 
 def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:
-    """Return the key of a private file of any name: PEM as Knot keeps it, or PowerDNS' export.
+    """Parse a private key, in PEM (Knot) or in BIND's format (also exported by PowerDNS).
 
     Raises ValueError.
     """
@@ -113,14 +113,14 @@ def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:
 
 
 def import_file(name: str, data: bytes, owner: Name, timing: Timing, *, zsk: bool) -> Key:
-    """Return the key of a private file; the names of BIND's tell whether it is a ZSK.
+    """Parse a private key file; a BIND file name overrides `zsk` if its tag shows the role.
 
     Raises ValueError.
     """
-    key, told = import_key(data, owner, ZSK if zsk else KSK, timing), read_file_name(name)
-    if told is not None and told.tag != key.tag:
+    key, key_name = import_key(data, owner, ZSK if zsk else KSK, timing), read_file_name(name)
+    if key_name is not None and key_name.tag != key.tag:
         other = import_key(data, owner, KSK if zsk else ZSK, timing)
-        return other if told.tag == other.tag else key
+        return other if key_name.tag == other.tag else key
     return key
 
 
@@ -174,7 +174,7 @@ def _algorithm(found: Mapping[str, str]) -> int:
 
 
 def _private_octets(found: Mapping[str, str]) -> bytes:
-    """Return the secret of a private key's fields; leading zero octets may be left out (BIND)."""
+    """Return the private key as 32 bytes, restoring the leading zeros that BIND may omit."""
     if "Label" in found and "PrivateKey" not in found:
         raise ValueError(
             "the secret is in a hardware module (PKCS#11), not in this file: let the old server"

@@ -1,4 +1,4 @@
-"""Key pairs of the cryptographic library. It takes long to import, so only signed zones need it."""
+"""Wraps the `cryptography` library, which is slow to import and so loaded only for signing."""
 
 import re
 from base64 import b64decode
@@ -22,12 +22,12 @@ Pair = ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
 
 # The version of an ECPrivateKey, then the length of its private key (RFC 5915, section 3).
 _EC_KEY = re.compile(rb"\x02\x01\x01\x04([\x01-\x21])(.*)", re.DOTALL)
-# With the hash made here, the library needs a tenth less time.
+# Hashing with hashlib first makes signing about 10 % faster.
 _ECDSA = ec.ECDSA(Prehashed(hashes.SHA256()), deterministic_signing=True)
 
 
 def open_pair(algorithm: int, private: bytes) -> Pair:
-    """Return the pair of a private key; raises ValueError for an impossible one."""
+    """Return the library's key object for a private key; raises ValueError if it is invalid."""
     check_algorithm(algorithm)
     if algorithm == ED25519:
         return ed25519.Ed25519PrivateKey.from_private_bytes(private)
@@ -35,7 +35,7 @@ def open_pair(algorithm: int, private: bytes) -> Pair:
 
 
 def public_octets(pair: Pair) -> bytes:
-    """Return the public key as DNSKEY records have it (RFC 6605, section 4; RFC 8080)."""
+    """Return the public key in DNSKEY format (RFC 6605, section 4; RFC 8080)."""
     public = pair.public_key()
     if isinstance(public, ed25519.Ed25519PublicKey):
         return public.public_bytes_raw()
@@ -44,7 +44,7 @@ def public_octets(pair: Pair) -> bytes:
 
 
 def signing(pair: Pair) -> Callable[[bytes], bytes]:
-    """Return what signs data with a pair, for RRSIG records; equal data has equal signatures."""
+    """Return a function that signs data deterministically and returns the RRSIG signature."""
     if not isinstance(pair, ec.EllipticCurvePrivateKey):
         return pair.sign
     make = pair.sign
@@ -74,9 +74,9 @@ def read_pem(data: bytes) -> tuple[int, bytes]:
 
 
 def _algorithm(pair: object) -> int:
-    """Return the algorithm of a key that is of none of ours, 0 if DNSSEC has none for it."""
+    """Return the DNSSEC algorithm number of an unsupported key type, or 0 if it has none."""
     if isinstance(pair, rsa.RSAPrivateKey):
-        return 8  # the usual one: only the records of a zone tell with which hash it signs
+        return 8  # RSASHA256 is a guess: a PEM file does not name the hash
     if isinstance(pair, ed448.Ed448PrivateKey):
         return 16
     if isinstance(pair, ec.EllipticCurvePrivateKey) and isinstance(pair.curve, ec.SECP384R1):
@@ -85,10 +85,10 @@ def _algorithm(pair: object) -> int:
 
 
 def _written_by_gnutls(data: bytes) -> bytes | None:
-    """Return the private key of a PEM file by GnuTLS, which Knot uses; None for any other file.
+    """Return the P-256 private key of a PEM file written by GnuTLS (Knot), or None.
 
-    RFC 5915 asks for 32 octets, but GnuTLS writes the number as ASN.1 does: every other key has 33
-    of them, and the library does not read it.
+    RFC 5915 requires 32 bytes, but GnuTLS writes a signed ASN.1 integer. Half of all keys thus have
+    33 bytes, which `cryptography` rejects.
     """
     body = data.partition(b"KEY-----")[2].partition(b"-----")[0]
     try:
@@ -97,5 +97,5 @@ def _written_by_gnutls(data: bytes) -> bytes | None:
         public = public_octets(ec.derive_private_key(number, ec.SECP256R1()))
     except (IndexError, ValueError):
         return None
-    # The file has the public key, too.
+    # Confirm the guess against the public key, which the file also contains.
     return number.to_bytes(PRIVATE_OCTETS, "big") if public in rest else None

@@ -1,8 +1,8 @@
-"""Which of the times in key files count: a zone never loses its last key by one of them.
+"""Overrides the times in key files where they would leave a zone without a signing key.
 
-BIND writes `Inactive` and `Delete` into a file when it makes the key, because it will make the next
-key itself. Here nobody does, and the parent goes on pointing to the old one. So a key signs until
-another one has taken its place.
+BIND writes `Inactive` and `Delete` when it creates a key, because it will generate the successor
+itself. rrdns does not, and the parent's DS still points to the old key. So a key keeps signing
+until another one has replaced it.
 """
 
 from collections.abc import Sequence
@@ -10,18 +10,18 @@ from dataclasses import replace
 
 from rrdns.features.dnssec.keys import Key, Timing
 
-# After this time a new key has taken the place of the old one: the parent has its DS by then.
+# Once a new key has been active this long, the parent is assumed to have its DS.
 TAKEN_OVER_SECONDS = 7 * 86400
 
 
 def lasting(keys: Sequence[Key], now: int) -> tuple[Key, ...]:
-    """Return a zone's keys without those times that would leave it without signatures.
+    """Return a zone's keys, dropping any times that would leave the zone without signatures.
 
-    What `rollover` writes counts always: it ends a key when the parent is known to point elsewhere.
+    End times written by `rollover` always apply: it sets them only after the parent's DS changed.
     """
     early = too_early(keys, now)
     if early is not None:
-        # A key that signs too early does no harm; without one, nothing is answered.
+        # Activate the key now: signing early is harmless, but without a key nothing is served.
         timing = replace(early.timing, publish=0, activate=0)
         return tuple(replace(key, timing=timing) if key is early else key for key in keys)
     needed = [
@@ -31,7 +31,7 @@ def lasting(keys: Sequence[Key], now: int) -> tuple[Key, ...]:
 
 
 def too_early(keys: Sequence[Key], now: int) -> Key | None:
-    """Return the key that signs first if none may sign yet: mostly, the clock is late."""
+    """Return the first key to activate if all activate in the future (a slow clock), or None."""
     coming = [key for key in keys if key.timing.activate is not None]
     if len(coming) < len(keys) or any(_since(key) <= now for key in coming):
         return None
@@ -39,7 +39,7 @@ def too_early(keys: Sequence[Key], now: int) -> Key | None:
 
 
 def _alike(keys: Sequence[Key], is_entry_point: bool, now: int) -> list[Key]:
-    """Return the keys of one role that signed at some time, the latest first."""
+    """Return the KSKs (or the ZSKs) whose activation time has passed, newest first."""
     begun = [
         key
         for key in keys
@@ -51,7 +51,7 @@ def _alike(keys: Sequence[Key], is_entry_point: bool, now: int) -> list[Key]:
 
 
 def _needed(begun: Sequence[Key], now: int) -> list[Key]:
-    """Return the keys that have to stay, although their files say when they end."""
+    """Return the keys that must keep signing past the end time in their files."""
     has_taken_over = bool(begun) and _since(begun[0]) <= now - TAKEN_OVER_SECONDS
     return [key for key in begun[: 1 if has_taken_over else 2] if _is_planned(key.timing)]
 
@@ -61,7 +61,7 @@ def _since(key: Key) -> int:
 
 
 def _is_planned(timing: Timing) -> bool:
-    """Return whether the end was written in advance, and not by `rollover`."""
+    """Return whether a key has an end time that was scheduled in advance, not by `rollover`."""
     if timing.inactive is None and timing.delete is None:
         return False
     return timing.inactive != timing.delete or timing.sync_delete is None

@@ -1,8 +1,7 @@
-"""Keys: what each does when, and the texts of the files that BIND keeps of it.
+"""DNSSEC keys, their timing metadata, and their text in BIND's file format.
 
-The metadata in them tells when a key is published, signs and goes: so the files of a directory are
-all that is known of a zone's keys, and a copy of them makes a second server sign the same.
-`keyfiles` reads them.
+The metadata says when a key is published, signs and is removed. The key files are thus the only
+state: a second server with a copy of them signs identically. `key_import` parses them.
 """
 
 import base64
@@ -58,7 +57,7 @@ TAGS = {
 class Key:
     """One key pair of a zone, or of the domains of a profile (owner ``<profile>.profile.``).
 
-    `private` has 32 octets. Raises ValueError for an unknown algorithm or an impossible key.
+    `private` has 32 bytes. Raises ValueError for an unknown algorithm or an invalid key.
     """
 
     owner: Name
@@ -71,12 +70,12 @@ class Key:
         _ = self.pair
 
     def __getstate__(self) -> dict[str, object]:
-        """Return what a copy in another process is made of: the library's objects stay here."""
+        """Pickle only the fields: the cached `cryptography` object cannot be pickled."""
         return {each.name: getattr(self, each.name) for each in fields(self)}
 
     @cached_property
     def pair(self) -> "Pair":
-        """The private key as the cryptographic library has it."""
+        """The private key as an object of the `cryptography` library."""
         from rrdns.features.dnssec.key_pairs import open_pair
 
         return open_pair(self.algorithm, self.private)
@@ -102,7 +101,7 @@ class Key:
     def is_published(self, now: int) -> bool:
         """Return whether the key is in the DNSKEY RRset.
 
-        One that is to sign is there from the beginning if its file does not tell since when (BIND).
+        As in BIND, a key with an Activate time but no Publish time counts as published all along.
         """
         since = self.timing.publish
         if since is None and self.timing.activate is not None:
@@ -171,12 +170,12 @@ def changes(keys: Iterable[Key]) -> Iterator[int]:
 
 
 def last_change(keys: Iterable[Key], now: int) -> int:
-    """Return when the role of a key last changed, 0 for never."""
+    """Return the latest timing event of any key up to `now`, or 0 if there is none."""
     return max((time for time in changes(keys) if time <= now), default=0)
 
 
 def _file_text(owner: Name) -> str:
-    # BIND writes octets that a file's name cannot have as % and two hexadecimal digits.
+    # Like BIND, escape bytes that are unsafe in a file name as %XX.
     texts = (
         "".join(chr(octet) if octet in _PLAIN else f"%{octet:02X}" for octet in label)
         for label in labels(owner)

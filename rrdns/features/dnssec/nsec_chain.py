@@ -1,4 +1,4 @@
-"""The NSEC chain of a zone, made in advance: its names, and the types of each."""
+"""Builds the NSEC chain of a zone: its owner names in order, and the type bitmap of each."""
 
 from collections.abc import Collection, Iterable, Mapping
 
@@ -13,9 +13,9 @@ def make_links(
 ) -> tuple[Link, ...]:
     """Return the NSEC chain of a zone in canonical order (RFC 4034, sections 4 and 6.1).
 
-    `keys` are the types that signing adds to the apex. `delegations` are the names at which another
-    zone of this server begins, with its DS if it is signed. Nothing below a delegation is in it.
-    The TTLs are those of RFC 9077, and at most the host's, whose types change with its health.
+    `keys` are the types that signing adds to the apex. `delegations` maps the apex of each child
+    zone on this server to its DS RRset, if any. Names below a delegation are left out. TTLs follow
+    RFC 9077, capped at a health-checked host's TTL because its types change on failover.
     """
     cuts = {*contents.cuts, *delegations}
     owners = {b"", *contents.rrsets, *contents.hosts, *delegations}
@@ -43,13 +43,13 @@ def make_links(
 
 
 def _is_below(owner: Prefix, cuts: Collection[Prefix]) -> bool:
-    """Return whether a delegation hides a name."""
+    """Return whether a name lies strictly below one of the zone cuts."""
     ancestors = [owner[offset:] for offset in suffix_offsets(owner + ROOT)][1:]
     return any(ancestor in cuts for ancestor in ancestors)
 
 
 def _bitmap(types: Iterable[int]) -> bytes:
-    """Return types as NSEC has them, with its own and RRSIG (RFC 4034, section 4.1.2)."""
+    """Return the NSEC type bitmap, always including NSEC and RRSIG (RFC 4034, section 4.1.2)."""
     windows: dict[int, bytearray] = {}
     for rrtype in {*types, RRSIG, NSEC}:
         octets = windows.setdefault(rrtype >> 8, bytearray(32))

@@ -1,7 +1,7 @@
-"""Answers for domains of signed profiles whose seals are not made yet: each is made on the spot.
+"""Signs a profile's domain at query time if its signatures are not precomputed yet.
 
-The responder could answer, too, but one signature for it would be of no further use. A seal costs
-hardly more, and is kept.
+The responder could answer too, but it would sign only that one answer. Computing the domain's whole
+presignature costs little more, and the result is kept.
 """
 
 from dataclasses import replace
@@ -16,7 +16,7 @@ from rrdns.table.table import Entry, Table
 
 
 class OnDemandSigner:
-    """Answers the queries for such domains of one table; to be used by one thread."""
+    """Answers DO queries for domains without a presignature in one table; not thread-safe."""
 
     def __init__(self, table: Table) -> None:
         self._table = table
@@ -25,27 +25,27 @@ class OnDemandSigner:
 
     @property
     def made(self) -> int:
-        """The number of seals that were made."""
+        """The number of presignatures computed on demand."""
         return 0 if self._task is None else self._task.made
 
     def answer(
         self, packet: bytes, query: Query, slot: int, client: bytes, unix_now: int
     ) -> bytes | None:
-        """Return the reply to a query; None if it is for other names, or unusual."""
-        if query.edns is None or not query.edns.dnssec_ok or not self._is_meant(query.name):
+        """Return the reply; None unless it is an ordinary DO query for a presigned domain."""
+        if query.edns is None or not query.edns.dnssec_ok or not self._is_presigned(query.name):
             return None
         if self._executor is None:
             snapshot = self._table.snapshot
             self._task = Task(snapshot)
             presignatures = _PresignaturesOnDemand(snapshot.presignatures, self._task)
-            self._executor = _Forgetful(
+            self._executor = _UncachedExecutor(
                 replace(self._table, snapshot=replace(snapshot, presignatures=presignatures))
             )
         self._executor.set_time(unix_now)
         return self._executor.execute(packet, slot, client)
 
-    def _is_meant(self, name: Name) -> bool:
-        """Return whether a name belongs to a domain that has, or shall have, a seal."""
+    def _is_presigned(self, name: Name) -> bool:
+        """Return whether a name is in a domain that uses its profile's precomputed signatures."""
         snapshot = self._table.snapshot
         for offset in suffix_offsets(name):
             apex = name[offset:]
@@ -58,7 +58,7 @@ class OnDemandSigner:
 
 
 class _PresignaturesOnDemand(Presignatures):
-    """Seals of a snapshot's domains; missing and outdated ones are made when they are asked for."""
+    """A view of presignatures that computes missing or mismatched ones on lookup."""
 
     __slots__ = ("_task",)
 
@@ -67,12 +67,12 @@ class _PresignaturesOnDemand(Presignatures):
         self._task = task
 
     def get(self, name: Name) -> bytes | None:
-        """Return the seal of a domain, None if it has none."""
+        """Return the presignature of a domain, computing it if needed; None if it uses none."""
         return self._task.presign_queried(name, super().get(name))
 
 
-class _Forgetful(PythonExecutor):
-    """Keeps no replies: soon, others have the seals, too."""
+class _UncachedExecutor(PythonExecutor):
+    """An executor without a reply cache: the regular ones soon get the presignatures too."""
 
     def _keep(
         self, packet: bytes, slot: int, plan: Plan, entry: Entry, body: bytes, end: int

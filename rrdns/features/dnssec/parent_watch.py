@@ -1,7 +1,7 @@
-"""Looks at the parents of signed zones: which DS records they have, and for how long caches do.
+"""Polls the parents of signed zones for their DS records and the TTL of those.
 
-Zones below a signed zone of this server have their parent here. For all others the resolver of the
-configuration is asked, slowly.
+If the parent is a signed zone of this server, it is read directly. Otherwise
+`dnssec.parent_resolver` is queried, at a low rate.
 """
 
 import asyncio
@@ -34,17 +34,18 @@ from rrdns.service.publisher import Publisher
 _log = logging.getLogger("rrdns")
 
 _LOOK_SECONDS = 300.0
-# While a key is being changed.
+# The polling interval during a key rollover or withdrawal.
 _LOOK_SOON_SECONDS = 2.0
 _COUNT_SECONDS = 3600.0
 _QUESTIONS_PER_SECOND = 2.0
 
 
 class Parents(Component):
-    """Owns what was last seen at the parents.
+    """Tracks the DS records last seen at the parent of each signed zone.
 
-    `parents` has it by zone, and `unknown` why it is not known of others. `follow` gets each zone,
-    what its parent has now, and for how many seconds caches may have the DS that were there before.
+    `parents` has the results by zone, and `unknown` the error of each failed lookup. After a
+    lookup, `follow` is called with the zone, the result, and the seconds for which the previous DS
+    records may stay cached.
     """
 
     def __init__(
@@ -60,24 +61,24 @@ class Parents(Component):
         self._publisher = publisher
         self._signing = signing
         self._follow = follow
-        # Set when a key is being changed: then its parent is of interest at once.
+        # Set when a rollover starts, to poll the parents immediately.
         self.wake = asyncio.Event()
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Begin to look."""
-        for work in (self._keep_looking, self._keep_counting):
+        """Start the polling tasks."""
+        for work in (self._poll_zones, self._keep_counting):
             task = asyncio.create_task(work(), name=work.__name__)
             stack.callback(task.cancel)
 
     def counted(self, profile: str) -> Counter[ParentState]:
-        """Return how many domains of a profile have which DS, as far as they were looked at."""
+        """Count a profile's domains by the state of their DS, as far as they have been polled."""
         none = Counter[ParentState]()
         return self._of_domains.get(profile, none) + self._of_whole_zones.get(profile, none)
 
     def old_ds_seconds(self, holder: Holder) -> int:
-        """Return for how long after a change anybody may still get or have the DS of a zone.
+        """Return for how many seconds resolvers may still see a zone's old DS after it changes.
 
-        Other servers of the parent may have the old one for a while.
+        This is the DS TTL plus the time for the change to reach all name servers of the parent.
         """
         found = self.parents.get(holder) if isinstance(holder, bytes) else None
         ttl = UNKNOWN_TTL_SECONDS if found is None or not found.ttl_seconds else found.ttl_seconds
@@ -90,9 +91,9 @@ class Parents(Component):
         return ttl + propagation_seconds(served.contents)
 
     async def look_again(self, apex: Name) -> Parent | None:
-        """Return what a parent has now, None if that cannot be known."""
+        """Look up a zone's DS records now; return None if they cannot be determined."""
         try:
-            return await self._see(self._asker(), apex)
+            return await self._fetch_ds(self._asker(), apex)
         except CannotAskError:
             return None
 
@@ -100,7 +101,7 @@ class Parents(Component):
         resolver = self._publisher.config.dnssec.parent_resolver
         return None if resolver is None else Asker(resolver, _QUESTIONS_PER_SECOND)
 
-    async def _see(self, asker: Asker | None, apex: Name) -> Parent | None:
+    async def _fetch_ds(self, asker: Asker | None, apex: Name) -> Parent | None:
         now = int(time.time())
         parent = self._parent_here(apex, now)
         if parent is None and asker is not None:
@@ -109,13 +110,13 @@ class Parents(Component):
             self.parents.pop(apex, None)
             return None
         if not parent.rdatas and apex in self.parents:
-            # Once the DS are gone, the TTL that they had is still of interest.
+            # Keep the TTL of the removed DS records: it says how long caches may hold them.
             parent = replace(parent, ttl_seconds=self.parents[apex].ttl_seconds)
         self.parents[apex] = parent
         return parent
 
     def _parent_here(self, apex: Name, now: int) -> Parent | None:
-        """Return the DS in the parent zone if that is a signed one of this server."""
+        """Return the zone's DS records if its parent is a signed zone of this server, else None."""
         above = self._apex_above(apex)
         if above is None:
             return None
@@ -134,14 +135,14 @@ class Parents(Component):
 
     # --- zones --------------------------------------------------------------------------------
 
-    async def _keep_looking(self) -> None:
+    async def _poll_zones(self) -> None:
         while True:
             self.wake.clear()
             asker, is_changing = self._asker(), False
             counts: dict[str, Counter[ParentState]] = {}
             for apex in [each for each in self._signing.current.keys if isinstance(each, bytes)]:
                 try:
-                    is_changing |= await self._look(asker, apex, counts)
+                    is_changing |= await self._poll_zone(asker, apex, counts)
                     self.unknown.pop(apex, None)
                 except Exception as error:
                     self.unknown[apex] = str(error)
@@ -151,12 +152,12 @@ class Parents(Component):
                 async with asyncio.timeout(_LOOK_SOON_SECONDS if is_changing else _LOOK_SECONDS):
                     await self.wake.wait()
 
-    async def _look(
+    async def _poll_zone(
         self, asker: Asker | None, apex: Name, counts: dict[str, Counter[ParentState]]
     ) -> bool:
-        """Look at one parent, and count a whole zone; return whether its key is being changed."""
+        """Poll a parent, tally whole zones in `counts`; return whether the keys are changing."""
         before = self.old_ds_seconds(apex)
-        parent = await self._see(asker, apex)
+        parent = await self._fetch_ds(asker, apex)
         if parent is None:
             return False
         await self._follow(apex, parent, before)
@@ -181,7 +182,7 @@ class Parents(Component):
 
     async def _count(self, asker: Asker, profile: str) -> None:
         found: Counter[ParentState] = Counter()
-        # The first count can be seen while it grows.
+        # Publish the first count while it is in progress; later ones only when complete.
         self._of_domains.setdefault(profile, found)
         for apex, own in self._publisher.config.domains.items():
             keys = self._signing.current.keys.get(profile)

@@ -1,7 +1,7 @@
-"""The keys with which the other name servers of a zone sign it.
+"""Queries the other name servers of a zone for their DNSKEY records.
 
-Where one of them signs already, the parent may have the DS of its key, and answers that are signed
-with another one are bogus.
+If one of them already signs the zone, the parent may have the DS of its key, and answers signed
+with a different key would be bogus.
 """
 
 import asyncio
@@ -26,11 +26,11 @@ Seen = Mapping[Endpoint, frozenset[bytes] | None]
 
 
 class Company(NamedTuple):
-    """What to ask about a zone or profile: an apex, and its other name servers.
+    """The peers to query for the keys of a zone or profile, and the apex to query for.
 
-    A profile without domains has no `apex`. `place` is the number of addresses before ours in the
-    configuration, 0 if ours is unknown. `unknown` are name servers that nobody can ask, because
-    their names are in no zone of this server.
+    A profile without domains has no `apex`. `place` is the number of peer addresses listed before
+    ours, or 0 if ours is unknown. `unknown` are name servers whose addresses are in no zone of this
+    server, so they cannot be queried.
     """
 
     apex: Name | None
@@ -40,7 +40,7 @@ class Company(NamedTuple):
 
 
 def secondaries(config: Config) -> Iterator[Endpoint]:
-    """Yield those that have our zones for weeks, also if we have lost everything."""
+    """Yield the secondaries: they hold our zones for weeks, even if this server lost its keys."""
     for each in () if config.transfers is None else config.transfers.secondaries:
         address = str(each.network.network_address)
         if each.port is not None and not is_example(address):
@@ -69,7 +69,7 @@ def company(config: Config, holder: Name | str, more: Iterable[Endpoint] = ()) -
     place = sum(Endpoint(address, _PORT) in others for address in addresses[:first])
     unknown = [] if config.other_servers else [name for name in names if not known[name]]
     if len(unknown) == 1 and True not in ours:
-        # That is this server.
+        # No known address is ours, so the one unknown name server must be this server.
         unknown.clear()
     return Company(apex, tuple(dict.fromkeys([*others, *more])), place, tuple(unknown))
 
@@ -87,7 +87,7 @@ def _addresses(config: Config, name: Name) -> Iterator[str]:
 
 
 def _is_ours(config: Config, address: str) -> bool:
-    """Return whether this server answers at an address, as far as its machine knows."""
+    """Return whether this server listens on an address, explicitly or by a wildcard bind."""
     found = ipaddress.ip_address(address)
     listening = [ipaddress.ip_address(each.address) for each in config.server.listen]
     if found in listening:
@@ -98,7 +98,7 @@ def _is_ours(config: Config, address: str) -> bool:
 
 
 async def ask_keys(asked: Iterable[Company], seconds: float) -> list[Seen]:
-    """Return for each zone what its other name servers say, after at most this time."""
+    """Query all peers for DNSKEY records within `seconds`; return one result for each zone."""
     until = asyncio.get_running_loop().time() + seconds
     at_once = asyncio.Semaphore(_MOST_AT_ONCE)
 
@@ -112,7 +112,7 @@ async def ask_keys(asked: Iterable[Company], seconds: float) -> list[Seen]:
 
 
 async def _ask(apex: Name, server: Endpoint, until: float, at_once: asyncio.Semaphore) -> Seen:
-    """Return what one server says; nothing if it does not serve the zone."""
+    """Return {server: its DNSKEYs}; {server: None} on failure, {} if it lacks the zone."""
     now = asyncio.get_running_loop().time
     async with at_once:
         while (left := until - now()) > 0:
@@ -124,6 +124,6 @@ async def _ask(apex: Name, server: Endpoint, until: float, at_once: asyncio.Sema
                 is_served = keys or records(found, SOA, apex, authority=True)
                 return {server: keys} if is_served else {}
             if found is not None or now() - begun < seconds / 2:
-                # Nobody is there, or it has troubles of its own.
+                # The server is unreachable or returned an error: a retry would not help.
                 break
     return {server: None}

@@ -1,4 +1,4 @@
-"""Looks whether the other name servers of a zone sign with the keys that are here."""
+"""Checks periodically that the other name servers of a zone sign with the same keys."""
 
 import asyncio
 import itertools
@@ -18,19 +18,19 @@ from rrdns.service.publisher import Publisher
 _log = logging.getLogger("rrdns")
 
 _ASK_SECONDS = 1.0
-# For a day, a new key is compared with those of the others: a server may have been away when it was
-# made, or have made one at the same moment.
+# A key younger than this is compared with the peers in every round: a peer may have been down when
+# it was generated, or have generated its own at the same moment.
 _OFTEN_SECONDS = 86400
 _LOOK_SECONDS = 15.0
-# All keys are compared in one of so many rounds: a server that was restored from its backup has
-# those from before a roll.
+# All keys are compared once in this many rounds, because a peer that was restored from a backup may
+# have keys from before a rollover.
 _ROUNDS = 40
 
 
 class OtherKeys(Component):
-    """Owns what is known of the others' keys; `told` has a sentence for each zone that differs.
+    """Compares our keys with the peers'; `told` has a message for each zone that differs.
 
-    `postpone` is called again and again while that is so.
+    `postpone` is called for such a zone in every round, to delay its rollover.
     """
 
     def __init__(
@@ -45,8 +45,8 @@ class OtherKeys(Component):
         self._signing = signing
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Begin to look."""
-        looking = asyncio.create_task(self._keep_looking(), name="other-keys")
+        """Start the periodic comparison."""
+        looking = asyncio.create_task(self._compare_periodically(), name="other-keys")
         stack.callback(looking.cancel)
 
     def of_zones(self) -> list[Holder]:
@@ -59,18 +59,18 @@ class OtherKeys(Component):
         ]
 
     async def ask(self, holders: Iterable[Holder]) -> dict[Holder, str]:
-        """Ask the other name servers now; it may be called on any event loop."""
+        """Query the peers now and return a message for each mismatch; safe on any event loop."""
         config, keys = self._publisher.config, self._signing.current.keys
         asked = {holder: company(config, holder) for holder in holders if holder in keys}
         seen = await ask_keys(asked.values(), _ASK_SECONDS)
-        told = {}
+        mismatches = {}
         for holder, each in zip(asked, seen, strict=True):
             if text := told_key(config, holder, each, keys[holder]):
-                told[holder] = text
-        return told
+                mismatches[holder] = text
+        return mismatches
 
     def unasked(self, holders: Iterable[Holder]) -> list[str]:
-        """Say which name servers cannot be asked, of zones with new keys."""
+        """Return warnings about name servers that cannot be queried, for zones with new keys."""
         since, keys = time.time() - NEW_SECONDS, self._signing.current.keys
         new = [
             each for each in holders if any((key.timing.created or 0) > since for key in keys[each])
@@ -78,7 +78,7 @@ class OtherKeys(Component):
         config = self._publisher.config
         return [text for each in new if (text := unasked(each, company(config, each)))]
 
-    async def _keep_looking(self) -> None:
+    async def _compare_periodically(self) -> None:
         before: dict[Holder, str] = {}
         for number in itertools.count():
             await asyncio.sleep(_LOOK_SECONDS)
@@ -93,13 +93,15 @@ class OtherKeys(Component):
             ]
             try:
                 found = await self.ask(asked)
-                # A secondary has a new key some seconds later: what is told twice counts.
-                told = {each: text for each, text in found.items() if before.get(each) == text}
-                for holder, text in told.items():
+                # Report only mismatches seen twice in a row: a secondary lags by some seconds.
+                mismatches = {
+                    each: text for each, text in found.items() if before.get(each) == text
+                }
+                for holder, text in mismatches.items():
                     if self.told.get(holder) != text:
                         _log.warning("event=other_key %s", text)
-                before, self.told = found, told
-                for holder in told:
+                before, self.told = found, mismatches
+                for holder in mismatches:
                     await self._postpone(holder)
             except Exception:
                 _log.exception("event=other_key_failed")

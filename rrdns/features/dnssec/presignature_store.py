@@ -1,4 +1,4 @@
-"""The file with the signatures that were made ahead for filtered domains."""
+"""Stores the precomputed signatures of listed domains in the state directory."""
 
 from collections.abc import Iterator
 from hashlib import blake2b
@@ -15,15 +15,15 @@ _LENGTH_OCTETS = 2
 
 
 class PresignatureFile:
-    """The file `presignatures` of a state directory: the records of `model.seals`, and a digest."""
+    """The state file named `FILE_NAME`: a header, length-prefixed presignatures, and a digest."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / FILE_NAME
 
     def load(self, unix_time: int) -> Presignatures:
-        """Return the seals whose signatures are valid at this time and later.
+        """Return the stored presignatures that have not expired at `unix_time`.
 
-        If the file is unreadable, there are none, and all domains are signed again.
+        An unreadable file yields none, so all domains are signed again.
         """
         body = guard(self.path).load(self._read, log_event="event=seals_unreadable")
         if body is None:
@@ -40,7 +40,7 @@ class PresignatureFile:
 
     def save(self, presignatures: Presignatures) -> None:
         """Replace the file. Raises OSError."""
-        # There is one copy in memory, and no other beside it.
+        # Append to one buffer, so that the large content is in memory only once.
         content = bytearray(_FORMAT)
         for record in presignatures:
             content += len(record).to_bytes(_LENGTH_OCTETS, "big")

@@ -1,8 +1,8 @@
-"""Answers that the domains of a signed profile share, but for their names and signatures.
+"""Answer templates for the domains of a signed profile, which differ in name and signatures.
 
-RRSIG and NSEC have the apex in full (RFC 4034, sections 3.1.7 and 4.1.1), so what follows them has
-another place in each answer. Such an answer is a list of steps: octets, and what a domain has
-behind them. The responder is asked for a sample, and more samples show that the steps are right.
+RRSIG and NSEC contain the apex uncompressed (RFC 4034, sections 3.1.7 and 4.1.1), so later offsets
+vary by domain. A template is a list of steps, each constant bytes followed by a per-domain field.
+It is derived from one sample answer of the responder and verified against further samples.
 """
 
 from collections.abc import Iterator, Sequence
@@ -22,20 +22,20 @@ _LABELS_AT, _TIMES_AT, _SIGNER_AT = 3, 8, 18
 
 
 class Kind(IntEnum):
-    """What a step writes behind its octets; `value` is explained for each."""
+    """The per-domain field that a step appends to its constant bytes, given `Step.value`."""
 
     END = 0  # nothing
     APEX = 1  # the apex
-    PRESIGNATURE = 2  # a number of octets of the seal (`value` >> 16), from an offset on (the rest)
-    LENGTH = 3  # two octets: `value` and the length of the apex
-    LABELS = 4  # one octet: `value` and the number of the apex's labels
-    OWN = 5  # a pointer to an octet of the body: `value` without the apexes before that
-    QNAME = 6  # a pointer into the QNAME, to a number of octets before the apex
+    PRESIGNATURE = 2  # `value >> 16` bytes of the presignature, from offset `value & 0xFFFF`
+    LENGTH = 3  # two bytes: `value` plus the length of the apex
+    LABELS = 4  # one byte: `value` plus the number of labels in the apex
+    OWN = 5  # a compression pointer to body offset `value`, not counting earlier apexes
+    QNAME = 6  # a compression pointer into the QNAME, `value` bytes before the apex
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """Some octets and what is written behind them; for OWN, `apexes` are before the target."""
+    """Constant bytes and the field after them; for OWN, `apexes` precede the pointer's target."""
 
     octets: bytes
     kind: Kind
@@ -45,9 +45,9 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class PresignedAnswer:
-    """The records of an answer of a signed domain. `layout` is that of the seals that fit.
+    """A template for the records of a signed answer, for presignatures with this `layout`.
 
-    `octets` is the length of the body, with apexes of no length; it has `apexes` of them.
+    `octets` is the length of the body without its copies of the apex, and `apexes` their number.
     """
 
     layout: bytes
@@ -56,7 +56,7 @@ class PresignedAnswer:
     apexes: int
 
     def at(self, name_octets: int, apex: Name, presignature: bytes) -> bytes | None:
-        """Return the body for a QNAME of this length below or at an apex; None for another seal."""
+        """Render the body for a QNAME length and an apex; None if the layout does not match."""
         if not presignature.startswith(self.layout):
             return None
         body_start, apex_at = HEADER_OCTETS + name_octets + 4, HEADER_OCTETS + name_octets
@@ -84,7 +84,7 @@ class PresignedAnswer:
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """One answer of the responder: for a QNAME, of a domain with this apex and seal."""
+    """A reference answer from the responder, with the QNAME, apex and presignature behind it."""
 
     name: Name
     apex: Name
@@ -93,13 +93,15 @@ class Sample:
 
     @property
     def body_start(self) -> int:
-        """Where the records begin."""
+        """The offset of the first record after the question."""
         return HEADER_OCTETS + len(self.name) + 4
 
 
 def presigned(samples: Sequence[Sample]) -> PresignedAnswer | None:
-    """Return what makes all these answers; None if the domains differ in more, or in a signature
-    that their seals do not have.
+    """Return a template that reproduces all sample answers, or None if there is none.
+
+    There is none if the answers differ in more than the per-domain fields, need a signature that is
+    not precomputed, or could be too long for compression pointers.
     """
     found = _read(samples[0])
     if found is None:
@@ -112,7 +114,7 @@ def presigned(samples: Sequence[Sample]) -> PresignedAnswer | None:
     return found if longest <= MAX_POINTER else None
 
 
-# What is written at an offset of the message, and how many octets it takes there.
+# A per-domain field in a sample: offset, length, and the `kind`, `value` and `apexes` of its step.
 _Mark = tuple[int, int, Kind, int, int]
 
 
@@ -170,6 +172,6 @@ def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
 
 
 def _place(presignature: bytes, signature: bytes) -> int | None:
-    """Return where a signature is in a seal."""
+    """Return the offset of a signature within a presignature, or None if it is not there."""
     places = range(FIRST_SIGNATURE, len(presignature), SIGNATURE_OCTETS)
     return next((place for place in places if presignature.startswith(signature, place)), None)

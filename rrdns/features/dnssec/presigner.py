@@ -1,7 +1,7 @@
-"""Makes the seals of a signed profile's domains: the signatures that their answers have.
+"""Precomputes the signatures of each domain of a signed profile (see `presignatures`).
 
-A seal has the signatures of the SOA, the DNSKEY, the NSEC chain and all static records. NS, CDS and
-CDNSKEY of a domain are rarely asked for, so they are signed when they are.
+They cover the SOA, the DNSKEY, the NSEC chain and all static records. NS, CDS and CDNSKEY are
+rarely queried, so they are signed at query time.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -17,15 +17,15 @@ from rrdns.model.rrtypes import DNSKEY, NS, NSEC, SOA
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, Profile, RRset
 
-# A profile with more signatures for each domain is not signed ahead.
+# If a profile needs more signatures than this for each domain, none are precomputed.
 MOST_SIGNATURES = 32
 
 
 class Presigner:
-    """Makes the seals of the domains of one profile.
+    """Precomputes signatures for the domains of one profile.
 
-    `layout` tells what a seal is about: it is another one when the profile's records or keys are
-    others. It is None for a profile whose domains have too many signatures.
+    `layout` is a digest of the signed RRsets and key tags, so it changes with the profile's records
+    or keys. It is None if a domain would need more than `MOST_SIGNATURES`.
     """
 
     def __init__(self, profile: Profile, signed: Signed) -> None:
@@ -35,16 +35,16 @@ class Presigner:
         self.layout = digest if self._series.count <= MOST_SIGNATURES else None
 
     def presignature(self, apex: Name) -> bytes:
-        """Return the seal of a domain."""
+        """Sign a domain and return its presignature."""
         return (self.layout or b"") + self._series.sign(apex)
 
     def presign_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
-        """Return the seals of many domains; `call` may call a function in another process."""
+        """Return the presignatures of many domains; `call` may run the work in another process."""
         layout = self.layout or b""
         return [layout + signatures for signatures in self._series.sign_all(apexes, call)]
 
     def is_current(self, apex: Name, presignature: bytes | None) -> bool:
-        """Return whether a seal is what `presignature` would make now."""
+        """Return whether a presignature has the current layout and validity period."""
         return (
             presignature is not None
             and self.layout is not None
@@ -53,9 +53,9 @@ class Presigner:
 
 
 class Task:
-    """The domains of one snapshot that shall have seals, and who makes them.
+    """The presigning work for one snapshot: its domains, and a presigner for each profile.
 
-    `made` is the number of seals that were made because somebody asked.
+    `made` counts the presignatures that were computed on demand for a query.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
@@ -69,9 +69,9 @@ class Task:
         self.made = 0
 
     def presigner(self, name: Name) -> Presigner | None:
-        """Return who makes a domain's seal; None if it has none.
+        """Return the presigner for a domain, or None if its signatures are not precomputed.
 
-        A domain with another one below it has an NSEC chain of its own, and so no seal.
+        A domain with another domain below it has its own NSEC chain, so it cannot use one.
         """
         profile = self.domains.get(name)
         presigner = None if profile is None else self.presigners.get(profile.name)
@@ -82,20 +82,20 @@ class Task:
     def missing(
         self, names: Iterable[Name], presignatures: Callable[[], Presignatures]
     ) -> Iterator[Name]:
-        """Yield those of `names` whose seal is missing or old; `presignatures` returns the present ones."""
+        """Yield the names whose entry in `presignatures()` is missing or outdated."""
         for name in names:
             presigner = self.presigner(name)
             if presigner is not None and not presigner.is_current(name, presignatures().get(name)):
                 yield name
 
     def presignature(self, name: Name) -> bytes:
-        """Return the seal of a domain that `missing` has named."""
+        """Return a new presignature for a domain that `missing` yielded."""
         return self.presigners[self.domains[name].name].presignature(name)
 
     def presign_all(
         self, names: Iterable[Name], call: Callable[..., list[bytes]]
     ) -> Iterator[tuple[Name, bytes]]:
-        """Yield the names and seals of domains that `missing` has named; see `Sealer.seal_all`."""
+        """Yield (name, presignature) for domains from `missing`; see `Presigner.presign_all`."""
         apexes: dict[str, list[Name]] = {}
         for name in names:
             apexes.setdefault(self.domains[name].name, []).append(name)
@@ -103,9 +103,9 @@ class Task:
             yield from zip(some, self.presigners[profile].presign_all(some, call), strict=True)
 
     def presign_queried(self, name: Name, known: bytes | None) -> bytes | None:
-        """Return a seal for a domain that somebody asks for: `known` if it fits, else a new one.
+        """Return a presignature for a queried domain: `known` if its layout matches, or a new one.
 
-        A new one is remembered for `take_asked`. Returns None for a domain that has no seal.
+        A new one is remembered for `take_asked`. Returns None if the domain is not presigned.
         """
         presigner = self.presigner(name)
         if presigner is None or presigner.layout is None:
@@ -122,9 +122,9 @@ class Task:
         return presignature
 
     def take_asked(self) -> dict[Name, bytes | None]:
-        """Return the domains that were signed because somebody asked, each once, with its seal.
+        """Return and forget the domains signed at query time, each with its presignature.
 
-        That is None if only an answer was signed.
+        The value is None if only a single answer was signed, or the presignature is outdated.
         """
         found: dict[Name, bytes | None] = {}
         for presigner in self.presigners.values():
@@ -136,13 +136,13 @@ class Task:
         return found
 
     def useless(self, presignatures: Presignatures) -> list[Name]:
-        """Return the names of seals that no domain needs any more."""
+        """Return the names in `presignatures` whose domains are gone or no longer presigned."""
         names = (record[: record.index(0) + 1] for record in presignatures)
         return [name for name in names if self.presigner(name) is None]
 
 
 def _rrsets(contents: Contents, signed: Signed) -> Iterator[tuple[Prefix, RRset]]:
-    """Yield what is signed in a domain's seal, in its order."""
+    """Yield the owners and RRsets that a presignature covers, in the order of its signatures."""
     soa = replace(contents.soa, mname=contents.soa.mname.lower(), rname=contents.soa.rname.lower())
     yield b"", RRset(SOA, soa.ttl_seconds, (soa.rdata(APEX),))
     yield b"", canonical(signed.signer.keys(ROOT)[DNSKEY])

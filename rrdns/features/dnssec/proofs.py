@@ -77,7 +77,8 @@ class _Prover:
     ) -> Iterator[Record]:
         """Yield the records of one RRset, and the RRSIG records that cover them.
 
-        `source` is the owner in the zone; `ttl_seconds` the TTL there, if it is another.
+        `source` is the owner in the zone, which may be a wildcard. `ttl_seconds` is the original
+        TTL, if the answer has a different one.
         """
         yield from records
         first = records[0]
@@ -93,7 +94,7 @@ class _Prover:
         return self.signed_set(outcome.authority, b"", self.place.contents.soa.ttl_seconds)
 
     def links(self, denied: Iterable[Prefix]) -> Iterator[Record]:
-        """Yield the NSEC records that prove what is missing at these names, each once."""
+        """Yield the signed NSEC records that match or cover these names, without duplicates."""
         for link in dict.fromkeys(map(self.signed.link_at, denied)):
             nsec = nsec_of(self.snapshot, self.place, link)
             records = tuple(records_of(self.place, link.owner + self.place.apex, nsec))
@@ -108,7 +109,7 @@ class _Prover:
         return self.signed_set(records, cut)
 
     def addresses(self, records: tuple[Record, ...]) -> Iterator[Record]:
-        """Yield the addresses of a referral, signed but for glue (RFC 4035, section 3.1.1)."""
+        """Yield a referral's address records, signed unless glue (RFC 4035, section 3.1.1)."""
         for _, group in groupby(records, lambda record: (record.owner, record.rrtype)):
             found = tuple(group)
             prefix = found[0].owner[: -len(self.place.apex)]

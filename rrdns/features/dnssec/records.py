@@ -31,12 +31,12 @@ def _is_wanted(key: Key, now: int) -> bool:
     start, end = key.timing.sync_publish, key.timing.sync_delete
     if end is not None and end <= now:
         return False
-    # Files of other programs may lack these times.
+    # Key files from other software may lack SyncPublish: then use the activation time.
     return key.is_published(now) and (key.is_active(now) if start is None else start <= now)
 
 
 def _is_withdrawn(keys: Sequence[Key], now: int) -> bool:
-    """Return whether the parent shall have no DS any more; that of a first key may be to come."""
+    """Return whether all KSKs are past SyncDelete, so the parent should remove the DS."""
     entries = [key for key in keys if key.is_entry_point]
     return any(key.timing.sync_delete is not None for key in entries) and all(
         key.timing.sync_delete is not None and key.timing.sync_delete <= now for key in entries
@@ -48,7 +48,7 @@ def key_rrsets(
 ) -> Mapping[int, RRset]:
     """Return DNSKEY and, with `cds`, the CDS and CDNSKEY of a zone (RFC 7344, section 3).
 
-    Where no key is wanted at the parent any more, those ask it to remove the DS (RFC 8078).
+    For a withdrawn zone, CDS and CDNSKEY ask the parent to remove the DS (RFC 8078).
     """
     published = [key for key in keys if key.is_published(now)]
     found = {DNSKEY: RRset(DNSKEY, ttl_seconds, tuple(key.dnskey for key in published))}
@@ -65,9 +65,9 @@ def key_rrsets(
 
 
 def ds_rrset(apex: Name, keys: Sequence[Key], ttl_seconds: int, now: int) -> RRset | None:
-    """Return the DS RRset of a zone for a parent zone of ours, None where it shall have none.
+    """Return a zone's DS RRset for a parent zone on this server, or None if it needs no DS.
 
-    Both zones change at the same moment here, so the DS of a first key needs no delay.
+    Parent and child change at the same moment, so the DS of a first key needs no delay.
     """
     wanted = wanted_at_parent(keys, now)
     if not wanted and not _is_withdrawn(keys, now):

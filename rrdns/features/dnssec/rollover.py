@@ -1,9 +1,9 @@
-"""How a key is replaced, and how a zone becomes unsigned: pure steps over the times in key files.
+"""Key rollover and withdrawal of DNSSEC, as pure functions over the times in key files.
 
-The new key signs beside the old one (double signature, RFC 7583, section 3.2). Once no cache has
-anything that the old key alone has signed, CDS names the new one alone. Once the parent has its DS,
-and no cache the old DS, the old key goes. The files of the keys say what is done when, so a copy of
-them has it too.
+The new key signs alongside the old one (double signature, RFC 7583, section 3.2). When answers
+signed only by the old key have expired from caches, CDS switches to the new key. When the parent
+has the new DS and the old DS has expired from caches, the old key is removed. The whole schedule is
+in the key files, so a server with a copy of them follows it too.
 """
 
 from collections.abc import Sequence
@@ -19,22 +19,22 @@ from rrdns.model.zones import Contents
 
 # The time that a DS may be in caches if its TTL is unknown.
 UNKNOWN_TTL_SECONDS = 86400
-# A change is answered this time after its time at the latest: whole seconds count, and making a
-# new table takes a moment.
+# The longest delay until a scheduled change is served: times are whole seconds, and compiling a new
+# table takes a moment.
 PUBLISH_SECONDS = 2
-# If nobody can look at the parent, a key is taken for one without a DS for so long.
+# If the parent cannot be queried, assume that a key younger than this may still lack its DS.
 NEW_SECONDS = 30 * 86400
-# Other name servers of a zone may answer the old one for so long (Dprp in RFC 7583, section 2).
+# The time allowed for a change to reach all name servers of a zone (Dprp in RFC 7583, section 2).
 PROPAGATION_SECONDS = 3600
 _POSTPONE_SECONDS = 600
 
 
 class UnsafeError(RrdnsError):
-    """A step that would make a zone bogus, with the reason and what to wait for."""
+    """A step was refused because it would make a zone bogus; the message says what to wait for."""
 
 
 class ParentState(StrEnum):
-    """What the parent zone has, compared with the keys."""
+    """How the DS records at the parent compare with the zone's keys."""
 
     MATCH = "match"
     MISSING = "missing"
@@ -63,7 +63,7 @@ class Phase(StrEnum):
 
 
 def has_ds(apex: Name, key: Key, parent: Parent) -> bool:
-    """Return whether the parent has a DS of a key, with whatever digest: old ones have SHA-1."""
+    """Return whether the parent has a DS for a key; other digests (SHA-1) match by tag alone."""
     start = key.tag.to_bytes(2, "big") + bytes([key.algorithm])
     return any(
         rdata.startswith(start)
@@ -73,7 +73,7 @@ def has_ds(apex: Name, key: Key, parent: Parent) -> bool:
 
 
 def compare(apex: Name, keys: Sequence[Key], parent: Parent | None) -> ParentState:
-    """Return how the parent's DS fit the keys."""
+    """Return whether the parent's DS matches a published key, is foreign, missing or unknown."""
     if parent is None:
         return ParentState.NOT_ASKED
     if not parent.rdatas:
@@ -98,51 +98,51 @@ def phase(keys: Sequence[Key], now: int) -> Phase:
 
 
 def longest_ttl(contents: Contents) -> int:
-    """Return for how many seconds a cache may have what a zone answers now, signatures included."""
+    """Return the longest TTL in a zone, which bounds how long its signatures stay cached."""
     ttls = (rrset.ttl_seconds for types in contents.rrsets.values() for rrset in types.values())
     hosts = (host.ttl_seconds for host in contents.hosts.values())
     return max((contents.soa.ttl_seconds, *ttls, *hosts))
 
 
 def propagation_seconds(contents: Contents) -> int:
-    """Return after which time all name servers of a zone have a change; one has it at once."""
+    """Return the time for a change to reach all name servers of a zone; 0 if there is only one."""
     servers = contents.rrsets.get(b"", {}).get(NS)
     return PROPAGATION_SECONDS if servers is not None and len(servers.rdatas) > 1 else 0
 
 
 def outdated_seconds(contents: Contents) -> int:
-    """Return for how long after a change anybody may still get or have what a zone answers now."""
+    """Return for how many seconds after a change resolvers may still see a zone's old answers."""
     return longest_ttl(contents) + propagation_seconds(contents)
 
 
 def first_timing(contents: Contents, now: int) -> Timing:
-    """Return the times of a zone's first key: the parent is told once all have signed answers."""
+    """Return the timing of a first key: it signs now, CDS follows once unsigned answers expire."""
     ready = now + outdated_seconds(contents) + PUBLISH_SECONDS
     return Timing(created=now, publish=now, activate=now, sync_publish=ready)
 
 
 def begin_roll(keys: Sequence[Key], old_seconds: int, now: int) -> tuple[Timing, list[Key]]:
-    """Return the times of a new key, and the keys whose times change; raises UnsafeError.
+    """Start a rollover: return the new key's timing and the updated old keys.
 
-    `old_seconds` is the time of `outdated_seconds`: so long, somebody may have answers that the old
-    key alone has signed, and the DNSKEY RRset without the new key.
+    `old_seconds` comes from `outdated_seconds`: for that long, caches may hold answers signed only
+    by the old key, or a DNSKEY RRset without the new one. Raises UnsafeError.
     """
-    if (found := phase(keys, now)) is not Phase.SIGNED:
-        raise UnsafeError(f"a change is under way ({found}): wait for its end, see dnssec status")
+    if (current := phase(keys, now)) is not Phase.SIGNED:
+        raise UnsafeError(f"a change is under way ({current}): wait for its end, see dnssec status")
     ready = now + old_seconds + PUBLISH_SECONDS
-    made = Timing(created=now, publish=now, activate=now, sync_publish=ready)
+    new_timing = Timing(created=now, publish=now, activate=now, sync_publish=ready)
     old = [key for key in keys if key.is_active(now)]
-    return made, [_with(key, sync_delete=ready) for key in old]
+    return new_timing, [_with(key, sync_delete=ready) for key in old]
 
 
 def postponed(keys: Sequence[Key], old_seconds: int, now: int) -> list[Key]:
-    """Return the keys whose times change because a name server lacks a new key; mostly none.
+    """Delay the CDS switch because a peer lacks the new key; return the keys that changed.
 
-    The parent is told of a key once all servers have it, and no cache is without it.
+    The parent must not learn of a key before all name servers and caches have it.
     """
     ready = now + old_seconds + PUBLISH_SECONDS
     before = max((key.timing.sync_publish or 0 for key in keys), default=0)
-    # Not each look at the others writes the files anew.
+    # Skip small delays, so that not every comparison with the peers rewrites the key files.
     if before <= now or ready - before < _POSTPONE_SECONDS:
         return []
     return [
@@ -154,26 +154,26 @@ def postponed(keys: Sequence[Key], old_seconds: int, now: int) -> list[Key]:
 
 
 def begin_withdrawal(keys: Sequence[Key], now: int) -> list[Key]:
-    """Return the keys with the times by which the parent is asked to remove the DS (RFC 8078)."""
-    if (found := phase(keys, now)) is not Phase.SIGNED:
-        raise UnsafeError(f"a change is under way ({found}): wait for its end, see dnssec status")
+    """Start a withdrawal: return the keys, updated so that CDS requests removal (RFC 8078)."""
+    if (current := phase(keys, now)) is not Phase.SIGNED:
+        raise UnsafeError(f"a change is under way ({current}): wait for its end, see dnssec status")
     return [_with(key, sync_delete=now) for key in keys if key.is_active(now)]
 
 
 def note_ds_seen(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
-    """Continue when the parent has only the new DS; the old key stays until caches drop the old.
+    """Record that the parent has only the new DS, and return the keys that changed.
 
-    Said again, it changes nothing. Raises UnsafeError.
+    The old key ends when its DS has expired from caches. Idempotent. Raises UnsafeError.
     """
-    found = phase(keys, now)
-    if found is Phase.OLD_KEY:
+    current = phase(keys, now)
+    if current is Phase.OLD_KEY:
         return []
-    if found is Phase.NEW_KEY:
+    if current is Phase.NEW_KEY:
         ready = max(key.timing.sync_delete or 0 for key in keys)
         message = f"the new key is not in all caches yet: wait {ready - now} s, and then for the DS"
         raise UnsafeError(message)
-    if found is not Phase.NEW_DS:
-        raise UnsafeError(f"no key waits for its DS ({found}): begin with dnssec roll")
+    if current is not Phase.NEW_DS:
+        raise UnsafeError(f"no key waits for its DS ({current}): begin with dnssec roll")
     changed, end = [], now + ttl_seconds + PUBLISH_SECONDS
     for key in keys:
         if key.timing.sync_delete is not None and key.is_active(now):
@@ -184,20 +184,22 @@ def note_ds_seen(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
 
 
 def note_ds_gone(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
-    """Continue when the parent has no DS; the zone stays signed while caches have the old one.
+    """Record that the parent has no DS, and return the keys that changed.
 
-    Said again, it changes nothing. Raises UnsafeError.
+    Signing ends when the old DS has expired from caches. Idempotent. Raises UnsafeError.
     """
-    if (found := phase(keys, now)) is Phase.LEAVING:
+    if (current := phase(keys, now)) is Phase.LEAVING:
         return []
-    if found is not Phase.WITHDRAWING:
-        raise UnsafeError(f"the zone is not being withdrawn ({found}): begin with dnssec withdraw")
+    if current is not Phase.WITHDRAWING:
+        raise UnsafeError(
+            f"the zone is not being withdrawn ({current}): begin with dnssec withdraw"
+        )
     end = now + ttl_seconds + PUBLISH_SECONDS
     return [_with(key, inactive=end, delete=end) for key in keys if key.is_active(now)]
 
 
 def check_gone(apex: Name, keys: Sequence[Key], parent: Parent, now: int) -> None:
-    """Raise UnsafeError if the parent still has a DS that an operator takes for gone."""
+    """Raise UnsafeError if the parent still has a DS that the operator declared removed."""
     wanted = wanted_at_parent(keys, now)
     old = [key.tag for key in keys if key not in wanted and has_ds(apex, key, parent)]
     if old or (parent.rdatas and phase(keys, now) is Phase.WITHDRAWING):
@@ -208,14 +210,14 @@ def check_gone(apex: Name, keys: Sequence[Key], parent: Parent, now: int) -> Non
 def follow_parent(
     apex: Name, keys: Sequence[Key], parent: Parent, ttl_seconds: int, now: int
 ) -> list[Key]:
-    """Return the keys whose times change for what was seen at the parent; mostly none.
+    """Advance a rollover or withdrawal if the parent's DS allows; return the changed keys.
 
-    `ttl_seconds` is for how long caches may have the DS that were there before.
+    `ttl_seconds` is how long caches may hold the previous DS records.
     """
-    found = phase(keys, now)
-    if found is Phase.WITHDRAWING and not parent.rdatas:
+    current = phase(keys, now)
+    if current is Phase.WITHDRAWING and not parent.rdatas:
         return note_ds_gone(keys, ttl_seconds, now)
-    if found is Phase.NEW_DS:
+    if current is Phase.NEW_DS:
         wanted = wanted_at_parent(keys, now)
         others = [key for key in keys if key.is_active(now) and key not in wanted]
         has_new = all(has_ds(apex, key, parent) for key in wanted)
@@ -226,25 +228,25 @@ def follow_parent(
 
 def next_step(keys: Sequence[Key], now: int) -> tuple[str, int | None]:
     """Return the next step in words, and its time (unix seconds, None if unknown)."""
-    found = phase(keys, now)
+    current = phase(keys, now)
     deletions = (key.timing.delete or 0 for key in keys)
     end = min((time for time in deletions if time > now), default=None)
-    if found is Phase.NEW_KEY:
+    if current is Phase.NEW_KEY:
         ready = max(key.timing.sync_delete or 0 for key in keys)
         return "the new key is offered to the parent once it is in all caches", ready
-    if found is Phase.NEW_DS:
+    if current is Phase.NEW_DS:
         return "give the parent the new DS alone (dnssec ds), then: dnssec roll --ds-seen", None
-    if found is Phase.OLD_KEY:
+    if current is Phase.OLD_KEY:
         return "the old key goes once its DS is in no cache any more", end
-    if found is Phase.WITHDRAWING:
+    if current is Phase.WITHDRAWING:
         return "remove the DS at the parent, then: dnssec withdraw --ds-gone", None
-    if found is Phase.LEAVING:
+    if current is Phase.LEAVING:
         return "the zone becomes unsigned once its DS is in no cache any more", end
     return "nothing to do", None
 
 
 def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None:
-    """Return what is left to do at the parent of a zone whose keys do not change."""
+    """Return advice about the DS at the parent for a zone outside a rollover, or None."""
     hand_in = "hand in the DS (dnssec ds) once all name servers sign with this key"
     if state is ParentState.FOREIGN:
         return "the parent has the DS of another key: replace it by this one's (dnssec ds)"
@@ -259,6 +261,6 @@ def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None
 def _with(key: Key, **times: int) -> Key:
     timing = key.timing
     if timing == Timing():
-        # It was in use for ever; as soon as one time is told, the others count too.
+        # A key without any times is always active. Setting one would end that, so set the start.
         timing = Timing(created=0, publish=0, activate=0)
     return replace(key, timing=replace(timing, **times))

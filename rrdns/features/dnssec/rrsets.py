@@ -17,7 +17,7 @@ def signature_of(
 
 
 def nsec_of(snapshot: Snapshot, place: Place, link: Link) -> RRset:
-    """Return the NSEC record of a link; that of a host has the families in its present answers."""
+    """Return a link's NSEC record; for a host it lists A and AAAA only while they are served."""
     host = place.contents.hosts.get(link.owner)
     families = 0
     if host is not None:

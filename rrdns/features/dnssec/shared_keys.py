@@ -1,8 +1,8 @@
-"""Which zones and profiles sign with one key: a name that moves between them keeps its DS.
+"""Shares keys between zones and profiles, so that a domain can move and keep its DS.
 
-The parent goes on pointing to the key that has signed a name so far. So if a name comes to another
-profile, or gets a zone of its own, that key goes with it, as a copy. And all profiles and their
-whole zones begin with one key: then later moves change none, and other servers have it already.
+The parent's DS points to the key that has signed a domain so far. When the domain moves to another
+profile or gets its own zone, that key is copied along. All profiles and their whole zones also
+start with the same key, so later moves need no new key here or on the peers.
 """
 
 from collections.abc import Iterable, Mapping
@@ -27,28 +27,28 @@ def with_earlier_keys(
     own: Keys | None,
     known: Mapping[Holder, Keys],
 ) -> Keys | None:
-    """Return the keys of a zone or profile that is new, with those that signed its names before.
+    """Return the keys of a new zone or profile, plus those that signed its domains before.
 
-    `own` are the keys that it has itself, and `known` has those of the profiles that are still
-    there. Without any earlier ones, `own` is returned. Raises KeyFileError.
+    `own` are its own keys, and `known` the keys of the profiles that still exist. Without earlier
+    keys, `own` is returned. Raises KeyFileError.
     """
     earlier: dict[bytes, Key] = {}
     for profile in () if former is None else _profiles_before(config, former, holder):
         keys = known.get(profile)
         if keys is None:
-            # The files of a profile outlive it.
+            # The profile was removed, but its key files are still there.
             owner = owner_of(profile)
             keys = directory.read([owner])[owner]
         earlier |= {key.dnskey: key for key in keys}
     if not earlier or any(key.dnskey in earlier for key in own or ()):
         return own
     all_keys = (*(own or ()), *take(directory, holder, earlier.values()))
-    # As a later start reads them: another order would sign everything anew.
+    # Sort by tag, as a restart would: a different order would invalidate all signatures.
     return tuple(sorted(all_keys, key=lambda key: key.tag))
 
 
 def _profiles_before(config: Config, former: Config, holder: Holder) -> list[str]:
-    """Return the other profiles that signed what a zone or profile has now."""
+    """Return the signed profiles that the domains of this zone or profile belonged to before."""
     names: Iterable[Name] = ()
     if isinstance(holder, str):
         names = (name for name, own in config.domains.items() if own.name == holder)
@@ -66,9 +66,9 @@ def following(
     known: Mapping[Holder, Keys],
     now: int,
 ) -> Keys:
-    """Return the keys of a zone; one that signs with a key of its profile has all of its changes.
+    """Return a zone's keys, updated with its profile's rollover if the two share an active key.
 
-    Whoever copies the new keys of a profile to another server leaves out those of its whole zones.
+    An operator who copies a profile's new keys to a peer need not copy them for each whole zone.
     """
     profile = profile_of(config, holder)
     theirs = {key.dnskey: key for key in known.get(profile or "", ())}
@@ -88,7 +88,7 @@ def following(
 
 
 def _ends(key: Key) -> int:
-    """Return how far a key is on its way out."""
+    """Return the stage of a key's retirement: 0 none, 1 CDS removal set, 2 deletion set too."""
     return (key.timing.sync_delete is not None) + (key.timing.delete is not None)
 
 
@@ -99,9 +99,9 @@ def profile_of(config: Config, holder: Holder) -> str | None:
 
 
 def like_others(config: Config, holder: Holder, found: Mapping[Holder, Keys], now: int) -> Keys:
-    """Return the keys with which a new profile or whole zone begins; none if it needs its own.
+    """Return the profile keys that a new profile or whole zone starts with; () if it needs its own.
 
-    `found` has the keys of the others.
+    `found` has the keys of the other zones and profiles.
     """
     if isinstance(holder, str):
         profile = min((each for each in found if isinstance(each, str)), default=None)

@@ -1,7 +1,7 @@
 """The file dnssec.json of the state directory: which zones and profiles are signed.
 
-It outlives the keys: so a key that vanished is noticed, and a zone that was signed once does not
-become unsigned by a mistake.
+It is kept separately from the keys, so that a lost key is noticed and a signed zone does not become
+unsigned by mistake.
 """
 
 import json
@@ -15,7 +15,7 @@ _PROFILE = "profile:"
 
 
 def holder_text(holder: Name | str) -> str:
-    """Return how verbs and metrics name a zone or profile: ``example.com`` or ``profile:NAME``."""
+    """Return the name used in commands and metrics: ``a.example``, ``profile:NAME``."""
     if isinstance(holder, str):
         return _PROFILE + holder
     return to_text(holder).removesuffix(".") or "."
@@ -29,7 +29,7 @@ def holder_of(text: str) -> Name | str:
 
 
 def write_memory(signed: Iterable[Name | str]) -> str:
-    """Return the file's text."""
+    """Return the JSON text of dnssec.json for these signed zones and profiles."""
     names = sorted(map(holder_text, signed))
     return json.dumps({"format": _FORMAT, "signed": names}, indent=1)
 

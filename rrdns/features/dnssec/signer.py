@@ -1,6 +1,6 @@
-"""Signatures of RRsets (RFC 4034, section 3), the same from every server that has the key.
+"""Signs RRsets (RFC 4034, section 3) so that all servers with the key give equal signatures.
 
-ECDSA is deterministic (RFC 6979), and the times of validity come from windows of the clock.
+ECDSA is deterministic (RFC 6979), and validity periods are aligned to fixed windows of the clock.
 """
 
 import struct
@@ -17,21 +17,21 @@ from rrdns.model.rrtypes import CDNSKEY, CDS, CLASS_IN, DNSKEY
 from rrdns.model.zones import RRset
 
 STEP_SECONDS = 3600
-# Sets of changing addresses are remembered up to this number; then all are forgotten.
+# The size of a signer's cache of signed RRsets. It is cleared when full.
 _MAX_REMEMBERED = 16384
 _OF_KEYS = frozenset((DNSKEY, CDS, CDNSKEY))
 
 
 @dataclass(frozen=True, slots=True)
 class Windows:
-    """How long signatures are valid, and how much of that is left when they are renewed."""
+    """The validity period of signatures, and the validity that remains when they are renewed."""
 
     validity_seconds: int
     refresh_seconds: int
 
     @property
     def period_seconds(self) -> int:
-        """For how long a signature is given out."""
+        """The length of a window: how long a signature is served before it is renewed."""
         period = self.validity_seconds - self.refresh_seconds - INCEPTION_SECONDS
         return period - period % STEP_SECONDS if period > STEP_SECONDS else period
 
@@ -41,9 +41,9 @@ class Windows:
         return min(STEP_SECONDS, self.period_seconds)
 
     def start(self, name: Name, now: int) -> int:
-        """Return when the window of a zone began that `now` (unix seconds) falls into.
+        """Return the start of the zone's signing window that contains `now` (unix seconds).
 
-        Names have windows of their own, so that not all signatures are renewed at once.
+        Windows are offset by a hash of the name, so that not all zones are renewed at once.
         """
         period, step = self.period_seconds, self.step_seconds
         hashed = int.from_bytes(blake2b(name, digest_size=8).digest(), "big")
@@ -51,7 +51,7 @@ class Windows:
         return now - (now - offset) % period
 
     def earliest_expiration(self, now: int) -> int:
-        """Return when the oldest signatures of many zones may end that are given out now."""
+        """Return a lower bound for the expiration of any signature that is served at `now`."""
         step = now - now % self.step_seconds
         return (
             step
@@ -68,18 +68,18 @@ class Windows:
 
 @dataclass(frozen=True, slots=True)
 class KeyRing:
-    """The keys of a zone that sign now: those that sign the keys, and those for the rest."""
+    """A zone's active keys: `of_keys` sign DNSKEY, CDS and CDNSKEY, `of_rest` all other RRsets."""
 
     of_keys: tuple[Key, ...]
     of_rest: tuple[Key, ...]
 
     @classmethod
     def of(cls, keys: Sequence[Key], now: int) -> "KeyRing":
-        """Sort the active ones of a zone's keys by what they sign (KSK, ZSK, or both: CSK)."""
+        """Group a zone's active keys by role (KSK, ZSK, or both: CSK)."""
         active = tuple(key for key in keys if key.is_active(now))
         entry_points = tuple(key for key in active if key.is_entry_point)
         others = tuple(key for key in active if not key.is_entry_point)
-        # While zone signing keys are replaced by one for everything, that signs the rest, too.
+        # In a rollover from KSK and ZSK to a CSK, the new CSK signs the zone's data as well.
         are_leaving = any(key.timing.sync_delete is not None for key in others)
         taking_over = tuple(
             key for key in entry_points if are_leaving and key.timing.sync_delete is None
@@ -89,10 +89,10 @@ class KeyRing:
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """What a signer signs by: equal terms give equal signatures.
+    """The inputs of a signer: equal terms give equal signatures.
 
-    `keys` are all keys of the zone, `ttl_seconds` is the TTL of their records. `now` is a time in
-    unix seconds: it decides what each key does, and which window of validity it is.
+    `keys` are all keys of the zone, and `ttl_seconds` the TTL of their records. `now` (unix
+    seconds) selects the active keys and the validity window.
     """
 
     keys: tuple[Key, ...]
@@ -130,7 +130,7 @@ class Signer:
         return start - INCEPTION_SECONDS + windows.validity_seconds
 
     def times(self, apex: Name) -> bytes:
-        """Return when the signatures of a zone end and begin, as RRSIG has it."""
+        """Return the expiration and inception of a zone's signatures, in RRSIG wire format."""
         expiration = self.expiration(apex)
         inception = expiration - self.terms.windows.validity_seconds
         # Unix seconds modulo 2^32 (RFC 4034, section 3.1.5).
@@ -163,16 +163,16 @@ class Signer:
         return found
 
     def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> "Series":
-        """Return what signs the same records for many domains."""
+        """Return a `Series` that signs these RRsets for many domains."""
         return Series(self, rrsets)
 
 
 class Series:
-    """Signs records that many domains have, with little work beside the signatures.
+    """Signs the same RRsets for many domains, preparing the shared data only once.
 
-    `rrsets` come with their owners below the apex, in canonical form, and with `APEX` where a
-    domain's apex is in their RDATA. `count` is the number of signatures for each domain, and
-    `told` says what they are about.
+    `rrsets` are in canonical form, with owners relative to the apex and with `APEX` as a
+    placeholder in RDATA. `count` is the number of signatures for each domain. `description`
+    identifies the RRsets and key tags.
     """
 
     def __init__(self, signer: Signer, rrsets: Sequence[tuple[Prefix, RRset]]) -> None:
@@ -181,11 +181,11 @@ class Series:
         self.told = repr((rrsets, tags))
         self._signer = signer
         self._rrsets = rrsets
-        # By the length of the apex: some records have lengths that follow from it.
+        # Cached by the length of the apex, because RDATA lengths depend on it.
         self._drafts: dict[int, list[_Draft]] = {}
 
     def sign(self, apex: Name) -> bytes:
-        """Return when the signatures of a domain end and begin, as RRSIG has it; then them."""
+        """Return a domain's expiration and inception in RRSIG format, then all its signatures."""
         drafts = self._drafts.get(len(apex))
         if drafts is None:
             drafts = self._drafts[len(apex)] = [
@@ -198,9 +198,9 @@ class Series:
         return times + b"".join([draft.sign(apex, depth, times) for draft in drafts])
 
     def sign_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
-        """Return what `sign` returns for each domain.
+        """Return the result of `sign` for each domain.
 
-        `call` calls a function with arguments and returns its result: maybe in another process.
+        `call(function, *arguments)` runs the work, possibly in another process.
         """
         self._signer.made += self.count * len(apexes)
         return call(_sign_all, self._signer.terms, self._rrsets, apexes)
@@ -215,9 +215,10 @@ def _sign_all(
 
 @dataclass(frozen=True, slots=True)
 class _Draft:
-    """What a key signs of an RRset (RFC 4034, section 3.1.8.1), for apexes of one length.
+    """A template of the data that a key signs for an RRset (RFC 4034, section 3.1.8.1).
 
-    In that, the apex stands between the `parts`. `depth` is the number of labels below the apex.
+    Joining `parts` with an apex of the expected length gives the signer's name and the records.
+    `depth` is the number of the owner's labels below the apex.
     """
 
     signing: Callable[[bytes], bytes]
@@ -229,9 +230,9 @@ class _Draft:
 
     @classmethod
     def of(cls, key: Key, owner: Prefix, rrset: RRset, apex: Name, octets: int) -> "_Draft":
-        """Return the draft for a canonical RRset and its owner below the apex.
+        """Return the template for a canonical RRset and its owner, relative to the apex.
 
-        `apex` stands in the RDATA for any apex of this number of octets.
+        In the RDATA, `apex` is a placeholder for any apex of `octets` bytes.
         """
         from rrdns.features.dnssec.key_pairs import signing
 
@@ -247,15 +248,15 @@ class _Draft:
         return cls(signing(key.pair), kind, depth, head[4:], key.tag.to_bytes(2, "big"), parts)
 
     def start(self, depth: int, times: bytes) -> bytes:
-        """Return what an RRSIG has before its signer's name, for an apex with `depth` labels."""
+        """Return the RRSIG fields before the signer's name, for an apex with `depth` labels."""
         return self.kind + bytes((self.depth + depth,)) + self.ttl + times + self.tag
 
     def sign(self, apex: Name, depth: int, times: bytes) -> bytes:
-        """Return the signature alone."""
+        """Return the signature field of the RRSIG for this apex."""
         return self.signing(self.start(depth, times) + apex.join(self.parts))
 
 
 def canonical(rrset: RRset) -> RRset:
-    """Return an RRset as it is signed: whatever its order, it has the same signature."""
+    """Return an RRset in canonical form for signing: lowercase names, sorted, no duplicates."""
     rdatas = sorted({canonical_rdata(rrset.rrtype, rdata) for rdata in rrset.rdatas})
     return RRset(rrset.rrtype, rrset.ttl_seconds, tuple(rdatas))

@@ -1,4 +1,7 @@
-"""Finds private keys that lie where they are not used: a first key beside one would be bogus."""
+"""Finds misnamed or misplaced private keys in the key directory.
+
+Such a file may be a zone's real key, and generating a new one would then make the zone bogus.
+"""
 
 import re
 from collections.abc import Sequence
@@ -9,42 +12,42 @@ from rrdns.features.dnssec.key_import import is_secret, read_file_name
 from rrdns.model.names import Name
 
 _MAX_OCTETS = 65536
-# Where a copy of another server's directory may have its keys: Knot has them in keys/keys.
+# Search subdirectories too: a copy of Knot's directory has its keys in keys/keys.
 _FOLDERS = ("*", "*/*", "*/*/*")
 _USUAL_NAME = re.compile(r"K.+\+[0-9]{3}\+[0-9]{5}\.private")
-# What is being written, or was when a server died: nobody has signed with it.
+# A temporary file of a running or interrupted write. Its key has never signed anything.
 _UNFINISHED = re.compile(r"K.+\+[0-9]{3}\+[0-9]{5}\.tmp")
 
 
 class StrayKeys:
-    """The private keys of a directory and of the folders in it that are not used."""
+    """The private keys in or below the key directory that rrdns does not load."""
 
     def __init__(self, directory: Path) -> None:
         self._path = directory
         self._found: Sequence[tuple[Path, str | None]] | None = None
 
     def why_not(self, owner: Name, name: str) -> str | None:
-        """Return which file may well be the key of a zone without one, and what to do with it.
+        """Return a message with a remedy if a stray file may be this zone's key, else None.
 
         The directory is read once.
         """
         if self._found is None:
             self._found = self._find()
         for file, usual in self._found:
-            told = None if usual is None else read_file_name(usual)
-            if told is None:
+            key_name = None if usual is None else read_file_name(usual)
+            if key_name is None:
                 what = f"{file}: its name does not tell whose key this is"
                 return f"{what}: run rrdns dnssec import {name} FILE, and remove it here"
-            if told.owner == owner:
+            if key_name.owner == owner:
                 what = f"{file}: this key of {name} is not where it is used"
                 return f"{what}: move it to {self._path / str(usual)}"
         return None
 
     def _find(self) -> Sequence[tuple[Path, str | None]]:
-        """Return the files, each with the name that it would have; first those without one."""
+        """Return each stray key file with its BIND-style name, if any; nameless ones first."""
         found, here = list[tuple[Path, str | None]](), self._path.resolve()
         for file in sorted(file for depth in _FOLDERS for file in self._path.glob(depth)):
-            # Some tools link to their last key, and editors keep old versions of a file.
+            # Resolve symlinks to keys, and recognize editors' backup copies by a partial match.
             real = file.resolve()
             usual = _USUAL_NAME.search(real.name)
             with suppress(OSError):
@@ -57,6 +60,6 @@ class StrayKeys:
 
 
 def start_of(path: Path) -> bytes:
-    """Return the octets of a key file; a file that is longer than any key is none."""
+    """Return the first 64 KiB of a file, which is more than any key file has."""
     with path.open("rb") as file:
         return file.read(_MAX_OCTETS)

@@ -1,8 +1,8 @@
-"""The answers to names that a signed zone does not have, with the proofs that they are not there.
+"""Precompiles the answers, with NSEC proofs, for names that do not exist in a signed zone.
 
-Such an answer follows from two things: the gap in the chain of NSEC records where the name would
-stand (RFC 4034, section 4.1.1), and its closest encloser, which may have a wildcard below it. So
-the responder is asked for each pair of them: once, or for each type of the wildcard.
+Such an answer depends on the gap in the NSEC chain that covers the name (RFC 4034, section 4.1.1),
+and on its closest encloser, which may have a wildcard. The responder is queried once for each such
+pair, or once for each type of the wildcard.
 """
 
 from collections.abc import Callable, Iterator
@@ -24,17 +24,18 @@ from rrdns.model.zones import Contents
 from rrdns.table.table import Denial, Entry, Node
 from rrdns.table.templates import is_cut_off, node_of, types_at
 
-# Names that a zone with a longer chain does not have stay with the responder: to ask for all of its
-# gaps would take seconds.
+# For zones with a longer NSEC chain, the responder answers nonexistent names at query time:
+# precompiling every gap would take seconds.
 MOST_LINKS = 1000
 
 
 def denial_of(
     contents: Contents, signed: Signed, ask: Callable[[Prefix, int], Entry | None]
 ) -> Denial | None:
-    """Return the denials of a signed zone; None if it is too large.
+    """Return the precompiled denials of a signed zone; None if it is too large.
 
-    `ask` asks the responder for the answer to a missing name and a type; None for a miss.
+    `ask` returns the table entry for a nonexistent name and a type, or None if it cannot be
+    compiled.
     """
     if len(signed.links) > MOST_LINKS:
         return None
@@ -50,7 +51,7 @@ def denial_of(
 
 
 def _node(contents: Contents, encloser: Prefix, ask: Callable[[int], Entry | None]) -> Node | None:
-    """Return what missing names below an encloser get, from its wildcard if it has one."""
+    """Return the table node for nonexistent names below an encloser: NXDOMAIN or its wildcard."""
     source = WILDCARD + encloser
     if source not in contents.prefixes:
         entry = ask(A)
@@ -61,12 +62,12 @@ def _node(contents: Contents, encloser: Prefix, ask: Callable[[int], Entry | Non
 
 
 def _enclosers(contents: Contents, link: Link) -> Iterator[Prefix]:
-    """Yield what may be the closest enclosers of names between a link's owner and the next."""
+    """Yield the possible closest enclosers of names between an NSEC owner and the next name."""
     above_next = (link.next[offset:] for offset in suffix_offsets(link.next + ROOT) if offset)
     at_or_above = (link.owner[offset:] for offset in suffix_offsets(link.owner + ROOT))
     for prefix in dict.fromkeys((*at_or_above, *above_next)):
         if (
-            # Another apex of ours is not: what is below it is its own.
+            # This skips the apex of a child zone, which answers for the names below it.
             prefix in contents.prefixes
             and prefix not in contents.redirections
             and not is_cut_off(contents, prefix)
@@ -75,10 +76,10 @@ def _enclosers(contents: Contents, link: Link) -> Iterator[Prefix]:
 
 
 def _name_behind(link: Link, encloser: Prefix) -> Prefix:
-    """Return the first name right below an encloser that may be behind a link's owner."""
+    """Return the first child name of an encloser that sorts after a link's owner."""
     label = b""
     if link.owner != encloser and is_below(link.owner + ROOT, encloser + ROOT):
         label = labels(link.owner[: len(link.owner) - len(encloser)] + ROOT)[-1]
-    # A longer label would be none: then the name is in another gap.
+    # If the label is already at its maximum length, the caller finds the name taken and skips it.
     label = (label + b"\0")[:MAX_LABEL_OCTETS]
     return bytes([len(label)]) + label + encloser

@@ -1,4 +1,4 @@
-"""What the domains of a signed profile answer to queries with the DO bit: sealed answers."""
+"""Compiles the answers to DO queries for a signed profile's domains, as presigned templates."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -16,7 +16,7 @@ from rrdns.model.zones import Profile
 from rrdns.table.table import UNKNOWN, Branch, Entry, Node, tally
 from rrdns.table.templates import SAMPLE_APEXES, absent_type, ask, heads_of, type_and_class
 
-# No seal has this layout: the responder answers.
+# No presignature has this all-zero layout, so the query falls through to the responder.
 _MISS: Final = Entry(
     0,
     (bytes(10),) * 4,
@@ -25,7 +25,7 @@ _MISS: Final = Entry(
 
 
 def presigned_node(profile: Profile, signed: Signed, plain: Node) -> Node:
-    """Return the signed twin of the node for the apexes of a profile's domains."""
+    """Return the table node for DO queries to a profile's domains, given the unsigned node."""
     presigner = Presigner(profile, signed)
     if presigner.layout is None or plain.branch is None:
         return UNKNOWN
@@ -58,7 +58,7 @@ def _node(
 def _entry(
     stage: Snapshot, apexes: Sequence[tuple[Name, bytes]], prefix: Prefix, rrtype: int
 ) -> Entry | None:
-    """Return what a name in all domains answers; None for a miss."""
+    """Return the entry for one name and type in all domains; None if there is no template."""
     samples = [
         Sample(
             prefix + apex, apex, presignature, ask(stage, prefix + apex, rrtype, 0, dnssec_ok=True)

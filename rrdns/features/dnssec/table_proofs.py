@@ -1,4 +1,4 @@
-"""What the names of a signed zone say to queries with the DO bit: signatures and proofs too."""
+"""Compiles a signed zone's answers to DO queries, with signatures and NSEC proofs."""
 
 from dataclasses import replace
 
@@ -13,12 +13,12 @@ from rrdns.table.table import Branch, Entry, Node, tally
 from rrdns.table.templates import absent_type, ask, heads_of, proved_absence, type_and_class
 from rrdns.table.variants import answer_counts, signed_bodies
 
-# The twin of an answer that only queries with DO get from a table.
+# Stands in for the unsigned entry of DNSKEY, which is compiled only for DO queries.
 _ALONE = Entry(0, (b"", b"", b"", b""))
 
 
 def signed_node(snapshot: Snapshot, zone: Zone, signed: Signed, name: Name, plain: Node) -> Node:
-    """Return the signed twin of a name's node."""
+    """Return the table node for DO queries to a name, given its unsigned node."""
     alone, apex = alone_signed(snapshot, zone, signed), zone.apex
     types = [int.from_bytes(key[:2], "big") for key in plain.entries]
     entries = {
@@ -47,7 +47,7 @@ def alone_signed(snapshot: Snapshot, zone: Zone, signed: Signed) -> Snapshot:
 
 
 def signed_entry(alone: Snapshot, zone: Zone, name: Name, rrtype: int, plain: Entry) -> Entry:
-    """Return the signed twin of an entry; it has the same rotor."""
+    """Return the entry for DO queries; it shares the unsigned entry's rotation counter."""
     body_start = HEADER_OCTETS + len(name) + 4
     wires: list[bytes] = []
 

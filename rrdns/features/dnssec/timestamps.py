@@ -6,7 +6,7 @@ _FORM = "%Y%m%d%H%M%S"
 
 
 def from_stamp(text: str) -> int:
-    """Return the unix seconds of a stamp; raises ValueError."""
+    """Parse YYYYMMDDHHMMSS (UTC) into unix seconds; raises ValueError."""
     if len(text) != 14 or not text.isdecimal() or not text.isascii():
         raise ValueError(f"{text!r} is no time: it has the form YYYYMMDDHHMMSS")
     try:
@@ -19,5 +19,5 @@ def from_stamp(text: str) -> int:
 
 
 def stamp(unix_time: int) -> str:
-    """Return the stamp of a time in unix seconds."""
+    """Format unix seconds as YYYYMMDDHHMMSS (UTC)."""
     return datetime.fromtimestamp(unix_time, UTC).strftime(_FORM)

@@ -1,4 +1,4 @@
-"""All signed zones of a server at once: who signs them, their chains, the zones below them."""
+"""Builds the signer, NSEC chain and child delegations of every signed zone and profile."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
@@ -13,7 +13,7 @@ from rrdns.model.names import ROOT, Name, Prefix, from_text, suffix_offsets
 from rrdns.model.settings import Config
 from rrdns.model.zones import Contents, Profile, RRset, Zone
 
-# A zone's apex or a profile's name.
+# The holder of a set of keys: a zone (its apex) or a profile (its name).
 Holder = Name | str
 Keys = Mapping[Holder, tuple[Key, ...]]
 
@@ -60,9 +60,9 @@ def sign_all(
     cds: bool = True,
     before: Mapping[Holder, Signed] | None = None,
 ) -> Mapping[Holder, Signed]:
-    """Return what `Snapshot.signed` has, for the zones and profiles that `keys` has keys of.
+    """Return the value of `Snapshot.signed` for the zones and profiles in `keys`.
 
-    Objects of `before`, and `before` itself, are returned again if nothing in them has changed.
+    Unchanged objects of `before` are reused; if nothing changed, `before` itself is returned.
     """
     before = {} if before is None else before
     below = _apexes_below(world, keys)
@@ -86,10 +86,10 @@ def sign_all(
 
 
 def _signer(world: World, holder: Holder, terms: Terms, known: Signed | None) -> Signer:
-    """Return the signer for a holder of keys: the known one if nothing has changed."""
+    """Return the signer for a zone or profile, reusing that of `known` if its terms are equal."""
     windows, now = terms.windows, terms.now
     if isinstance(holder, str):
-        # Domains have windows of their own: some of them end at each step of the clock.
+        # Each domain has its own window, so at every step some domains need new signatures.
         start, contents = now - now % windows.step_seconds, world.profiles[holder].contents
     else:
         start, contents = windows.start(holder, now), world.contents(holder)
@@ -123,8 +123,8 @@ def _delegated(world: World, keys: Keys, child: Name, ttl_seconds: int, now: int
 
 
 def _apexes_below(world: World, keys: Keys) -> dict[Name, list[Name]]:
-    """Return the apexes right below each signed zone or domain that has some."""
-    # Of a million domains only a few have another apex below them.
+    """Return the child apexes of each signed zone or domain that has any."""
+    # Check cheaply first: even among a million domains, few have another apex below them.
     upper = {
         name
         for name in world.above

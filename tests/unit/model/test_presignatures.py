@@ -1,4 +1,4 @@
-"""The seals of domains: found by their names, in blocks that changes share."""
+"""Precomputed signatures are found by domain name, and copies share unchanged blocks."""
 
 from rrdns.model import presignatures as module
 from rrdns.model.names import Name, from_text

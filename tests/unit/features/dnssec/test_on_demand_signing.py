@@ -1,4 +1,4 @@
-"""Signed domains whose seals are not made yet are answered as if they had them, and get them."""
+"""Domains without precomputed signatures get the same answers, and are signed on demand."""
 
 from dataclasses import replace
 

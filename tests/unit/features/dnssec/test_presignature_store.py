@@ -1,4 +1,4 @@
-"""The file of seals: read again after a restart, and never trusted where it is damaged."""
+"""The file of precomputed signatures survives a restart, and is ignored if it is damaged."""
 
 from pathlib import Path
 

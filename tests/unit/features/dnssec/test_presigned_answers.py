@@ -39,5 +39,5 @@ def test_one_sample_makes_the_answer_of_another(prefix: str, rrtype: int) -> Non
 
 def test_domains_that_differ_in_more_share_nothing() -> None:
     assert presigned([sample(ONE, "", MX), sample(OTHER, "", A)]) is None
-    # A seal has no signature of the NS records.
+    # The signature of the NS records is not precomputed.
     assert presigned([sample(ONE, "", NS)]) is None

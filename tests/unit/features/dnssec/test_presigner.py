@@ -1,4 +1,4 @@
-"""The seals of a profile's domains: who has one, and when it is made anew."""
+"""Which domains of a profile get precomputed signatures, and when these are renewed."""
 
 import pickle
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Domains of signed profiles answer queries with DO from the table, where they have a seal."""
+"""DO queries for domains with precomputed signatures are answered from the table."""
 
 from dataclasses import replace
 
@@ -59,7 +59,7 @@ def test_the_keys_of_zones_and_domains_are_in_the_table(make_executor: Maker) ->
 @pytest.mark.parametrize(
     ("name", "rrtype"),
     [
-        # What is seldom asked for has no signature in a seal.
+        # Signatures of rarely queried types are not precomputed.
         ("customer.test.", "NS"), ("customer.test.", "CDS"), ("customer.test.", "RRSIG"),
         ("x.y.customer.test.", "DNSKEY"), ("absent.customer.test.", "NSEC"),
         # This domain has another one below it, so its NSEC chain is its own.
