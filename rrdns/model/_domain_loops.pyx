@@ -1,7 +1,7 @@
-"""The loops over a million domains, compiled: each does what the Python function of its name does.
+"""Compiled versions of the loops that run over up to a million domains.
 
-`rrdns.model.domain_loops` and `rrdns.config.lists.domains` have those, say what they mean, and use them where this
-is not built.
+`rrdns.model.domain_loops` and `rrdns.config.lists.domains` have documented Python functions of the
+same names, which are used if this extension is not built.
 """
 
 from cpython.bytearray cimport PyByteArray_AS_STRING, PyByteArray_GET_SIZE
@@ -62,7 +62,7 @@ cdef int _insert(
 
 
 cdef inline bint _stands(bytearray blob, Py_ssize_t at, bytes name, Py_ssize_t size):
-    """Tell whether a name is at this place; the memory of `blob` moves when records are cut out."""
+    """Return whether `blob` has a name at an offset. Its memory may move when records are cut."""
     return at + size <= PyByteArray_GET_SIZE(blob) and not memcmp(
         PyByteArray_AS_STRING(blob) + at, PyBytes_AS_STRING(name), size
     )
@@ -83,7 +83,7 @@ def parents(bytearray blob, Py_ssize_t start):
     cdef Py_ssize_t end = PyByteArray_GET_SIZE(blob), last = min(end, start + BLOCK_OCTETS)
     cdef Py_ssize_t size, place
     cdef dict found = {}
-    # The parents that were seen last; most names have one of a few.
+    # A small cache of recent parent names, since most domains share a few.
     cdef parent_t seen[REMEMBERED]
     cdef parent_t *parent
     for place in range(REMEMBERED):
@@ -98,7 +98,7 @@ def parents(bytearray blob, Py_ssize_t start):
             continue
         name += 1 + name[0]
         size = stop + 1 - name
-        # The octets before the end tell top levels apart.
+        # Hash the last two bytes as well, to distinguish top-level domains of equal length.
         place = size * 31 + (stop[-1] if size > 1 else 0) * 7 + (stop[-2] if size > 2 else 0)
         parent = &seen[place % REMEMBERED]
         if parent.size != size or memcmp(parent.name, name, size):
@@ -166,7 +166,7 @@ def tick(bytearray blob, object slots, bytearray ticks, list names, int number):
         for index in range(len(names)):
             name = names[index]
             size = PyBytes_GET_SIZE(name)
-            # Most lists keep their order, so this is mostly the next record.
+            # Most lists keep their order, so try the next record before hashing.
             record = after
             if octets - after < size + 2 or memcmp(data + after + 2, PyBytes_AS_STRING(name), size):
                 record = _find(
@@ -250,7 +250,7 @@ def plain_names(bytes piece):
 
 
 cdef int _plain_name(const uint8_t **at, const uint8_t *end, uint8_t *name) noexcept nogil:
-    """Read a line into `name`, and go on to the next; return its octets, 0 for no plain line."""
+    """Parse a line into `name` and advance `at`; return the name's length, or 0 if unusual."""
     cdef const uint8_t *line = at[0]
     cdef int size = 1, label = 0, labels = 0
     cdef uint8_t octet, first
@@ -289,7 +289,7 @@ cdef int _plain_name(const uint8_t **at, const uint8_t *end, uint8_t *name) noex
 
 
 cdef inline bint _end_label(uint8_t *name, int label, int size) noexcept nogil:
-    """Write the length of the label that begins at `label`; tell whether it may be one."""
+    """Write the length byte of the label that begins at `label`; return whether it is valid."""
     cdef int octets = size - label - 1
     if not 0 < octets <= MAX_LABEL_OCTETS:
         return False
@@ -299,4 +299,36 @@ cdef inline bint _end_label(uint8_t *name, int label, int size) noexcept nogil:
     return True
 
 
-include "native/parts.pxi"
+# Comparisons for the shards of mappings (see `rrdns.model.shards`). They compare pointers only:
+# touching an object, even its reference count, would cost more than all the rest.
+
+
+def have_same_keys(dict one, dict other):
+    cdef Py_ssize_t at = 0, place = 0
+    cdef PyObject *key
+    cdef PyObject *same
+    while PyDict_Next(one, &at, &key, NULL) and PyDict_Next(other, &place, &same, NULL):
+        if key != same:
+            return False
+    return len(one) == len(other)
+
+
+def other_values(dict old, dict new):
+    cdef Py_ssize_t at = 0, place = 0
+    cdef PyObject *key
+    cdef PyObject *value
+    cdef PyObject *before
+    cdef list found = []
+    while PyDict_Next(new, &at, &key, &value) and PyDict_Next(old, &place, NULL, &before):
+        if value != before:
+            found.append(<object> key)
+    return found
+
+
+def other_places(tuple old, tuple new):
+    cdef Py_ssize_t place
+    cdef list found = []
+    for place in range(min(len(old), len(new))):
+        if PyTuple_GET_ITEM(old, place) != PyTuple_GET_ITEM(new, place):
+            found.append(place)
+    return found

@@ -1,4 +1,4 @@
-"""Serials of packed whole zones, and whether two of them say the same, without reading records."""
+"""Reads serials and compares packed whole zones without decoding their records."""
 
 from rrdns.model.packed_zones import HEAD, IS_PARTIAL, IS_SERIAL_GIVEN, soa_end
 
@@ -13,7 +13,7 @@ def serial_in(data: bytes) -> int:
 
 
 def serial_of(data: bytes) -> tuple[int, bool] | None:
-    """Return the serial of a zone, and whether its owner gave it; None if it is partial."""
+    """Return a packed zone's serial and whether its source set it; None if the zone is partial."""
     return None if data[0] & IS_PARTIAL else (serial_in(data), bool(data[0] & IS_SERIAL_GIVEN))
 
 

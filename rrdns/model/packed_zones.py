@@ -1,16 +1,16 @@
-"""Whole zones in little memory: the records of each as one object of octets, read in place.
+"""The packed format of whole zones: each zone is one byte string that is read in place.
 
-A small zone takes less than 2 KB of memory so, the garbage collector has nothing
-to look at, and a compiled executor has nothing to copy. All numbers are big-endian:
+A small zone takes less than 2 KB, has no objects for the garbage collector to scan, and can be read
+by a compiled executor without copying. All numbers are big-endian:
 
-- head: flags (1 octet, see `HAS_WILDCARDS`), 3 octets of zero, the number of names (4), the number
-  of cuts (4), the offset of the rest (4)
-- the offset of each name, sorted by the names' octets; the offsets of those that are cuts
-- names: length (1), the octets below the apex, whether it is a cut (1), the number of its sets (2),
+- head: flags (1 byte, see `HAS_WILDCARDS`), 3 zero bytes, the number of names (4), the number
+  of cuts (4), the offset of the trailer (4)
+- the offset of each name, sorted bytewise by name; the offsets of those that are cuts
+- names: length (1), the name without the apex, whether it is a cut (1), the number of its sets (2),
   then the sets
-- sets: type (2), TTL (4), number of records (2; 65535 means that or more), octets of all of them
+- sets: type (2), TTL (4), number of records (2; 65535 means that or more), their size in bytes
   (4), then the records, each with its length (2)
-- the rest is for messages: the profile, the file, the sets in whose place others are
+- trailer: the profile, the file, and the original RRsets that the profile replaced
 
 A cut is the owner of a delegation or of a DNAME. The SOA is the first set of the apex, which is the
 first name.
@@ -29,8 +29,8 @@ from rrdns.model.zones import Contents, Described, RRset, Soa, Whole
 
 Sets = dict[tuple[Prefix, int], RRset]
 
-# Flags of a zone. With `IS_LEFT` executors answer only with records that are there; the
-# responder says the rest.
+# Header flags. With `IS_LEFT`, executors answer only from existing records and leave all other
+# queries to the responder.
 HAS_WILDCARDS: Final = 1
 HAS_CUTS: Final = 2
 IS_LEFT: Final = 4
@@ -43,7 +43,7 @@ _SET = struct.Struct("!HIHI")
 _OFFSET = struct.Struct("!I")
 _SHORT = struct.Struct("!H")
 _TIMERS = struct.Struct("!5I")
-# Within the apex: its length, whether it is a cut, the number of sets.
+# The bytes of the apex entry before its first RRset: name length, cut flag, and RRset count.
 _APEX_HEAD_OCTETS: Final = 4
 
 
@@ -51,7 +51,7 @@ _APEX_HEAD_OCTETS: Final = 4
 
 
 def pack(contents: Contents, whole: Whole) -> bytes:
-    """Return the octets of a whole zone; it has no hosts."""
+    """Serialize a whole zone, which cannot contain health-checked hosts."""
     soa, rrsets = contents.soa, contents.rrsets
     owners = sorted(contents.prefixes)
     names, cuts, offsets = bytearray(), [], []
@@ -83,9 +83,9 @@ def pack(contents: Contents, whole: Whole) -> bytes:
 
 
 def packed_set(rrset: RRset) -> bytes:
-    """Return the octets of a set."""
+    """Serialize one RRset."""
     records = b"".join(_SHORT.pack(len(rdata)) + rdata for rdata in rrset.rdatas)
-    # More records than that fit into no answer, but a file may have them.
+    # The count saturates: no answer can hold more records, but a file may have them.
     count = min(len(rrset.rdatas), 0xFFFF)
     return _SET.pack(rrset.rrtype, rrset.ttl_seconds, count, len(records)) + records
 
@@ -98,7 +98,7 @@ def _packed_whole(whole: Whole) -> bytes:
 
 
 def packed_origin(*texts: str) -> bytes:
-    """Return the octets that say where a zone comes from: its profile and its file."""
+    """Serialize a profile name, and optionally a file name, as a zone's trailer begins."""
     found = b""
     for text in texts:
         encoded = text.encode("utf-8", "surrogateescape")
@@ -107,7 +107,7 @@ def packed_origin(*texts: str) -> bytes:
 
 
 def with_serial(data: bytes, serial: int) -> bytes:
-    """Return the octets of a zone under another serial."""
+    """Return a copy of a packed zone with a different serial."""
     end = soa_end(data)
     at = end - _TIMERS.size
     return data[:at] + _OFFSET.pack(serial) + data[at + 4 :]
@@ -120,7 +120,7 @@ def digest(data: bytes) -> str:
 
 
 def soa_end(data: bytes) -> int:
-    """Return where the SOA ends: with its serial and four other numbers."""
+    """Return the offset after the SOA, whose last 20 bytes are the serial and the timers."""
     at = _OFFSET.unpack_from(data, HEAD.size)[0] + _APEX_HEAD_OCTETS
     return int(at + _SET.size + _SET.unpack_from(data, at)[3])
 
@@ -129,7 +129,7 @@ def soa_end(data: bytes) -> int:
 
 
 class PackedSets(Described):
-    """The RRsets of a packed zone by owner, without the SOA; each is read when it is asked for."""
+    """The RRsets of a packed zone by owner, without the SOA, decoded on access."""
 
     __slots__ = ("data",)
 
@@ -211,7 +211,7 @@ class PackedNames(Set[Prefix]):
 
 
 def contents_of(data: bytes) -> Contents:
-    """Return the contents of a packed zone, which are read when they are asked for."""
+    """Return the contents of a packed zone; only the SOA is decoded now, the rest on access."""
     flags, end = data[0], soa_end(data)
     start = _OFFSET.unpack_from(data, HEAD.size)[0] + _APEX_HEAD_OCTETS
     rdata = data[start + _SET.size + 2 : end]
@@ -238,8 +238,18 @@ def origin_of(data: bytes) -> tuple[str, str]:
     return profile, _text_at(data, at)[0]
 
 
+def is_from(data: bytes, profile: str, file: str) -> bool:
+    """Return whether a packed zone has this profile and file; faster than `origin_of`."""
+    return data.startswith(packed_origin(profile, file), HEAD.unpack_from(data)[3])
+
+
+def trailer_contains(data: bytes, text: bytes) -> bool:
+    """Return whether bytes occur in a zone's profile name, file name or replaced RRsets."""
+    return data.find(text, HEAD.unpack_from(data)[3]) >= 0
+
+
 def whole_of(data: bytes) -> Whole:
-    """Return what `pack` was given beside the contents."""
+    """Decode a packed zone's trailer: its profile, its file, and the RRsets that were replaced."""
     profile, at = _text_at(data, HEAD.unpack_from(data)[3])
     file, at = _text_at(data, at)
     covered = {}
@@ -251,13 +261,13 @@ def whole_of(data: bytes) -> Whole:
 
 
 def differing_sets(one: bytes, other: bytes) -> tuple[Sets, Sets]:
-    """Return the RRsets, of either zone, at the names where two packed zones differ; no SOA."""
+    """Return each packed zone's RRsets, without the SOA, at the names where the two differ."""
     names, others = set(_entries(one)), set(_entries(other))
     return _sets_of(names - others), _sets_of(others - names)
 
 
 def _entries(data: bytes) -> Iterator[bytes]:
-    """Yield the octets of each name with its sets."""
+    """Yield the raw entry of each name, including its RRsets."""
     _, count, _, end = HEAD.unpack_from(data)
     starts = struct.unpack_from(f"!{count}I", data, HEAD.size)
     return (data[start:stop] for start, stop in pairwise((*starts, end)))

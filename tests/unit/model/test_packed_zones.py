@@ -7,7 +7,15 @@ from support.worlds.wholezones import NAMES, ODD, PLAIN, SOA, WHOLE
 
 from rrdns.model import packed_zones as packedzones
 from rrdns.model.names import Prefix
-from rrdns.model.packed_zones import contents_of, find, origin_of, pack, whole_of
+from rrdns.model.packed_zones import (
+    contents_of,
+    find,
+    is_from,
+    origin_of,
+    pack,
+    trailer_contains,
+    whole_of,
+)
 from rrdns.model.rrtypes import A
 from rrdns.model.zones import Contents, RRset
 
@@ -31,6 +39,10 @@ def test_contents_are_read_as_they_were_packed(contents: Contents) -> None:
     assert found.has_wildcards == contents.has_wildcards
     assert whole_of(data) == WHOLE
     assert origin_of(data) == (WHOLE.profile, WHOLE.file)
+    assert is_from(data, WHOLE.profile, WHOLE.file)
+    assert not is_from(data, WHOLE.profile, WHOLE.file[:-1])
+    assert trailer_contains(data, WHOLE.profile.encode())
+    assert not trailer_contains(data, b"absent")
 
 
 def test_a_set_may_have_more_records_than_any_answer() -> None:
