@@ -1,7 +1,7 @@
-"""Reads common zone files straight to the octets of a whole zone.
+"""Parses common zone files directly into the packed format of `rrdns.model.packed_zones`.
 
-`rrdns.features.whole_zones.fast_reader` says what it means. Whatever is not written here is left to the long way: so this
-module knows no errors and no warnings.
+`rrdns.features.whole_zones.fast_reader` documents the interface. Anything unusual falls back to the
+Python reader, so this module reports no errors and no warnings.
 """
 
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
@@ -23,7 +23,7 @@ cdef enum:
     MAX_RECORDS = 300
     MAX_NAMES = 1200
     MAX_TTL = 0x7FFFFFFF
-    # What names and records of one file may take, and the octets of its zone.
+    # Size limits for one file: its parsed names and RDATA, and the packed zone.
     BUFFER_OCTETS = 1 << 18
     MADE_OCTETS = 1 << 18
     TYPE_A = 1
@@ -46,9 +46,9 @@ cdef enum:
     SOA_NUMBERS = 5
 
 cdef enum result_t:
-    IS_ODD                  # for the long way
+    IS_ODD                  # unsupported: fall back to the Python reader
     IS_FINE
-    IS_NAMELESS             # the file does not say what its names are relative to
+    IS_NAMELESS             # a name is relative, but the file gives no origin
 
 cdef enum token_t:
     NOTHING
@@ -57,10 +57,10 @@ cdef enum token_t:
     ODD
 
 cdef struct name_t:
-    const uint8_t *octets   # below the apex
+    const uint8_t *octets   # the name, relative to the apex
     uint32_t size
     uint32_t sets
-    int first               # of its sets
+    int first               # index of its first RRset
     int last
     bint is_cut
 
@@ -71,16 +71,16 @@ cdef struct record_t:
     uint32_t ttl
     const uint8_t *rdata
     uint32_t size
-    int next                # of the same set, -1 for none
+    int next                # index of the next record in the RRset, or -1
 
 cdef struct set_t:
-    int next                # of the same name, -1 for none
+    int next                # index of the owner's next RRset, or -1
     uint32_t rrtype
     uint32_t ttl
     uint32_t count
     int first
     int last
-    const uint8_t *packed   # the set itself, or what takes its place; NULL: it has records
+    const uint8_t *packed   # the RRset in packed form; NULL: use its records
     uint32_t packed_size
 
 cdef struct reader_t:
@@ -90,7 +90,7 @@ cdef struct reader_t:
     const uint8_t *word
     uint32_t size
     uint8_t origin[MAX_NAME]
-    uint32_t origin_size    # 0: not known yet
+    uint32_t origin_size    # 0 while the origin is unknown
     const uint8_t *owner
     uint32_t owner_size
     bint has_default
@@ -101,12 +101,12 @@ cdef struct reader_t:
 cdef struct made_t:
     uint8_t *octets
     uint32_t size
-    uint32_t room
+    uint32_t capacity
     bint is_full
 
-# All of them are used under the interpreter's lock, by one file at a time.
+# Shared work areas. This is safe because the GIL is held for the whole of each file.
 cdef reader_t reader
-cdef uint8_t room[BUFFER_OCTETS]
+cdef uint8_t buffer[BUFFER_OCTETS]
 cdef uint32_t buffer_size
 cdef record_t records[MAX_RECORDS]
 cdef int record_count
@@ -137,7 +137,7 @@ def pack_plain(
     try:
         shown = PyUnicode_AsUTF8AndSize(file, &shown_size)
     except UnicodeEncodeError:
-        # Its name is no UTF-8.
+        # The file name is not valid UTF-8.
         return None
     if shown_size > 0xFFFF:
         return None

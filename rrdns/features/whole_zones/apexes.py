@@ -1,17 +1,22 @@
-"""Which names the zones of files may have, and which of two files for one zone counts."""
+"""Which names a whole zone may have, and which file wins if two define the same zone."""
 
 from collections.abc import Collection, Mapping
 
 from rrdns.config.lists.reserved_names import MAX_DOMAIN_OCTETS, refused_names
-from rrdns.features.whole_zones.file_names import date_in, is_aside, is_copy, named_after
+from rrdns.features.whole_zones.file_names import (
+    date_in,
+    is_copy,
+    is_in_backup_or_internal_directory,
+    named_after,
+)
 from rrdns.model.names import Name, to_text
 
 
 def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Name]) -> str | None:
-    """Return why a file's zone cannot be served, None if it can.
+    """Return why a file's zone cannot be served, or None if it can.
 
-    `taken` has names that cannot be filtered domains, `domains` those that the configuration itself
-    names without a zone. Lists may have all customers.
+    `taken` has the names that cannot be customer domains. `domains` are those written in the
+    configuration itself; domain lists do not conflict, since they may include every customer.
     """
     if apex is None:
         return "the zone has no name: give the file an SOA, or call it NAME.zone"
@@ -26,13 +31,14 @@ def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Na
 
 
 def comes_before(file: str, other: str, apex: Name) -> bool:
-    """Return whether a file counts, and not another one that was read before it.
+    """Return whether `file` takes precedence over `other`, an earlier file for the same zone.
 
-    An old version of a file comes last, the newest of them first, and one that is called after the
-    zone comes before others. So does the zone that a server has for everybody.
+    In this order, it prefers a file that is not a backup copy, is not in a backup or internal
+    directory, is named after the zone, and has the later date in its path.
     """
     return _rank(file, apex) > _rank(other, apex)
 
 
 def _rank(file: str, apex: Name) -> tuple[bool, bool, bool, str]:
-    return not is_copy(file), not is_aside(file), named_after(file) == apex, date_in(file)
+    is_public = not is_in_backup_or_internal_directory(file)
+    return not is_copy(file), is_public, named_after(file) == apex, date_in(file)

@@ -1,9 +1,9 @@
-"""Zone files with common records only: from their text to the octets of whole zones in one go.
+"""The fast path from the text of a common zone file to a packed whole zone.
 
-A hundred thousand files are read so in seconds. The compiled `_plainzones` knows what most panels
-and servers write. It leaves every other file to `rrdns.zonefile.reader` and `wholezones`, and each one
-with anything to tell. They say what is right: whatever is read here is the same, octet for octet.
-Where `_plainzones` is not built, they read all files.
+The compiled `_fast_reader` reads 100,000 files in seconds, and understands the output of most
+control panels and servers. Other files, and any that need a warning, go through
+`rrdns.zonefile.reader` and `overlay`. That path is the reference: the fast one must give the same
+bytes. Without the extension, all files take the reference path.
 """
 
 from collections.abc import Callable, Collection
@@ -20,7 +20,8 @@ from rrdns.model.packed_zones import packed_origin, packed_set
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS
 from rrdns.model.zones import Profile, RRset
 
-# Owner, type and octets of each set; without an owner, it comes over all of them below the apex.
+# The owner, type and packed form of each overlay RRset. Owner None replaces every RRset of that
+# type below the apex.
 Covers: TypeAlias = tuple[tuple[Prefix | None, int, bytes], ...]
 
 
@@ -34,17 +35,17 @@ def pack_plain(
     skips_others: bool,  # noqa: ARG001
     /,
 ) -> tuple[Name, bytes, bool] | None:
-    """Return the apex of a file's zone, its octets, and whether anything was replaced.
+    """Return a file's apex, its packed zone, and whether the overlay replaced any records.
 
-    None if the file is to be read the long way. `named` returns the zone's name by that of the
-    file, `profile` has the profile's name as `packed_origin` writes it. `sets` take the place of
-    the owner's sets, each with its owner, type and octets, and `mname` that of the SOA's primary
-    server. `skips_others`: records outside of the zone have been told.
+    None means that the Python reader must parse the file, as this stand-in always says. `named`
+    derives the zone's name from the file name. `profile` is encoded by `packed_origin`. `sets`
+    replace the zone's RRsets, and `mname` its SOA MNAME. `skips_others` drops out-of-zone records,
+    which have been reported already.
     """
     return None
 
 
-# Comments of exports that may be addresses, about which `rrdns.zonefile.exports` has to tell.
+# Exports hide ALIAS and URL records in comments. `rrdns.zonefile.exports` must report those.
 _IN_COMMENTS = (b" IN ALIAS ", b" IN URL")
 
 _pack_plain = pack_plain
@@ -54,10 +55,10 @@ with suppress(ImportError):
 
 @dataclass(frozen=True, slots=True)
 class Cover:
-    """The records of a profile that come over each of its whole zones, as octets.
+    """The packed records that a profile overlays on each of its whole zones.
 
-    `profile` is the profile's name as `packed_origin` has it. Zones without NS get `nameservers`,
-    which are octets, too.
+    `profile` is its name as encoded by `packed_origin`. `nameservers` is the packed NS RRset for
+    zones that have none.
     """
 
     profile: bytes
@@ -68,7 +69,7 @@ class Cover:
     def pack(
         self, data: bytes, file: str, *, skips_others: bool = False
     ) -> tuple[Name, bytes, bool] | None:
-        """Do what `pack_plain` says; `file` is the file's name for messages."""
+        """Call `pack_plain` with this overlay; `file` is the file's name for messages."""
         if any(mark in data for mark in _IN_COMMENTS):
             return None
 
@@ -79,9 +80,9 @@ class Cover:
 
 
 def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
-    """Return the `parts` of a profile for zones that have NS at their apex.
+    """Return the packed overlay of a profile's `parts`, for zones that have NS at their apex.
 
-    None if the places of its records depend on more than that.
+    Returns None if the fast reader cannot apply it, because it depends on more of a zone's content.
     """
     own, apex = RRset(NS, 0, ()), profile.contents.rrsets.get(b"", {})
     found = list(over({b"": {NS: own}}, profile.contents, parts))
@@ -91,14 +92,15 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
     if has_policy(profile.contents) and any(
         owner in mtasts.OWNERS and rrtype != CNAME for owner, rrtype in places
     ):
-        # The compiled reader notices an owner's records of other types only beside a CNAME.
+        # Conflicting MTA-STS records must be removed, but the compiled reader sees only CNAME
+        # conflicts.
         return None
     sets: list[tuple[Prefix | None, int, bytes]]
     sets = [(owner, rrset.rrtype, packed_set(rrset)) for owner, rrset in found]
     if MX_BELOW in parts and MX in apex:
         if any(owner and rrtype == MX for owner, rrtype in places):
             return None
-        # In the order of `over`.
+        # Insert at the position that `over` gives it, so that both readers write the same bytes.
         at = sum(place in ((b"", NS), (b"", MX)) for place in places)
         sets.insert(at, (None, MX, packed_set(apex[MX])))
     mname = profile.contents.soa.mname if NAMESERVERS in parts else None

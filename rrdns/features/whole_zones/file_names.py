@@ -1,6 +1,6 @@
-"""The zone that a file is called after, as name servers, panels and people call zone files.
+"""Derives a zone's name from its file name, by the conventions of servers, panels and people.
 
-The contents of a file say its zone. This is the last resort for files that do not.
+This is the last resort, for files whose content does not name the zone.
 """
 
 import re
@@ -8,27 +8,27 @@ import re
 from rrdns.config.hostnames import absolute
 from rrdns.model.names import Name, to_text
 
-# Behind the domain: `.zone` and `.db` are usual, the others are those of Webmin, of Windows, of
-# providers' downloads and of BIND's signed zones.
+# File name suffixes: `.zone` and `.db` are usual; the rest come from Webmin, Windows, providers'
+# downloads and BIND's signed zones.
 _ENDINGS = (
     *(".zone", ".db", ".hosts", ".dns", ".txt", ".text", ".zonefile", ".zon", ".master"),
     *(".primary", ".signed", ".bind", ".fwd", ".forward", ".for", ".axfr", ".dump", ".export"),
-    # Of BIND's views, the one for everybody.
+    # The public view of a BIND server with several views.
     *(".external", ".extern", ".public"),
 )
-# Very many files are called so.
+# A fast path for the most common file names, DOMAIN.db and DOMAIN.zone.
 _USUAL = re.compile(
     r"(?:.*/)?((?!db|pri|zone|named|master|fwd|forward|copy|kopie|copie)(?:[a-z0-9-]{1,63}\.){1,3}[a-z]{2,9})\.(?:db|zone)"
 )
-# Before the domain: Debian, ISPConfig, the guides to CentOS and others.
+# File name prefixes, as used by Debian, ISPConfig, CentOS guides and others.
 _BEGINNING = re.compile(
     r"(?:db|pri|zone|master|named|fwd|forward)[._](?=[^.]+\.[^.])", re.IGNORECASE
 )
-# No domain has an underscore within a label. So this is what a download was called beside it.
+# Words joined to the domain by an underscore, as in downloads. Real labels have none inside.
 _WORDS = re.compile(r"[^._][^.]*_(?=[^._]+\.[^.])|(?<=[^._])_[A-Za-z][^.]*$")
 _LIKE_BEGINNING = re.compile(r"(?:db|pri|zone|master|named|fwd|forward)[._-]")
-# What editors, packages, file managers and people make of a name when they keep an old version, and
-# servers for one that is not for everybody: ISPConfig for a broken zone, BIND for its other views.
+# Marks of backup copies made by editors, package managers, file managers and people. They also
+# match ISPConfig's broken zones and BIND's internal views.
 _COPY_BEFORE = re.compile(r"(?:copy[ _-]+of|kopie[ _-]+von|copie[ _-]+de)[ _-]+|#", re.IGNORECASE)
 _COPY_WORDS = "bak backup old orig save saved copy tmp swp err disabled internal intern private"
 _COPY_BEHIND = re.compile(
@@ -38,18 +38,18 @@ _COPY_BEHIND = re.compile(
     r"|[0-9]{4}-?[0-9]{2}-?[0-9]{2}(?:[T_-]?[0-9:-]+)?))",
     re.IGNORECASE,
 )
-# The ends of all of these: a hundred thousand files have none of them.
+# Every copy suffix ends in one of these: a cheap test that spares most files the regex.
 _COPY_ENDS = (*"~#)0123456789", *_COPY_WORDS.split(), "kopie", "copie", "new", "dist")
-# Whatever else somebody writes behind the usual endings.
+# Any further suffix after a usual one, as in example.com.zone.mine.
 _MORE_BEHIND = re.compile(r"(.+\.[^.]+\.(?:db|zone|hosts|dns))\.[^.]+", re.IGNORECASE)
-# The directories of old versions, and of the zones that BIND has for some clients only.
-_ASIDE = re.compile(
+# Names of directories that hold backups, or the zones of BIND's internal views.
+_BACKUP_OR_INTERNAL = re.compile(
     rf"(?:{_COPY_WORDS.replace(' ', '|')}|archive|inside|lan|local)s?", re.IGNORECASE
 )
 _DATE = re.compile(r"[0-9]{4}-?[0-9]{2}-?[0-9]{2}[0-9T:_-]*")
-# Domains may begin so, too.
+# These prefixes mark a copy but are not stripped, since a domain may begin with them too.
 _OLD = re.compile(r"(?:old|backup|bak)[ _-]", re.IGNORECASE)
-# Files that name servers have beside the zones of customers.
+# Files that name servers keep in the same directory as customers' zones.
 _OF_SERVERS = frozenset(
     (
         *("db.0", "db.127", "db.255", "db.local", "db.empty", "db.root", "db.cache", "root.hint"),
@@ -64,9 +64,9 @@ _ENDS_OF_SERVERS = (
     *(".jnl", ".jbk", ".mkeys", ".nzf", ".nzd", ".conf", ".key", ".private", ".state"),
     *(".log", ".pid", ".lock"),
 )
-# The octets of a network, in its order, as Debian and Webmin call the files of reverse zones.
+# Debian and Webmin name reverse zone files after the network, such as db.192.0.2.
 _NETWORK = re.compile(r"(?:db\.)?([0-9]{1,3}(?:\.[0-9]{1,3}){0,2})(?:\.rev)?")
-# A top-level domain in wire format. Some endings of files look like one.
+# A plausible top-level domain in wire format, excluding common file extensions.
 _TOP_LEVEL = re.compile(
     rb"(?!.(?:cfg|csv|gz|html?|inc|include|ini|json|log|md|rev|tar|tgz|xml|ya?ml)\0)"
     rb".(?:[a-z]{2,}|xn--.+)\0",
@@ -75,9 +75,9 @@ _TOP_LEVEL = re.compile(
 
 
 def named_after(file: str, data: bytes = b"") -> Name | None:
-    """Return the name of the zone that a file is called after, None if it cannot be one.
+    """Return the zone name that a file name suggests, or None if it is not a valid name.
 
-    `data` is the file's text: it may have a domain that begins like the name of such a file.
+    `data` is the file's content: a prefix such as `db.` is kept if the full name occurs there.
     """
     name = _without_copy(file.rpartition("/")[2])
     is_plain = False
@@ -99,7 +99,7 @@ def named_after(file: str, data: bytes = b"") -> Name | None:
 
 
 def plainly_named_after(file: str, data: bytes) -> Name | None:
-    """Return the same, but None if there is a `doubt`."""
+    """Return the zone name that a file name suggests, or None if `doubt` would warn about it."""
     usual = _USUAL.fullmatch(file)
     if usual and not usual[1].endswith(_COPY_ENDS + _ENDINGS):
         return absolute(usual[1])
@@ -108,13 +108,13 @@ def plainly_named_after(file: str, data: bytes) -> Name | None:
 
 
 def doubt(file: str, apex: Name, data: bytes) -> str | None:
-    """Return what to say if the zone of a file is most likely not what it is called after."""
-    # The last label is not known before the others are.
+    """Return a warning if the zone name derived from a file name is probably wrong, else None."""
+    # Walk to the last label: wire format can only be read from the front.
     last = apex
     while len(last) > last[0] + 2:
         last = last[last[0] + 1 :]
     shown = to_text(apex).removesuffix(".")
-    # Another server may call its files with words that are not known here.
+    # A bare name with three or more labels may include an unknown prefix or suffix.
     has_more = shown.count(".") > 1 and file.rpartition("/")[2].lower() == shown
     is_whole = not (has_more or _LIKE_BEGINNING.match(shown)) or shown.encode() in data.lower()
     if _TOP_LEVEL.fullmatch(last) and is_whole and not is_copy(file):
@@ -123,13 +123,13 @@ def doubt(file: str, apex: Name, data: bytes) -> str | None:
 
 
 def is_part(file: str, apex: Name | None) -> bool:
-    """Return whether a file that others include has no zone of its own."""
+    """Return whether an included file is only a fragment, not a zone of its own."""
     apex = apex or named_after(file)
     return apex is None or len(apex) < apex[0] + 3 or doubt(file, apex, b"") is not None
 
 
 def is_copy(file: str) -> bool:
-    """Return whether a file is called like an old version of another one, or its signed one."""
+    """Return whether a file's name marks it as a backup copy or a signed copy of another file."""
     name = file.rpartition("/")[2]
     if name.lower().endswith(".signed"):
         return True
@@ -138,13 +138,13 @@ def is_copy(file: str) -> bool:
     return _OLD.match(name) is not None or _without_copy(name) != name
 
 
-def is_aside(file: str) -> bool:
-    """Return whether the directory of a file is called like one of such files."""
-    return _ASIDE.fullmatch(file.rpartition("/")[0].rpartition("/")[2]) is not None
+def is_in_backup_or_internal_directory(file: str) -> bool:
+    """Return whether a file's directory is named like one for backups or internal views."""
+    return _BACKUP_OR_INTERNAL.fullmatch(file.rpartition("/")[0].rpartition("/")[2]) is not None
 
 
 def _without_copy(name: str) -> str:
-    """Return the name of the file of which one is called a copy."""
+    """Strip the marks of a backup copy from a file name."""
     if beginning := _COPY_BEFORE.match(name):
         name = name[beginning.end() :]
     while name.lower().endswith(_COPY_ENDS) and (found := _COPY_BEHIND.fullmatch(name)):
@@ -154,16 +154,13 @@ def _without_copy(name: str) -> str:
 
 
 def date_in(file: str) -> str:
-    """Return the last date in the path of a file, nothing if there is none.
-
-    Later ones are greater.
-    """
+    """Return the digits of the last date in a path, which sort by time; "" if it has none."""
     found = _DATE.findall(file)
     return "".join(filter(str.isdigit, found[-1])) if found else ""
 
 
 def is_of_server(file: str) -> bool:
-    """Return whether a file is one that name servers or people have beside the zones."""
+    """Return whether a file is a known non-zone file, such as a journal, key or root hints."""
     name = file.rpartition("/")[2]
     return name in _OF_SERVERS or (
         name.endswith(_ENDS_OF_SERVERS) or name.startswith(_BEGINNINGS_OF_SERVERS)

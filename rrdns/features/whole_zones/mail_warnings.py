@@ -1,4 +1,4 @@
-"""What a whole zone still says about mail that does not hold under a profile's MX."""
+"""Warns about a whole zone's mail records that no longer fit once a profile replaces its MX."""
 
 from collections.abc import Iterator
 

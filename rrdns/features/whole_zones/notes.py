@@ -1,4 +1,4 @@
-"""What is told of whole zones: what the profile's records replaced, and not too much of it."""
+"""Messages about whole zones: which records a profile replaced or could not add."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -12,17 +12,17 @@ from rrdns.model.zones import RRset
 
 
 def first_remarks(problems: list[Problem]) -> list[Problem]:
-    """Return the first problems, and the number of all if there are more."""
+    """Return at most `MAX_TOLD` problems, plus a line with the total if there are more."""
     if len(problems) <= MAX_TOLD:
         return problems
-    # Each of ten thousand zones of a panel may have a record of its name server.
+    # Put INFO notes last: thousands of zones may each have one, and would hide the warnings.
     problems = sorted(problems, key=lambda problem: problem.severity is Severity.INFO)
     message = f"{len(problems)} such remarks on zone files in all, the first {MAX_TOLD} are told"
     return [*problems[:MAX_TOLD], replace(problems[MAX_TOLD], message=message)]
 
 
 def replaced_note(file: str, apex: Name, replaced: Mapping[tuple[Prefix, int], RRset]) -> Problem:
-    """Return what to say of a zone whose records the profile's replace."""
+    """Return an INFO note listing the records of a zone that the profile replaced."""
     words = ", ".join(_replaced_words(replaced.items()))
     message = f"in {to_text(apex)} the profile's records replace {words}"
     return Problem(file, 1, 1, "", message, Severity.INFO)
@@ -41,7 +41,7 @@ def _replaced_words(replaced: Iterable[tuple[tuple[Prefix, int], RRset]]) -> Ite
 def tell_left_out(
     own: Report, file: str, apex: Name, left_out: Iterable[tuple[Prefix, int]], profile: str
 ) -> None:
-    """Tell of a profile's records that cannot exist in the zone of a file."""
+    """Add a warning to `own` for each profile record that conflicts with the file's zone."""
     for owner, rrtype in left_out:
         name = to_text(owner + apex)
         message = (

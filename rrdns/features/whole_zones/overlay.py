@@ -1,4 +1,4 @@
-"""Puts a profile's records over a zone that its owner wrote."""
+"""Overlays a profile's records, such as MX and NS, on a customer's own zone."""
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -10,7 +10,7 @@ from rrdns.model.names import ROOT, Prefix, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, SOA
 from rrdns.model.zones import Contents, RRset, Soa
 
-# Raise it when the rules of this module change, so that cached zones are made anew.
+# Increment this when the rules of this module change, so that cached zones are rebuilt.
 REVISION: Final = 2
 
 Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
@@ -18,10 +18,10 @@ Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 
 @dataclass(frozen=True, slots=True)
 class Overlaid:
-    """The contents that are answered, and the differences from the owner's zone.
+    """A zone with a profile's records applied, and its differences from the original.
 
-    `covered` is that of `Whole`. `left_out` has the owner and type of the profile's records that
-    cannot exist in this zone.
+    `covered` has the replaced RRsets, as in `Whole`. `left_out` has the owner and type of each
+    profile RRset that conflicts with the zone.
     """
 
     contents: Contents
@@ -38,7 +38,7 @@ def overlaid(source: Sets, soa: Soa | None, profile: Contents, parts: Collection
     sets = {owner: dict(types) for owner, types in source.items()}
     left_out = []
     for owner, rrset in over(source, profile, parts):
-        if _has_no_place(source, owner, rrset.rrtype):
+        if _conflicts(source, owner, rrset.rrtype):
             left_out.append((owner, rrset.rrtype))
             continue
         before = source.get(owner, {}).get(rrset.rrtype)
@@ -56,23 +56,23 @@ def overlaid(source: Sets, soa: Soa | None, profile: Contents, parts: Collection
 
 
 def remaining(source: Sets, profile: Contents, parts: Collection[str]) -> Contents:
-    """Return what is still answered of a zone whose own records are not valid any more.
+    """Return the partial zone that is still served when a zone's own records are unavailable.
 
-    These are the profile's records, at the places that they had in `source`. It is empty if the
-    zone was never there.
+    It has only the profile's records, at the names that they had in `source`. `source` is empty if
+    the zone was never loaded.
     """
     source, _ = _without_own_policy(source, profile, parts)
     sets: dict[Prefix, dict[int, RRset]] = {}
     for owner, rrset in over(source, profile, parts):
         is_own = rrset.rrtype == NS and not owner and NAMESERVERS not in parts
-        if not is_own and not _has_no_place(source, owner, rrset.rrtype):
+        if not is_own and not _conflicts(source, owner, rrset.rrtype):
             sets.setdefault(owner, {})[rrset.rrtype] = rrset
-    # Nobody is told the SOA. A serial of 0 says that none was served.
+    # The SOA of a partial zone is never sent. Serial 0 means that no version was served.
     return Contents(replace(profile.soa, serial=0), sets, is_partial=True)
 
 
 def over(source: Sets, profile: Contents, parts: Collection[str]) -> Iterator[tuple[Prefix, RRset]]:
-    """Yield the profile's RRsets with their owners; of two for one place, the last counts."""
+    """Yield the profile RRsets to overlay, with their owners; later ones override earlier ones."""
     apex = profile.rrsets.get(b"", {})
     if NS in apex and (NAMESERVERS in parts or NS not in source.get(b"", {})):
         yield b"", apex[NS]
@@ -120,8 +120,8 @@ def _without_own_policy(
     return rest, removed
 
 
-def _has_no_place(source: Sets, owner: Prefix, rrtype: int) -> bool:
-    """Return whether the owner's zone has a CNAME, a delegation or a DNAME in the way."""
+def _conflicts(source: Sets, owner: Prefix, rrtype: int) -> bool:
+    """Return whether a CNAME conflict, a delegation or a DNAME rules out an RRset at `owner`."""
     here = source.get(owner, {})
     if (CNAME in here) != (rrtype == CNAME) and here:
         return True

@@ -1,4 +1,4 @@
-"""Records that the owners of filtered domains wrote, to what can be answered of them."""
+"""Turns the records of a customer's zone file into servable RRsets, reporting the rest."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -16,7 +16,7 @@ from rrdns.model.names import Name, Prefix, is_below, labels, to_text
 from rrdns.model.rrtypes import CDNSKEY, CDS, DNSKEY, NS, SIGNING_TYPES, SOA, ZONEMD
 from rrdns.model.zones import RRset, Soa
 
-# What signing makes: also what speaks of the owner's keys and records.
+# Types that are dropped on import, because they depend on the previous signer's keys or records.
 OF_SIGNING: Final = SIGNING_TYPES | {DNSKEY, CDS, CDNSKEY, ZONEMD}
 
 
@@ -39,10 +39,10 @@ def read_records(
     *,
     is_signed: bool,
 ) -> tuple[Sets, Soa | None]:
-    """Return the records of a zone file that can be answered, and its SOA.
+    """Return the servable RRsets of a zone file, and its SOA.
 
-    What is wrong with them and what is left out goes to `own`; `file` is the name for messages.
-    `bare` are names that exist without records.
+    Errors and omitted records are reported to `own`; `file` is the name for messages. `bare` are
+    names that exist without records.
     """
     soa = None
     sets: dict[Prefix, dict[int, RRset]] = {
@@ -51,12 +51,12 @@ def read_records(
     places: dict[tuple[Name, int], Place] = {}
     left: list[LeftOut] = []
     signing: list[Place] = []
-    odd: dict[str, Place] = {}
+    oddities: dict[str, Place] = {}
     for each in records:
         owner, rrtype = each.owner, each.rrset.rrtype
         place = places[owner, rrtype] = Place(each.file, each.line, 1)
         for why in _oddities(each, apex):
-            odd.setdefault(why, place)
+            oddities.setdefault(why, place)
         if not is_below(owner, apex):
             left.append(outside(owner, rrtype, apex))
         elif rrtype == SOA and owner == apex:
@@ -67,12 +67,12 @@ def read_records(
             signing.append(place)
         else:
             sets.setdefault(owner[: len(owner) - len(apex)], {})[rrtype] = each.rrset
-    for why, place in odd.items():
+    for why, place in oddities.items():
         own.warning(place, why)
     found, more = answerable(apex, sets)
     for one in (*left, *more):
-        tell = own.warning if one.is_missed else own.info
-        tell(places[one.owner, one.rrtype], str(one))
+        report = own.warning if one.is_missed else own.info
+        report(places[one.owner, one.rrtype], str(one))
     if soa is None and not own.failed:
         own.error(Place(file, 1, 1), "there is no SOA: a whole zone begins with one")
     elif soa is not None and NS not in found.get(b"", {}):
@@ -83,7 +83,7 @@ def read_records(
 
 
 def _oddities(record: FileRecords, apex: Name) -> Iterator[str]:
-    """Yield what is worth a remark although it is answered. A file may be full of it."""
+    """Yield warnings about an RRset that is served but probably a mistake."""
     if record.rrset.ttl_seconds == 1:
         yield _SHORT
     if b"," in record.owner:
@@ -94,7 +94,7 @@ def _oddities(record: FileRecords, apex: Name) -> Iterator[str]:
 
 
 def soa_of(rrset: RRset) -> Soa:
-    """Return a SOA record of an owner as a value; its serial is the lowest one to be served."""
+    """Parse a zone file's SOA RRset; its serial becomes the lower bound of the served serial."""
     rdata = rrset.rdatas[0]
     names, numbers = rdata[:-20], rdata[-20:]
     end = sum(len(label) + 1 for label in labels(names)) + 1

@@ -1,6 +1,6 @@
-"""Puts a profile's new records into packed whole zones that have its old ones.
+"""Updates a profile's records in packed whole zones, without parsing their files again.
 
-A hundred thousand zones are done so in about a second. What is not plain is left to the long way.
+This handles 100,000 zones in about a second. Unusual zones are returned for a full rebuild.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -12,21 +12,21 @@ from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.features.whole_zones.fast_reader import Cover
 from rrdns.model.names import Name
 from rrdns.model.packed_serials import say_the_same, serial_of
-from rrdns.model.packed_zones import HEAD, origin_of, packed_origin, with_serial
+from rrdns.model.packed_zones import origin_of, packed_origin, trailer_contains, with_serial
 from rrdns.model.serials import is_newer
 from rrdns.model.zone_map import Packed
 
 Following: TypeAlias = Callable[[int, int, bool], int]
-# Packed zones, and the names of those that need the long way: their octets are what they were.
+# The packed zones, and the apexes of those that were left unchanged and need a full rebuild.
 Made: TypeAlias = tuple[dict[Name, bytes], list[Name]]
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """How the records that a profile puts over whole zones changed.
+    """The old and the new overlay of a profile.
 
-    `has_doubts`: of a zone about which there was anything to tell, it is not known what its owner
-    has at the places of these records.
+    `has_doubts` means that the overlay's owners, types or NS changed. Zones that had warnings must
+    then be rebuilt, because their original records at those names may have been dropped.
     """
 
     old: Cover
@@ -39,7 +39,7 @@ Changes: TypeAlias = Mapping[bytes, Change]
 
 
 def change_of(old: Cover | None, new: Cover | None) -> Change | None:
-    """Return how the records of a profile changed; None if zones have to be made anew for that."""
+    """Return the change between two overlays; None if the zones must be rebuilt from files."""
     if old is None or new is None or old.profile != new.profile:
         return None
     places = [[each[:2] for each in cover.sets] for cover in (old, new)]
@@ -52,10 +52,10 @@ def recovered_by_python(
     told: Collection[Name],  # noqa: ARG001
     /,
 ) -> Made:
-    """Return packed zones under other records of their profiles.
+    """Return the zones unchanged, and the apexes of all whose profile changed, for a rebuild.
 
-    The compiled function takes the old ones off, and the owner's that they cover come back. There
-    was anything to tell about the zones in `told`.
+    This is the fallback for the compiled `recovered`, which restores the original records and
+    applies the new overlay. `told` has the apexes of the zones that had warnings.
     """
     return zones, [
         apex for apex, data in zones.items() if packed_origin(origin_of(data)[0]) in changes
@@ -65,10 +65,10 @@ def recovered_by_python(
 def renewed_by_python(
     new: dict[Name, bytes], old: dict[Name, bytes], following: Following, /
 ) -> Made:
-    """Return packed zones under the serials that they have after `old` was served.
+    """Return the zones of `new` with the serials that must follow the served versions in `old`.
 
-    `following` returns that of another one by its own serial, the last one, and whether the owner
-    gave it. Partial zones need the long way, and those that `old` does not have.
+    `following(serial, last served serial, is given by the file)` returns the serial of a changed
+    zone. The second result lists the zones left to the caller: partial ones and new ones.
     """
     made, left = new.copy(), []
     for apex, data in new.items():
@@ -89,20 +89,20 @@ def renewed_by_python(
 
 recovered, renewed = recovered_by_python, renewed_by_python
 with suppress(ImportError):
-    from rrdns.features.whole_zones import _fast_reader as _plainzones
+    from rrdns.features.whole_zones import _fast_reader
 
-    recovered, renewed = _plainzones.recovered, _plainzones.renewed
+    recovered, renewed = _fast_reader.recovered, _fast_reader.renewed
 
 
 def _covers_own_policy(data: bytes) -> bool:
     """Return whether a packed zone may have replaced records at `_mta-sts` or `mta-sts`."""
-    return data.find(b"mta-sts", HEAD.unpack_from(data)[3]) >= 0
+    return trailer_contains(data, b"mta-sts")
 
 
 def under_changes(
     zones: Packed, changes: Changes, told: Collection[Name]
 ) -> tuple[Packed, Collection[Name]]:
-    """Do what `recovered_by_python` says for any number of zones."""
+    """Apply changed overlays to packed zones; also return the apexes that need a full rebuild."""
     left: set[Name] = set()
     with_policy = {
         profile

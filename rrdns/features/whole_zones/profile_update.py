@@ -1,4 +1,4 @@
-"""New records of profiles in all whole zones at once, before anybody looks at the zones' files."""
+"""Applies changed profile records to all loaded whole zones, before any zone file is read."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -15,11 +15,11 @@ from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones
 def with_known_zones(
     config: Config, new: Earlier, in_force: Config, old: Earlier
 ) -> tuple[Config, Earlier] | None:
-    """Return a configuration that was read without zone files, with the whole zones in force.
+    """Add the active whole zones, with updated overlays, to a configuration read without them.
 
-    `new` and `old` are what the next reading could go by, of this configuration and of the one in
-    force. Returns that of the result, too: without the files whose zones have to be made anew. None
-    if more has changed than the profiles' records.
+    `new` and `old` are the reload caches of `config` and of the active configuration `in_force`.
+    The returned cache omits the files whose zones need a rebuild. Returns None if more than the
+    profiles' records changed.
     """
     changes = _changes(new, old)
     packed, from_files = packed_zones(in_force.zones), frozenset(old.apexes.values())
@@ -29,19 +29,19 @@ def with_known_zones(
         apex in config.domains for apex in packed
     ):
         return None
-    # Primaries give the others. So they are put in place with the next configuration.
+    # Drop zones transferred from primaries: they are added back when the configuration is applied.
     packed = packed.changed({}, set().union(*packed.parts) - from_files)
-    packed, left = under_changes(packed, changes, _told(old))
+    packed, left = under_changes(packed, changes, _zones_with_warnings(old))
     zones = ZoneMap(own_zones(config.zones), packed)
     rest = ((file, apex) for file, apex in old.apexes.items() if apex not in left)
-    # To copy the names of a hundred thousand files takes a tenth of all this.
+    # Avoid the copy if possible: for 100,000 files it takes a tenth of this function's time.
     apexes = dict(rest) if left else old.apexes
     earlier = replace(new, zones=zones, apexes=apexes, warnings=old.warnings)
     return replace(config, zones=zones), earlier
 
 
 def _changes(new: Earlier, old: Earlier) -> Changes | None:
-    """Return how the profiles changed; None if that is nothing or too much."""
+    """Return the overlay changes by profile; None if there are none or a full reload is needed."""
     if new.patterns != old.patterns or new.terms == old.terms:
         return None
     found: dict[bytes, Change] = {}
@@ -54,10 +54,10 @@ def _changes(new: Earlier, old: Earlier) -> Changes | None:
     return found
 
 
-def _told(earlier: Earlier) -> Collection[Name]:
-    """Return the zones about which there was anything to tell but for records outside of them."""
+def _zones_with_warnings(earlier: Earlier) -> Collection[Name]:
+    """Return the apexes of the zones whose files had warnings or errors, not just INFO notes."""
     return {
         earlier.apexes[file]
-        for file, told in earlier.warnings.items()
-        if file in earlier.apexes and any(each.severity is not Severity.INFO for each in told)
+        for file, problems in earlier.warnings.items()
+        if file in earlier.apexes and any(each.severity is not Severity.INFO for each in problems)
     }

@@ -1,4 +1,4 @@
-"""A configuration in which some whole zones are others."""
+"""Returns copies of a configuration with some whole zones replaced."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -10,9 +10,9 @@ from rrdns.model.zones import Zone
 
 
 def with_zones(config: Config, put: Mapping[Name, Zone], drop: Collection[Name] = ()) -> Config:
-    """Return a configuration in which some whole zones are others, and those of `drop` are gone.
+    """Return a configuration with the whole zones of `put` set and those of `drop` removed.
 
-    It costs these zones.
+    The cost depends on the number of changed zones, not on the total.
     """
     if not put and not drop:
         return config
@@ -26,13 +26,13 @@ def with_zones(config: Config, put: Mapping[Name, Zone], drop: Collection[Name] 
 
 
 def with_packed(config: Config, octets: Mapping[Name, bytes]) -> Config:
-    """Return a configuration with other versions of some whole zones that are not signed."""
+    """Return a configuration with some unsigned whole zones replaced by these packed versions."""
     zones = ZoneMap(own_zones(config.zones), packed_zones(config.zones))
     return replace(config, zones=zones.with_packed(octets, (), {}))
 
 
 def with_last_good(config: Config, before: Config, broken: Collection[str]) -> Config:
-    """Return a configuration in which the zones of `broken` files are as they were before."""
+    """Return a configuration in which the zones of `broken` files keep their last good version."""
     stay = {
         apex: before.zones[apex]
         for apex, (profile, file) in origins(before.zones)

@@ -1,7 +1,7 @@
-"""Whole zones as they were made of zone files, for those whose files take long to parse.
+"""A cache of packed whole zones, which spares a start from parsing slow zone files.
 
-It is a cache: without it, or where it is damaged, a start takes longer and nothing else. A database
-of SQLite, because one changed zone costs its own octets.
+If it is missing or damaged, the start only takes longer. It is an SQLite database, so that a
+changed zone is written without rewriting the rest.
 """
 
 from collections.abc import Collection, Iterable
@@ -22,9 +22,10 @@ _TABLES = (
 
 
 class MadeZone(NamedTuple):
-    """A zone of a file: its apex and octets, and texts of the service about it.
+    """One cached zone: its file name, its apex, and its packed form in `octets`.
 
-    `digest` is that of the file's octets, `stamps` say whether it changed.
+    `digest` is that of the file's content. `stamps` (for detecting changes to the file) and
+    `warnings` are serialized by the service.
     """
 
     file: str
@@ -35,19 +36,19 @@ class MadeZone(NamedTuple):
     warnings: str
 
     def checksum(self) -> int:
-        """Return a checksum of all of it."""
+        """Return a CRC-32 over all fields."""
         texts = "\0".join((self.file, self.stamps, self.warnings)).encode("utf-8", "replace")
         return crc32(self.octets, crc32(self.digest, crc32(self.apex, crc32(texts))))
 
 
 class ZoneCacheFile:
-    """The file in a state directory. `about` is a text of the service for all zones together."""
+    """The zone cache in a state directory; `about` is the service's metadata for all zones."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / _FILE_NAME
 
     def load(self) -> tuple[str, list[MadeZone]]:
-        """Return what was saved; nothing of it where a part is damaged."""
+        """Return the metadata and the cached zones; both are empty if anything is damaged."""
         return guard(self.path).load(self._read) or ("", [])
 
     def _read(self) -> tuple[str, list[MadeZone]]:
@@ -65,7 +66,7 @@ class ZoneCacheFile:
             return about, zones
 
     def save(self, about: str, new: Iterable[MadeZone], gone: Collection[str] | None) -> None:
-        """Drop the zones of the files in `gone` (None: all), and write down new ones.
+        """Delete the zones of the files in `gone` (None: all), then store the `new` ones.
 
         Raises OSError.
         """

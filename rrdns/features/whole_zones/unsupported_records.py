@@ -1,7 +1,7 @@
-"""What an owner's zone has that cannot be answered: each of it is left out alone, with the reason.
+"""Drops the records of a customer's zone that cannot be served, each with a reason.
 
-This is one rule for zone files and for zones from primaries. It keeps what the owner's own server
-answers with: BIND, or PowerDNS where BIND refuses the whole zone.
+The same rules apply to zone files and to zones from primaries. They keep the records that the
+customer's own server would serve: BIND, or PowerDNS where BIND rejects the whole zone.
 """
 
 from collections.abc import Iterator, Mapping
@@ -16,7 +16,7 @@ from rrdns.model.zones import RRset
 Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 
 _WITH_ADDRESSES: Final = "give the name A and AAAA records"
-# Types for private use that servers send in transfers, though they make answers of them.
+# Private-use types that appear in transfers, but that the primary expands into other answers.
 _PRIVATE: Final = {
     65281: f"WINS of Windows, which is no DNS type: {_WITH_ADDRESSES}",
     65282: "WINS-R of Windows, which is no DNS type: write PTR records",
@@ -30,7 +30,7 @@ _TO_LOOK_AT: Final = frozenset({CNAME, DNAME, SOA, *_PRIVATE})
 
 @dataclass(frozen=True, slots=True)
 class LeftOut:
-    """Records that are left out, and why; `is_missed`: the owner's server may answer with them."""
+    """A dropped RRset and the reason; `is_missed` if the customer's own server may serve it."""
 
     owner: Name
     rrtype: int
@@ -42,7 +42,7 @@ class LeftOut:
 
 
 def outside(owner: Name, rrtype: int, apex: Name) -> LeftOut:
-    """Return what to say of a record that does not belong to the zone."""
+    """Return the reason for dropping a record whose owner is outside the zone."""
     if rrtype == SOA:
         return LeftOut(owner, rrtype, "another zone begins here: give it a file of its own")
     why = f"it is outside of the zone {to_text(apex)}, so no name server answers with it"
@@ -50,12 +50,12 @@ def outside(owner: Name, rrtype: int, apex: Name) -> LeftOut:
 
 
 def answerable(apex: Name, sets: Sets) -> tuple[Sets, tuple[LeftOut, ...]]:
-    """Return those of a zone's records that can be answered, and what is left out.
+    """Return a zone's servable RRsets, and those that were dropped.
 
-    `sets` has all but the SOA of the apex; it is returned itself if nothing is left out. A name
-    that loses its records still exists, so no wildcard answers for it.
+    `sets` excludes the apex SOA, and is itself returned if nothing is dropped. A name that loses
+    all its records still exists, so no wildcard matches it.
     """
-    # Very many zones have nothing of this.
+    # Most names have none of the types that can conflict, and need no further check.
     odd = [owner for owner, types in sets.items() if not _TO_LOOK_AT.isdisjoint(types)]
     left: list[LeftOut] = []
     kept = {owner: dict(types) for owner, types in sets.items()} if odd else {}
@@ -79,7 +79,7 @@ def answerable(apex: Name, sets: Sets) -> tuple[Sets, tuple[LeftOut, ...]]:
 
 
 def _unfit(owner: Prefix, types: Mapping[int, RRset]) -> Iterator[tuple[int, str]]:
-    """Yield the types at a name that are left out as a whole."""
+    """Yield each type at a name whose whole RRset must be dropped, with the reason."""
     for rrtype in types:
         if rrtype in _PRIVATE:
             yield rrtype, f"it is {_PRIVATE[rrtype]}"
@@ -94,5 +94,5 @@ def _unfit(owner: Prefix, types: Mapping[int, RRset]) -> Iterator[tuple[int, str
 
 
 def _above(owner: Prefix) -> Iterator[Prefix]:
-    """Yield the names above one, up to the apex."""
+    """Yield the ancestors of a name, up to and including the apex."""
     return (owner[offset:] for offset in islice(suffix_offsets(owner + ROOT), 1, None))

@@ -1,4 +1,4 @@
-# A zone file to its records: lines, parentheses, comments, directives, TTLs.
+# Tokenizes a zone file into records: lines, parentheses, comments, directives and TTLs.
 
 cdef result_t read_file(
     const uint8_t *text, Py_ssize_t size, const uint8_t *origin, Py_ssize_t origin_size,
@@ -34,13 +34,13 @@ cdef result_t read_file(
             token = next_token()
         if token != NOTHING:
             return IS_ODD
-        # An end of the line, or of the file.
+        # Skip the newline, unless this is the end of the file.
         reader.at += reader.at < reader.end
     return IS_FINE
 
 
 cdef token_t next_token() noexcept nogil:
-    """Read the next word of an entry, which may go on behind the end of a line in parentheses."""
+    """Read the next token of an entry, which may span several lines inside parentheses."""
     cdef const uint8_t *at = reader.at
     cdef const uint8_t *end = reader.end
     cdef uint8_t octet
@@ -109,7 +109,7 @@ cdef inline bint is_between(uint8_t octet) noexcept nogil:
 
 
 cdef bint is_word(const char *upper, uint32_t size) noexcept nogil:
-    """Tell whether the word is this one, in letters of any case."""
+    """Return whether the current token equals `upper`, ignoring case."""
     cdef uint32_t at
     if reader.size != size:
         return False
@@ -138,7 +138,7 @@ cdef result_t read_directive() noexcept nogil:
 
 
 cdef result_t read_record(bint is_blank) noexcept nogil:
-    """Read a record, whose first word is at hand."""
+    """Parse a record whose first token has been read; `is_blank` means that it omits the owner."""
     global record_count
     cdef uint8_t name[MAX_NAME]
     cdef uint32_t size = 0, ttl = 0, start
@@ -176,7 +176,7 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
     if not record.rrtype or not read_rdata(record.rrtype):
         return IS_ODD
     record.owner, record.owner_size = reader.owner, reader.owner_size
-    record.rdata, record.size = room + start, buffer_size - start
+    record.rdata, record.size = buffer + start, buffer_size - start
     if has_ttl:
         reader.last_ttl, reader.has_last = ttl, True
     elif reader.has_default:
@@ -186,10 +186,10 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
         if not reader.has_last:
             if record.rrtype != TYPE_SOA:
                 return IS_ODD
-            # The SOA's minimum is the default of a file that has none.
-            ttl = reader.default_ttl = load32(room + buffer_size - 4)
+            # Without $TTL or an earlier TTL, the SOA's minimum becomes the default.
+            ttl = reader.default_ttl = load32(buffer + buffer_size - 4)
             reader.has_default = True
-    # A TTL of 1 is worth a remark.
+    # Leave a TTL of 1 to the Python reader, which warns about it (Cloudflare's "automatic").
     if ttl > MAX_TTL or ttl == 1:
         return IS_ODD
     record.ttl = ttl
@@ -198,7 +198,7 @@ cdef result_t read_record(bint is_blank) noexcept nogil:
 
 
 cdef uint32_t read_type() noexcept nogil:
-    """Return the number of the type that the word names, 0 for a rare one."""
+    """Return the RR type that the current token names, or 0 if this reader does not support it."""
     if is_word("A", 1):
         return TYPE_A
     if is_word("NS", 2):
@@ -221,7 +221,7 @@ cdef uint32_t read_type() noexcept nogil:
 
 
 cdef bint read_ttl(uint32_t *ttl) noexcept nogil:
-    """Read the word as seconds, or as numbers with units such as 1h30m."""
+    """Parse the current token as a TTL: seconds, or numbers with units such as 1h30m."""
     cdef uint64_t total = 0, number
     cdef uint32_t at = 0, digits
     cdef uint8_t unit

@@ -1,14 +1,14 @@
-# The RRsets of names to the octets of a zone.
+# Serializes names and RRsets into the format of `rrdns.model.packed_zones`.
 
 cdef bint write_zone(made_t *made, const made_t *rest, bytes mname, uint32_t flags):
-    """Write a zone, and `rest` behind its names; false if there is no room.
+    """Write the packed zone, with the trailer `rest` after its names; false if it does not fit.
 
-    `flags` has what the names do not tell; see `rrdns.model.packed_zones`.
+    `flags` are the header flags that cannot be derived from the names.
     """
     cdef int number, at, cuts = names[0].is_cut
     cdef uint32_t places
     cdef name_t *name
-    # Names that have no records, but others below them: the list grows while it is read.
+    # Add the empty non-terminals. The list grows during the loop, so all ancestors are covered.
     number = 1
     while number < name_count:
         name = &names[number]
@@ -25,7 +25,7 @@ cdef bint write_zone(made_t *made, const made_t *rest, bytes mname, uint32_t fla
     put32(made, name_count)
     put32(made, cuts)
     made.size = HEAD_OCTETS + 4 * (name_count + cuts)
-    if made.size > made.room // 2:
+    if made.size > made.capacity // 2:
         return False
     places, cuts = HEAD_OCTETS, 0
     for at in range(name_count):
@@ -51,7 +51,7 @@ cdef bint write_zone(made_t *made, const made_t *rest, bytes mname, uint32_t fla
 
 
 cdef void sort_names() noexcept nogil:
-    """Sort the names by their octets into `order`."""
+    """Fill `order` with the indexes of the names, sorted bytewise."""
     cdef int number, place
     for number in range(name_count):
         place = number
@@ -87,7 +87,7 @@ cdef void write_set(made_t *made, const set_t *found) noexcept nogil:
 
 
 cdef void write_soa(made_t *made, bytes mname) noexcept:
-    """Write the SOA with another primary server."""
+    """Write the SOA RRset with its MNAME replaced by `mname`."""
     cdef const record_t *soa = &records[sets[0].first]
     cdef uint32_t own = name_octets(soa.rdata)
     cdef uint32_t size = soa.size - own + <uint32_t> PyBytes_GET_SIZE(mname)
@@ -108,15 +108,15 @@ cdef inline uint32_t name_octets(const uint8_t *name) noexcept nogil:
 
 
 cdef inline made_t made_in(uint8_t *octets) noexcept nogil:
-    """Return the place for what is made in `octets`, of which there are `MADE_OCTETS`."""
+    """Return an empty output buffer over `octets`, which must hold `MADE_OCTETS` bytes."""
     cdef made_t made
-    made.octets, made.size, made.room, made.is_full = octets, 0, MADE_OCTETS, False
+    made.octets, made.size, made.capacity, made.is_full = octets, 0, MADE_OCTETS, False
     return made
 
 
 cdef inline void put(made_t *made, const uint8_t *octets, Py_ssize_t size) noexcept nogil:
-    """Write octets, or note that there is no room."""
-    if made.is_full or size > made.room - made.size:
+    """Append bytes to an output buffer, or set `is_full` if they do not fit."""
+    if made.is_full or size > made.capacity - made.size:
         made.is_full = True
     elif size:
         memcpy(made.octets + made.size, octets, size)

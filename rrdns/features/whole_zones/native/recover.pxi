@@ -1,4 +1,5 @@
-# A profile's new records in a packed zone that has its old ones; see `rrdns.features.whole_zones.packed_overlay`.
+# Replaces a profile's old records in a packed zone with its new ones, and updates serials. See
+# `rrdns.features.whole_zones.packed_overlay`.
 
 def recovered(dict zones, object changes, object told):
     cdef dict made = zones.copy()
@@ -29,7 +30,7 @@ def recovered(dict zones, object changes, object told):
 
 
 cdef inline bint is_under(bytes data, bytes profile) noexcept:
-    """Tell whether a packed zone has this profile, which is written as there."""
+    """Return whether a packed zone belongs to a profile, given as its length-prefixed name."""
     cdef const uint8_t *zone = <const uint8_t *> PyBytes_AS_STRING(data)
     cdef const uint8_t *other = <const uint8_t *> PyBytes_AS_STRING(profile)
     zone += load32(zone + 12)
@@ -43,7 +44,7 @@ cdef bytes profile_of(bytes data):
 
 
 cdef bytes recover(bytes data, object old, object new):
-    """Return a packed zone under new records of its profile, None for the long way."""
+    """Return a packed zone with the overlay `old` replaced by `new`; None if it must be parsed."""
     cdef const uint8_t *zone = <const uint8_t *> PyBytes_AS_STRING(data)
     cdef uint32_t size = <uint32_t> PyBytes_GET_SIZE(data), at = load32(zone + 12), file
     cdef made_t rest = made_in(rest_octets), made = made_in(made_octets)
@@ -53,7 +54,7 @@ cdef bytes recover(bytes data, object old, object new):
     buffer_size = 0
     if zone[0] & ~(HAS_WILDCARDS | HAS_CUTS | IS_SERIAL_GIVEN) or size > MADE_OCTETS:
         return None
-    # The profile's name and the file's.
+    # Copy the start of the trailer: the profile name and the file name.
     file = at + 2 + (zone[at] << 8 | zone[at + 1])
     file += 2 + (zone[file] << 8 | zone[file + 1])
     put(&rest, zone + at, file - at)
@@ -69,7 +70,7 @@ cdef bytes recover(bytes data, object old, object new):
 
 
 cdef bint take_names(const uint8_t *zone) noexcept nogil:
-    """Take the names and sets of a packed zone; false if there are too many."""
+    """Load a packed zone into `names` and `sets`; false if it has too many of either."""
     global name_count, set_count
     cdef uint32_t number, at, count, rrtype
     cdef name_t *name
@@ -101,10 +102,10 @@ cdef bint take_names(const uint8_t *zone) noexcept nogil:
 
 
 cdef bint uncover(const uint8_t *at, const uint8_t *end, tuple over, bytes mname, list left):
-    """Put the owner's sets, which begin at `at`, back into the places of the profile's.
+    """Remove a profile's RRsets and restore the original ones, stored from `at` to `end`.
 
-    `left` gets the places at which the profile's have never been. False if it is not known what the
-    owner has.
+    `left` receives the (owner, type) pairs at which the profile's RRset was never applied. Returns
+    false if the original records cannot be determined.
     """
     cdef bytes owner, packed
     cdef uint32_t rrtype
@@ -133,7 +134,7 @@ cdef bint uncover(const uint8_t *at, const uint8_t *end, tuple over, bytes mname
 cdef bint uncover_set(
     const uint8_t *at, const uint8_t *end, int name, int number, bytes packed,
 ):
-    """Put an owner's set back into the place of the profile's; without one, the place goes."""
+    """Replace one RRset of the profile with the zone's original, or drop it if there was none."""
     global buffer_size
     cdef set_t *found = &sets[number]
     cdef uint32_t size = <uint32_t> PyBytes_GET_SIZE(packed)
@@ -147,12 +148,12 @@ cdef bint uncover_set(
     if load32(at + 8):
         found.packed, found.packed_size = at, SET_HEAD + load32(at + 8)
         return True
-    # The owner's records are the profile's, with another TTL.
+    # An empty original means the same records as the profile's: restore only the TTL.
     if BUFFER_OCTETS - buffer_size < size:
         return False
-    memcpy(room + buffer_size, found.packed, size)
-    store32(room + buffer_size + 2, found.ttl)
-    found.packed = room + buffer_size
+    memcpy(buffer + buffer_size, found.packed, size)
+    store32(buffer + buffer_size + 2, found.ttl)
+    found.packed = buffer + buffer_size
     buffer_size += size
     return True
 
@@ -160,7 +161,7 @@ cdef bint uncover_set(
 cdef const uint8_t *find_covered(
     const uint8_t *at, const uint8_t *end, const name_t *name, uint32_t rrtype,
 ) noexcept nogil:
-    """Return the owner's set that is covered at a name, NULL for none."""
+    """Return the original RRset that the profile replaced at a name and type, or NULL."""
     cdef const uint8_t *owner
     while at < end:
         owner = at
@@ -175,7 +176,7 @@ cdef const uint8_t *find_covered(
 
 
 cdef void drop_set(int name, int number) noexcept nogil:
-    """Remove a set from its name, and the names that were there for it alone."""
+    """Remove an RRset from its name, and also the name and its ancestors if they are empty."""
     global name_count
     cdef const uint8_t *octets = names[name].octets
     cdef uint32_t size = names[name].size, at = 0
@@ -191,7 +192,7 @@ cdef void drop_set(int name, int number) noexcept nogil:
     names[name].sets -= 1
     if names[name].sets:
         return
-    # Those that have other names below them come back when the zone is written.
+    # `write_zone` adds back any of these that are still needed as empty non-terminals.
     while at < size:
         name = find_name(octets + at, size - at)
         if name > 0 and not names[name].sets:
@@ -201,7 +202,7 @@ cdef void drop_set(int name, int number) noexcept nogil:
 
 
 cdef bint take_soa(const uint8_t *at, const uint8_t *end, bytes mname):
-    """Take the SOA as a record; in the place of `mname`, it gets the primary server that it had."""
+    """Unpack the SOA into `records[0]`; if it was given `mname`, restore its original MNAME."""
     global buffer_size
     cdef record_t *soa = &records[0]
     cdef set_t *found = &sets[0]
@@ -213,7 +214,7 @@ cdef bint take_soa(const uint8_t *at, const uint8_t *end, bytes mname):
         return True
     at = find_covered(at, end, &names[0], TYPE_SOA)
     if at == NULL:
-        # It was packed by an older release.
+        # An older release packed this zone without saving the original MNAME.
         return False
     if not load32(at + 8):
         return True
@@ -222,9 +223,9 @@ cdef bint take_soa(const uint8_t *at, const uint8_t *end, bytes mname):
     size = name_octets(at)
     if BUFFER_OCTETS - buffer_size < size + soa.size - own:
         return False
-    memcpy(room + buffer_size, at, size)
-    memcpy(room + buffer_size + size, soa.rdata + own, soa.size - own)
-    soa.rdata, soa.size = room + buffer_size, size + soa.size - own
+    memcpy(buffer + buffer_size, at, size)
+    memcpy(buffer + buffer_size + size, soa.rdata + own, soa.size - own)
+    soa.rdata, soa.size = buffer + buffer_size, size + soa.size - own
     buffer_size += soa.size
     return True
 
@@ -254,7 +255,7 @@ cdef inline const uint8_t *octets_of(PyObject *data) noexcept:
 
 
 cdef bytes renew(bytes new, bytes old, object following):
-    """Return a packed zone under the serial that it has after `old` was served."""
+    """Return the packed zone `new` with the serial that must follow the served version `old`."""
     cdef const uint8_t *one = <const uint8_t *> PyBytes_AS_STRING(new)
     cdef const uint8_t *other = <const uint8_t *> PyBytes_AS_STRING(old)
     cdef uint32_t at = serial_at(one), place = serial_at(other), size = load32(one + 12)
@@ -284,6 +285,6 @@ cdef bytes renew(bytes new, bytes old, object following):
 
 
 cdef inline uint32_t serial_at(const uint8_t *zone) noexcept nogil:
-    """Return where the serial is: with four other numbers at the end of the first set."""
+    """Return the offset of the serial, the first of the five numbers that end the SOA RRset."""
     cdef uint32_t at = load32(zone + HEAD_OCTETS) + 4
     return at + SET_HEAD + load32(zone + at + 8) - 4 * SOA_NUMBERS

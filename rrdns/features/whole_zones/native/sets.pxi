@@ -1,9 +1,9 @@
-# Records to the RRsets of names, under those of the profile.
+# Groups parsed records into RRsets by name, and overlays the RRsets of the profile.
 
 cdef bint gather(
     const uint8_t **apex, uint32_t *apex_size, bint skips_others,
 ) noexcept nogil:
-    """Put the records together to `sets` of `names`; false if anything is wrong with them."""
+    """Group `records` into `names` and `sets`; false if the zone needs an error or a warning."""
     global name_count, set_count
     cdef int number, soa = -1, name
     cdef uint32_t at, left
@@ -53,7 +53,7 @@ cdef bint gather(
 cdef inline bint is_twice_below(
     const uint8_t *octets, uint32_t size, const uint8_t *apex, uint32_t apex_size,
 ) noexcept nogil:
-    """Tell whether a name ends in the apex twice: most likely, a dot is missing at its end."""
+    """Return whether a name ends in the apex twice, which suggests a missing trailing dot."""
     cdef uint32_t twice = 2 * apex_size - 1
     if size < twice:
         return False
@@ -65,9 +65,9 @@ cdef inline bint is_twice_below(
 
 
 cdef int find_name(const uint8_t *octets, uint32_t size) noexcept nogil:
-    """Return the number of a name, -1 if there is none."""
+    """Return the index of a name in `names`, or -1."""
     cdef int number
-    # Records of one name stand together.
+    # Search backwards: the records of one name are usually adjacent in a file.
     for number in range(name_count - 1, -1, -1):
         if names[number].size == size and not memcmp(names[number].octets, octets, size):
             return number
@@ -75,7 +75,7 @@ cdef int find_name(const uint8_t *octets, uint32_t size) noexcept nogil:
 
 
 cdef int number_of(const uint8_t *octets, uint32_t size) noexcept nogil:
-    """Return the number of a name, which is added if it is new; -1 if there are too many."""
+    """Return the index of a name in `names`, adding it if it is new; -1 if the array is full."""
     global name_count
     cdef int number = find_name(octets, size)
     cdef name_t *name
@@ -84,7 +84,7 @@ cdef int number_of(const uint8_t *octets, uint32_t size) noexcept nogil:
     if name_count == MAX_NAMES:
         return -1
     name = &names[name_count]
-    name.octets, name.size = octets if size else room, size
+    name.octets, name.size = octets if size else buffer, size
     name.first = name.last = -1
     name.sets = 0
     name.is_cut = False
@@ -93,7 +93,7 @@ cdef int number_of(const uint8_t *octets, uint32_t size) noexcept nogil:
 
 
 cdef int find_set(int name, uint32_t rrtype) noexcept nogil:
-    """Return the number of a name's set, -1 for none."""
+    """Return the index in `sets` of a name's RRset of this type, or -1."""
     cdef int number = names[name].first
     while number >= 0 and sets[number].rrtype != rrtype:
         number = sets[number].next
@@ -101,7 +101,7 @@ cdef int find_set(int name, uint32_t rrtype) noexcept nogil:
 
 
 cdef set_t *add_set(int name, uint32_t rrtype) noexcept nogil:
-    """Add a set to a name; there is room for one for each record and one for each name."""
+    """Add an empty RRset to a name. `sets` has a slot for each record and each name."""
     global set_count
     cdef set_t *found = &sets[set_count]
     found.next = found.first = found.last = -1
@@ -119,7 +119,7 @@ cdef set_t *add_set(int name, uint32_t rrtype) noexcept nogil:
 
 
 cdef bint add_record(int name, int number) noexcept nogil:
-    """Add a record to its set; false if it is there already, or has another TTL."""
+    """Add a record to its RRset; false if it is a duplicate or has a different TTL."""
     cdef record_t *record = &records[number]
     cdef int place = find_set(name, record.rrtype), each
     cdef set_t *found
@@ -144,7 +144,7 @@ cdef bint add_record(int name, int number) noexcept nogil:
 
 
 cdef bint is_alike(const record_t *one, const record_t *other) noexcept nogil:
-    """Tell whether two records may be the same, whatever the case of their letters."""
+    """Return whether two records may be duplicates, comparing their RDATA ignoring case."""
     cdef uint32_t at
     if one.size != other.size:
         return False
@@ -159,10 +159,10 @@ cdef bint is_alike(const record_t *one, const record_t *other) noexcept nogil:
 # --- the profile's records --------------------------------------------------------------------
 
 cdef bint cover(made_t *rest, tuple over, bytes mname, list left, bint *is_replaced):
-    """Put the profile's sets in their places, and write to `rest` what stood there.
+    """Overlay the profile's RRsets, saving the replaced originals in the trailer `rest`.
 
-    False if one of them cannot stand there, but for those in `left`: they were told before.
-    `is_replaced` tells whether any of it was different. `mname` takes the place of the SOA's.
+    Returns false if an RRset conflicts with the zone, unless it is in `left`, the conflicts already
+    reported. Sets `is_replaced` if any original had different records. `mname` replaces the MNAME.
     """
     cdef bytes owner, packed
     cdef uint32_t rrtype
@@ -171,7 +171,7 @@ cdef bint cover(made_t *rest, tuple over, bytes mname, list left, bint *is_repla
         return False
     for owner, rrtype, packed in over:
         if owner is None:
-            # It takes the place of all such sets below the apex.
+            # Without an owner, the RRset replaces every RRset of its type below the apex.
             sort_names()
             for at in range(1, name_count):
                 name = order[at]
@@ -196,7 +196,7 @@ cdef bint cover(made_t *rest, tuple over, bytes mname, list left, bint *is_repla
 cdef void cover_set(
     made_t *rest, int name, uint32_t rrtype, bytes packed, bint *is_replaced,
 ) noexcept:
-    """Put a set in its place at a name."""
+    """Set a profile's RRset at a name, saving any original in the trailer `rest`."""
     cdef int number = find_set(name, rrtype)
     cdef set_t *found
     cdef uint32_t start
@@ -221,7 +221,7 @@ cdef void cover_set(
 
 
 cdef void cover_soa(made_t *rest, bytes mname) noexcept:
-    """Write the primary server of the owner's SOA, unless it is this one."""
+    """Save the SOA's original MNAME in the trailer, as an empty RRset if it equals `mname`."""
     cdef const uint8_t *own = records[sets[0].first].rdata
     cdef uint32_t size = name_octets(own)
     put8(rest, 0)
@@ -241,12 +241,12 @@ cdef void cover_soa(made_t *rest, bytes mname) noexcept:
 cdef inline bint is_same(
     const uint8_t *one, uint32_t one_size, const uint8_t *other, uint32_t other_size,
 ) noexcept nogil:
-    """Tell whether two packed sets have the same records, whatever their TTLs are."""
+    """Return whether two packed RRsets have the same records, ignoring their TTLs."""
     return one_size == other_size and not memcmp(one + 6, other + 6, one_size - 6)
 
 
 cdef void write_same(made_t *rest, const set_t *found) noexcept nogil:
-    """Write an owner's set that has the profile's records: its TTL, and none of them."""
+    """Save only the type and TTL of an original RRset whose records equal the profile's."""
     put16(rest, found.rrtype)
     put32(rest, found.ttl)
     put16(rest, 0)
@@ -254,7 +254,7 @@ cdef void write_same(made_t *rest, const set_t *found) noexcept nogil:
 
 
 cdef bint has_place(bytes owner, uint32_t rrtype):
-    """Tell whether a set can stand at a name, beside and below what its zone has."""
+    """Return whether an RRset can be added: no CNAME conflict, delegation or DNAME prevents it."""
     cdef const uint8_t *octets = <const uint8_t *> PyBytes_AS_STRING(owner)
     cdef int name = find_name(octets, PyBytes_GET_SIZE(owner))
     if is_hidden(octets, PyBytes_GET_SIZE(owner)):
@@ -265,7 +265,7 @@ cdef bint has_place(bytes owner, uint32_t rrtype):
 
 
 cdef bint is_hidden(const uint8_t *octets, uint32_t size) noexcept nogil:
-    """Tell whether a name is delegated, or below a delegation or a DNAME."""
+    """Return whether a name is delegated, or below a delegation or a DNAME."""
     cdef int name = find_name(octets, size)
     cdef uint32_t at = 0
     if size and name >= 0 and find_set(name, TYPE_NS) >= 0:

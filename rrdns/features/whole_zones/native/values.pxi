@@ -1,20 +1,20 @@
-# The words of a record to its owner and RDATA.
+# Parses the tokens of a record into its owner name and RDATA.
 
 cdef bint take_owner(const uint8_t *name, uint32_t size) noexcept nogil:
-    """Keep a name as the owner of this entry, and of those after it that name none."""
+    """Store a name as the owner of this entry, and of later entries that omit theirs."""
     global buffer_size
     if reader.owner_size == size and memcmp(reader.owner, name, size) == 0:
         return True
     if BUFFER_OCTETS - buffer_size < size:
         return False
-    memcpy(room + buffer_size, name, size)
-    reader.owner, reader.owner_size = room + buffer_size, size
+    memcpy(buffer + buffer_size, name, size)
+    reader.owner, reader.owner_size = buffer + buffer_size, size
     buffer_size += size
     return True
 
 
 cdef result_t read_name(uint8_t *name, uint32_t *size, bint is_owner) noexcept nogil:
-    """Read the word as a name: that of an owner in lowercase; `name` has room for the longest."""
+    """Parse the current token into `name` (`MAX_NAME` bytes), in lowercase if it is an owner."""
     cdef const uint8_t *word = reader.word
     cdef uint32_t at, label = 0, used = 1, count = reader.size
     cdef bint is_absolute = word[count - 1] == c"."
@@ -63,19 +63,19 @@ cdef inline bint end_label(uint8_t *name, uint32_t label, uint32_t end) noexcept
 
 
 cdef bint add_name() noexcept nogil:
-    """Read the next word as a name in RDATA, where it keeps its capitals."""
+    """Append the next token to the RDATA as a name, keeping its letter case."""
     global buffer_size
     cdef uint32_t size = 0
     if BUFFER_OCTETS - buffer_size < MAX_NAME or next_token() != WORD:
         return False
-    if read_name(room + buffer_size, &size, False) != IS_FINE:
+    if read_name(buffer + buffer_size, &size, False) != IS_FINE:
         return False
     buffer_size += size
     return True
 
 
 cdef bint add_number(uint32_t octets) noexcept nogil:
-    """Read the next word as a number of this many octets."""
+    """Append the next token to the RDATA as a big-endian number of `octets` bytes."""
     global buffer_size
     cdef uint64_t number = 0
     cdef uint32_t at
@@ -88,7 +88,7 @@ cdef bint add_number(uint32_t octets) noexcept nogil:
     if number >> 8 * octets:
         return False
     for at in range(octets):
-        room[buffer_size + at] = <uint8_t> (number >> 8 * (octets - 1 - at))
+        buffer[buffer_size + at] = <uint8_t> (number >> 8 * (octets - 1 - at))
     buffer_size += octets
     return True
 
@@ -96,7 +96,7 @@ cdef bint add_number(uint32_t octets) noexcept nogil:
 # --- RDATA ------------------------------------------------------------------------------------
 
 cdef bint read_rdata(uint32_t rrtype) noexcept nogil:
-    """Read the data of a record into `room`."""
+    """Parse the RDATA of a record and append it to `buffer`."""
     cdef int number
     if rrtype == TYPE_A:
         return read_address()
@@ -122,7 +122,7 @@ cdef bint read_rdata(uint32_t rrtype) noexcept nogil:
 
 
 cdef bint read_address() noexcept nogil:
-    """Read four numbers, which have no zeros before them."""
+    """Parse an IPv4 address in dotted decimal, without leading zeros."""
     global buffer_size
     cdef uint32_t at = 0, part, digits, value
     if next_token() != WORD or BUFFER_OCTETS - buffer_size < 4:
@@ -135,7 +135,7 @@ cdef bint read_address() noexcept nogil:
             at += 1
         if not 0 < digits < 4 or value > 255 or (digits > 1 and reader.word[at - digits] == c"0"):
             return False
-        room[buffer_size + part] = <uint8_t> value
+        buffer[buffer_size + part] = <uint8_t> value
         if part < 3:
             if at == reader.size or reader.word[at] != c".":
                 return False
@@ -153,14 +153,14 @@ cdef bint read_long_address() noexcept nogil:
         return False
     memcpy(text, reader.word, reader.size)
     text[reader.size] = 0
-    if inet_pton(AF_INET6, text, room + buffer_size) != 1:
+    if inet_pton(AF_INET6, text, buffer + buffer_size) != 1:
         return False
     buffer_size += 16
     return True
 
 
 cdef bint read_texts() noexcept nogil:
-    """Read texts in quotes, up to the end of the entry."""
+    """Parse the quoted strings of a TXT record, up to the end of the entry."""
     cdef bint is_there = False
     cdef const uint8_t *before
     cdef uint32_t depth
@@ -169,7 +169,7 @@ cdef bint read_texts() noexcept nogil:
         before, depth = reader.at, reader.depth
         token = next_token()
         if token == NOTHING and is_there:
-            # The end is read again.
+            # Rewind, because the caller expects to read the end of the entry itself.
             reader.at, reader.depth = before, depth
             return True
         if token != QUOTED or not add_text(True):
@@ -188,19 +188,19 @@ cdef bint read_caa() noexcept nogil:
 
 
 cdef bint add_text(bint has_size) noexcept nogil:
-    """Write the word without its escapes, with its size before it or without."""
+    """Append the current token to the RDATA, unescaped; `has_size` adds a length byte."""
     global buffer_size
     cdef uint32_t at = 0, start = buffer_size + has_size, end = start
     if BUFFER_OCTETS - buffer_size < reader.size + 1:
         return False
     while at < reader.size:
         at += reader.word[at] == c"\\"
-        room[end] = reader.word[at]
+        buffer[end] = reader.word[at]
         at += 1
         end += 1
     if end - start > 255:
         return False
     if has_size:
-        room[buffer_size] = <uint8_t> (end - start)
+        buffer[buffer_size] = <uint8_t> (end - start)
     buffer_size = end
     return True

@@ -35,7 +35,7 @@ def test_the_file_that_is_called_after_the_zone_counts() -> None:
     assert comes_before("2026-12-24/shop.test.db", "2026-12-23/shop.test.db", SHOP)
 
 
-@pytest.mark.parametrize("aside", ["private", "lan", "Backup", "internal"])
-def test_the_zone_for_everybody_counts(aside: str) -> None:
-    assert comes_before("zones/public/shop.test.db", f"zones/{aside}/shop.test.db", SHOP)
-    assert not comes_before(f"zones/{aside}/shop.test.db", "zones/public/shop.test.db", SHOP)
+@pytest.mark.parametrize("directory", ["private", "lan", "Backup", "internal"])
+def test_the_zone_for_everybody_counts(directory: str) -> None:
+    assert comes_before("zones/public/shop.test.db", f"zones/{directory}/shop.test.db", SHOP)
+    assert not comes_before(f"zones/{directory}/shop.test.db", "zones/public/shop.test.db", SHOP)
