@@ -1,6 +1,6 @@
-"""RDATA of any type between text and wire, by dnspython. Only this module imports it.
+"""Converts RDATA of any type between text and wire format. Only this module imports dnspython.
 
-`rdata` asks it, and has the checks and the words for errors: dnspython's own are raised here.
+dnspython's exceptions pass through; the caller, `rdata`, turns them into messages.
 """
 
 import base64
@@ -16,7 +16,7 @@ from rrdns.model.names import Name
 
 
 class _LabelByLabel(dns.name.IDNACodec):
-    """Does not change ASCII labels, because IDNA allows neither ``_dmarc`` nor ``*``."""
+    """An IDNA codec that leaves ASCII labels alone, since IDNA rejects ``_dmarc`` and ``*``."""
 
     def encode(self, label: str) -> bytes:
         return label.encode() if label.isascii() else dns.name.IDNA_2008_UTS_46.encode(label)
@@ -27,7 +27,8 @@ _WITH_GROUPS: Final = (104, 106)
 _GROUP: Final = re.compile(r"(?<=[:\s])[0-9A-Fa-f]{1,4}(?=:|\s*$)")
 # EUI48 and EUI64.
 _WITH_PAIRS: Final = (108, 109)
-# SVCB and HTTPS. In ech, BIND takes any octets, and dnspython only what browsers understand.
+# SVCB and HTTPS. BIND accepts any bytes in `ech` but dnspython validates them, so a placeholder is
+# parsed instead and swapped back afterwards.
 _SERVICES: Final = (64, 65)
 _ECH: Final = re.compile(r'(?<=\s)ech="?([^"\s]*)', re.IGNORECASE)
 _STAND_IN: Final = b"\0\x10stand-in for ech"
@@ -40,7 +41,7 @@ _CODEC: Final = _LabelByLabel()  # type: ignore[no-untyped-call]
 
 
 def encode_label(label: str) -> bytes:
-    """Return the octets of a label, which may be internationalised."""
+    """Encode a label as ASCII, using IDNA 2008 if it is internationalised."""
     return _CODEC.encode(label)
 
 
@@ -48,7 +49,7 @@ def read_any(rrtype: int, text: str, origin: Name) -> bytes:
     """Return the uncompressed wire RDATA of a record in presentation format."""
     base = dns.name.from_wire(origin, 0)[0]
     if rrtype in _WITH_GROUPS:
-        # BIND leaves out the zeros before a group, and dnspython wants them.
+        # BIND omits leading zeros in a group, but dnspython requires them.
         text = _GROUP.sub(lambda group: group[0].zfill(4), text)
     if rrtype in _WITH_PAIRS:
         text = "-".join(pair.zfill(2) for pair in text.split("-"))
@@ -77,9 +78,9 @@ def _sized(octets: bytes) -> bytes:
 
 
 def _in_short_strings(found: re.Match[str]) -> str:
-    """Return a string of a text as one or more of those that fit into a record.
+    """Split a matched TXT string into quoted strings of at most 255 bytes.
 
-    PowerDNS cuts long ones, too, and exports of providers have them whole.
+    Providers export long strings unsplit, and PowerDNS splits them in the same way.
     """
     if len(found[0].encode()) <= _MOST_OCTETS:
         return found[0]

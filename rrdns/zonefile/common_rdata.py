@@ -1,7 +1,7 @@
-"""The RDATA of common records, read many times faster than by dnspython.
+"""Parses the RDATA of common record types, many times faster than dnspython.
 
-The files of a hundred thousand zones have a million of them. What looks unusual is left to `rdata`,
-which also has the words for errors.
+100,000 zones have about a million such records. Anything unusual is left to `rdata`, which also
+produces the error messages.
 """
 
 import re
@@ -16,9 +16,9 @@ _NUMBER: Final = r"([0-9]{1,10})"
 _FORMS: Final = {
     A: re.compile(r"([0-9.]+)"),
     AAAA: re.compile(r"([0-9A-Fa-f:.]+)"),
-    # Printable octets but for the quote and the backslash.
+    # Printable ASCII except the quote and the backslash.
     TXT: re.compile(r'"([ !#-\[\]-~]{0,255})"'),
-    # MD, MF, MB, MG and MR are as old as the others, and stand in old files.
+    # 3, 4, 7, 8 and 9 are the obsolete MD, MF, MB, MG and MR, which still occur in old files.
     **dict.fromkeys((NS, CNAME, PTR, 3, 4, 7, 8, 9), re.compile(_NAME)),
     MX: re.compile(rf"{_NUMBER}\s+{_NAME}"),
     SOA: re.compile(rf"{_NAME}\s+{_NAME}" + rf"\s+{_NUMBER}" * 5),

@@ -1,4 +1,4 @@
-"""BIND's `$GENERATE`: one line that makes many."""
+"""Expands BIND's `$GENERATE` directive into record lines."""
 
 import re
 from collections.abc import Iterator
@@ -8,7 +8,7 @@ MAX_LINES: Final = 65_536
 _RANGE = re.compile(r"([0-9]{1,9})-([0-9]{1,9})(?:/([0-9]{1,9}))?")
 _PLACE = re.compile(r"\\.|\$\$|\$(?:\{([^}]*)\}?)?")
 _FORM = re.compile(r"([+-]?[0-9]{1,9})(?:,([0-9]{1,3})(?:,([doxXnN]))?)?")
-# The data as one text in quotes, behind the owner, the TTL, the class and the type.
+# A template whose RDATA is one quoted string, after the owner, TTL, class and type.
 _QUOTED = re.compile(
     r'(\S+(?:\s+(?:[0-9]\w*|IN))*\s+[A-Z][\w-]*\s+)"((?:[^"\\]|\\.)*)"\s*', re.IGNORECASE
 )
@@ -48,15 +48,15 @@ def _filled(place: re.Match[str], number: int) -> str:
     shown, width, base = number + int(form[1]), int(form[2] or 0), form[3] or "d"
     if base == "d":
         return format(shown, f"0{width}d")
-    # A number under 0 is written as a machine has it.
+    # Negative numbers are written in 32-bit two's complement.
     shown %= 1 << _BITS
     return _nibbles(shown, width, base) if base in "nN" else format(shown, f"0{width}{base}")
 
 
 def _nibbles(number: int, width: int, base: str) -> str:
-    """Return hexadecimal digits in reverse order, each a label, as in ip6.arpa.
+    """Return a number's hexadecimal digits in reverse order as labels, as in ip6.arpa.
 
-    `width` counts the dots, too. So text of an even width ends in one.
+    `width` includes the dots, so text padded to an even width ends in a dot.
     """
     digits = format(number, "x" if base == "n" else "X")[::-1]
     shown = ".".join(digits.ljust((width + 1) // 2, "0"))

@@ -1,4 +1,4 @@
-"""A zone file's text to its entries (RFC 1035, section 5.1): lines, comments, parentheses.
+"""Splits a zone file into entries, handling comments and parentheses (RFC 1035, section 5.1).
 
 Line ends may be LF, CRLF, CR, or a damaged mixture of them.
 """
@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 from rrdns.model.texts import in_utf_8
 
-# How named.conf, shells and databases begin a comment. Hardly any name begins so.
+# Comment markers of named.conf, shells and SQL. Real names hardly ever begin with them.
 OTHER_COMMENTS: Final = ("#", "//", "--", "/*")
 _OTHER_COMMENT = re.compile(r"(?:^|\s)(?:#|//|--|/\*).*", re.DOTALL)
-# The first octets of files that are no text, each with what it is and what helps.
+# Magic bytes of binary files that may be mistaken for zone files, each with its error message.
 _BINARY: Final = {
     b"\0\0\0\2": "this is BIND's raw format: set masterfile-format text in named.conf, or convert"
     " the file with named-compilezone -f raw -F text",
@@ -24,7 +24,7 @@ _BINARY: Final = {
         "this file is compressed: unpack it",
     ),
 }
-# The first line of what providers and tools export beside zone files. None could be a record.
+# Patterns for the start of other export formats. None of them matches a valid record.
 _OTHER_TEXTS: Final = {
     "a web page, such as that of a login": r"<(?:!doctype|html|\?xml)\b",
     "JSON": r"[\[{]\s*[\[\]{}\"]",
@@ -42,7 +42,7 @@ _PARTS = re.compile(r'"(?:[^"\\]|\\.)*"|(?:[^"();\\]|\\.)+|.')
 
 
 class Entry(NamedTuple):
-    """One entry on one line: `line` is the number of its first line, `problem` an error of syntax.
+    """One entry, joined into a single line, with its first line number and any syntax error.
 
     `text` begins with a space if the entry has no owner of its own.
     """
@@ -59,7 +59,7 @@ def decode(data: bytes) -> str:
 
 
 def other_format(data: bytes) -> str | None:
-    """Return what a file is and what helps if it is none of zones, None if it may be one."""
+    """Return an error message if a file is recognizably not a zone file, else None."""
     found = next((why for start, why in _BINARY.items() if data.startswith(start)), None)
     if found is not None:
         return found
@@ -97,13 +97,13 @@ def entries(text: str) -> Iterator[Entry]:
 
 
 def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
-    """Return a line without comment and parentheses, the number of open ones, and an error."""
+    """Strip a line's comment and parentheses; also return the new nesting depth and any error."""
     kept = []
     for part in _PARTS.findall(line):
         if part == ";":
             break
         if part == '"':
-            # As in BIND, a text ends on its line. The next one may be good again.
+            # As in BIND, a quoted string cannot span lines, so parsing resumes on the next one.
             return line, 0, 'a " is not closed on its line'
         if part == "(":
             depth += 1
@@ -119,7 +119,7 @@ def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
 
 
 def without_other_comment(text: str) -> str | None:
-    """Return an entry without a comment of another kind, None if it has none."""
+    """Strip a `#`, `//`, `--` or `/*` comment from an entry; return None if it has none."""
     found = _OTHER_COMMENT.search(text)
     return None if found is None else text[: found.start()]
 

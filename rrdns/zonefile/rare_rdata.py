@@ -1,7 +1,4 @@
-"""The RDATA of types that only old zones and experiments have, and that dnspython does not read.
-
-BIND does. So the files of its users may have them.
-"""
+"""Parses obsolete and experimental record types that BIND accepts but dnspython does not."""
 
 import base64
 from collections.abc import Callable, Mapping
@@ -17,7 +14,8 @@ A6: Final = 38
 URI: Final = 256
 # TLSA and SMIMEA: BIND takes a digest of any length.
 LOOSE: Final = frozenset({52, 53})
-# The fields of a type: a name, a number of so many octets, a string; or octets up to the end.
+# The fields of each type: "name", "string", an integer's size in bytes, or "hex" or "base64" for
+# the remaining data.
 _FORMS: Final[Mapping[int, tuple[str | int, ...]]] = {
     14: ("name", "name"),  # MINFO
     31: ("hex",),  # EID
@@ -34,16 +32,16 @@ _NXT_TYPES: Final = 128
 
 
 def rare_rdata(rrtype: int, words: list[str], name: Callable[[str], Name]) -> bytes | None:
-    """Return uncompressed RDATA, None for other types; raises ValueError.
+    """Return uncompressed RDATA, or None for a type not handled here; raises ValueError.
 
-    `words` are the fields as they stand in a zone file, `name` reads one that is a name.
+    `words` are the record's fields as text, and `name` parses a domain name.
     """
     if rrtype == A6:
         return _a6(words, name)
     if rrtype == NXT:
         return name(words[0]) + _bitmap(words[1:])
     if rrtype == ATMA:
-        # A telephone number, or the octets of another address.
+        # An E.164 number (with a plus sign), or else an ATM address in hexadecimal.
         (word,) = words
         return (
             b"\1" + word[1:].encode()
@@ -81,7 +79,7 @@ def _field(kind: str | int, text: str, name: Callable[[str], Name]) -> bytes:
 
 
 def _bitmap(types: list[str]) -> bytes:
-    """Return the bits of the types that a name has (RFC 2535, section 5.2)."""
+    """Return the type bitmap of an NXT record (RFC 2535, section 5.2)."""
     numbers = [type_number(each) for each in types]
     found = bytearray(max(numbers, default=0) // 8 + 1)
     for number in numbers:
@@ -92,7 +90,7 @@ def _bitmap(types: list[str]) -> bytes:
 
 
 def _a6(words: list[str], name: Callable[[str], Name]) -> bytes:
-    """Return the bits of an address after a prefix, and the name that has the prefix (RFC 2874)."""
+    """Return the RDATA of an A6 record: prefix length, address suffix, prefix name (RFC 2874)."""
     length = int(words[0])
     if not 0 <= length <= _BITS:
         raise ValueError(f"a prefix has at most {_BITS} bits")

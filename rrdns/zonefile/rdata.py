@@ -1,7 +1,7 @@
-"""RDATA between text and wire.
+"""Converts RDATA between presentation format and wire format.
 
-Text comes in as an argument, and names in it may be internationalised (IDNA 2008). Common records
-are read here. All others need `anyrdata`, which is imported with the first of them.
+Names may be internationalised (IDNA 2008). Common and obsolete types have their own parsers. All
+others need dnspython, so `any_rdata` is imported on first use.
 """
 
 import re
@@ -49,7 +49,7 @@ def parse_rdata(rrtype: int, text: str, origin: Name) -> bytes:
 
 
 def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
-    """Do the same as `parse_rdata`, but raise dnspython's own exceptions."""
+    """Parse RDATA like `parse_rdata`, but without its type checks and error messages."""
     plain = plain_rdata(rrtype, text, origin)
     if plain is not None:
         return plain
@@ -71,7 +71,7 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
 
 
 def rdata_text(rrtype: int, rdata: bytes) -> str:
-    """Return RDATA in presentation format, names absolute; what is none of its type in hex."""
+    """Return RDATA in presentation format; malformed data in RFC 3597's hexadecimal form."""
     from rrdns.zonefile.any_rdata import any_text
 
     try:

@@ -1,9 +1,10 @@
-"""RFC 1035 zone files to RRsets, with every problem at its line.
+"""Parses zone files into RRsets, reporting every problem with its line number.
 
-This module opens no files: octets and the function for `$INCLUDE` are arguments. The
-syntax is that of RFC 1035, section 5, and RFC 2308, section 4, as BIND reads it.
+The syntax is that of RFC 1035, section 5, and RFC 2308, section 4, as BIND reads it. This module
+opens no files: the content and the loader for `$INCLUDE` are arguments.
 """
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
@@ -12,12 +13,16 @@ from rrdns.model.canonical import canonical_rdata
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import ROOT, Name, to_text
 from rrdns.model.rrtypes import (
+    CNAME,
     META_TYPES,
+    NS,
     RRSIG,
     SIGNING_TYPES,
     SINGLE_TYPES,
     SOA,
     SPECIAL_TYPES,
+    TXT,
+    TYPE_NUMBERS,
     type_number,
     type_text,
 )
@@ -25,23 +30,20 @@ from rrdns.model.zones import MAX_TTL_SECONDS, RRset
 from rrdns.zonefile.exports import (
     LEAD_ON,
     in_comments,
-    is_aside,
+    is_annotation,
     is_page,
     meant_owner,
     without_zone,
 )
 from rrdns.zonefile.generate import generate
 from rrdns.zonefile.lines import decode, entries, first_word, other_format, without_other_comment
-from rrdns.zonefile.origins import NamelessError, Origin
 from rrdns.zonefile.rdata import in_words, name_from_text, read_rdata
-from rrdns.zonefile.remarks import remark
-from rrdns.zonefile.ttls import Ttls, seconds
 
 _MAX_INCLUDES: Final = 10
 _MAX_SHOWN: Final = 60
 _MAX_NUMBER: Final = 0xFFFFFFFF
 _CLASSES: Final = frozenset({"IN", "CH", "HS", "CLASS1", "CLASS3", "CLASS4"})
-# A file of records for the configuration has no directives beside $ORIGIN and $TTL.
+# Advice for records files, which allow only the directives $ORIGIN and $TTL.
 _UNSUPPORTED: Final = {
     "$INCLUDE": "put the records of the other file into this one",
     "$GENERATE": "write the records out",
@@ -49,14 +51,15 @@ _UNSUPPORTED: Final = {
 
 
 Include = Callable[[str, str], tuple[str, bytes]]
-"""From the name in an `$INCLUDE` and the file that has it, to the file's shown name and octets.
+"""Loads an `$INCLUDE`: (name, including file) -> (file name for messages, content).
 
-Raises ValueError in an operator's words."""
+Raises ValueError with a message for the operator.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class FileRRset:
-    """One RRset, with the place of its first record, or of one too many (lines count from 1)."""
+    """An RRset and the line of its first record, or of a surplus CNAME or similar (from 1)."""
 
     owner: Name
     rrset: RRset
@@ -66,12 +69,11 @@ class FileRRset:
 
 @dataclass(frozen=True, slots=True)
 class ZoneText:
-    """The contents of a zone file: `apex` is the owner of its first SOA, None without a SOA.
+    """A parsed zone file; `apex` is the owner of its first SOA, or None.
 
-    Problems that are warnings left nothing out. `nameless`: the file was not read further, since
-    it does not say what its names are relative to. `specials` are those problems that only say that
-    a record is of no DNS type, such as ALIAS, each with the record's owner. `remarks` are warnings
-    about what was read, but hardly meant.
+    A problem of severity WARNING dropped no record. `nameless` means that reading stopped at a
+    relative name without an origin. `specials` are the problems about pseudo-types such as ALIAS,
+    each with its owner. `remarks` warn about records that are valid but probably mistakes.
     """
 
     apex: Name | None
@@ -99,13 +101,12 @@ def read_zone(
     default_ttl_seconds: int | None = None,
     include: Include | None = None,
 ) -> ZoneText:
-    """Read a whole zone file; `origin` is None if only the file has the zone's name.
+    """Parse a zone file; `origin` is None if the zone's name must come from the file.
 
-    A record without a TTL has that of `$TTL`, else `default_ttl_seconds`, else the last one stated
-    before it, else the SOA's minimum. If the TTLs of one RRset differ (RFC 2181, section 5.2), one
-    counts, with a warning: as in BIND, the first, or the last if other names stand between.
-    `$INCLUDE` and `$GENERATE` are read where there is `include`. After a broken entry the reading
-    continues with the next one.
+    An omitted TTL is taken from `$TTL`, else `default_ttl_seconds`, else the last stated TTL, else
+    the SOA's minimum. Differing TTLs in one RRset (RFC 2181, section 5.2) cause a warning. As in
+    BIND, the first one wins, or the later one if other names come between. `$INCLUDE` and
+    `$GENERATE` are allowed only with `include`. Reading continues after a broken entry.
     """
     why = other_format(data) if isinstance(data, bytes) else None
     if why is not None:
@@ -140,11 +141,11 @@ class _Reader:
         self.specials: list[tuple[Name, Problem]] = []
         self.remarks: list[Problem] = []
         self.nameless = False
-        self._told: set[str] = set()
+        self._warned: set[str] = set()
         self._file, self._line, self._depth = file, 0, 0
         self._origin, self._owner = Origin(origin), origin
         self._ttls = Ttls(default_ttl)
-        # Records of one name that stand together are a block.
+        # A block is a run of consecutive records with the same owner.
         self._last_owner, self._block = ROOT, 0
         self._include = include
 
@@ -159,7 +160,7 @@ class _Reader:
             except Exception as error:
                 if self._is_read_without_comment(entry.text):
                     continue
-                # dnspython's exceptions vary, and often say what is missing, but not where.
+                # Quote the entry, because dnspython's exceptions rarely say where the error is.
                 shown = " ".join(entry.text.split())
                 shown = shown if len(shown) <= _MAX_SHOWN else f"{shown[:_MAX_SHOWN]}..."
                 self._problem(f"{in_words(error)}: {shown}")
@@ -168,14 +169,14 @@ class _Reader:
                     return
 
     def read_comments(self, text: str, apex: Name) -> None:
-        """Tell of names whose only addresses are those that the owner's server makes."""
+        """Report ALIAS and URL records in comments whose names have no address otherwise."""
         for line, owner, kind in in_comments(text, apex):
             if not any((owner, rrtype) in self.sets for rrtype in LEAD_ON):
                 self._line = line
                 self._leave_out(owner, kind, "no DNS type")
 
     def _is_read_without_comment(self, text: str) -> bool:
-        """Try an entry again if it has a comment as others write them; return whether it helped."""
+        """Retry an entry without its `#` or `//` style comment; return whether that worked."""
         rest = without_other_comment(text)
         if rest is None:
             return False
@@ -184,16 +185,16 @@ class _Reader:
                 self._entry(rest)
         except Exception:
             return False
-        self._tell_once("has a comment of another kind: in zone files, comments begin with a ;")
+        self._warn_once("has a comment of another kind: in zone files, comments begin with a ;")
         return True
 
     def _problem(self, message: str, severity: Severity = Severity.ERROR) -> None:
         self.problems.append(Problem(self._file, self._line, 1, "", message, severity))
 
-    def _tell_once(self, message: str) -> None:
-        """Warn of something that a file has in many lines or in none."""
-        if message not in self._told:
-            self._told.add(message)
+    def _warn_once(self, message: str) -> None:
+        """Add a warning only for the first line that it applies to in this zone."""
+        if message not in self._warned:
+            self._warned.add(message)
             found = Problem(self._file, self._line, 1, "", f"this line {message}", Severity.WARNING)
             self.remarks.append(found)
 
@@ -210,7 +211,8 @@ class _Reader:
                 raise ValueError("no owner stands before this record")
         else:
             word, text = first_word(text)
-            self._owner = b""  # The next records are not those of the name before a broken one.
+            # If the name is invalid, later records must not inherit the previous owner.
+            self._owner = b""
             self._owner = self._name(meant_owner(word))
         self._record(self._owner, text)
 
@@ -226,7 +228,7 @@ class _Reader:
             elif upper in _CLASSES:
                 if upper not in ("IN", "CLASS1"):
                     raise ValueError(f"the class {word} is not served: only IN is")
-            elif not is_aside(word):
+            elif not is_annotation(word):
                 break
         if upper in SPECIAL_TYPES or is_page(f"{word}{text}"):
             what = "no DNS type" if upper in SPECIAL_TYPES else "a page of GoDaddy, and no address"
@@ -235,7 +237,7 @@ class _Reader:
         try:
             rrtype = type_number(word)
         except ValueError as error:
-            # A title above the zone, most likely.
+            # Before any record, this is probably a heading that lacks its comment marker.
             hint = "" if self.sets else ", and a comment begins with a ;"
             raise ValueError(f"{error}{hint}") from None
         if rrtype in META_TYPES:
@@ -244,12 +246,12 @@ class _Reader:
         if rrtype == SOA:
             self._origin = self._origin.at_soa(owner)
         text = text.strip()
-        # Whoever signs a zone makes its signatures anew.
-        is_made = rrtype in SIGNING_TYPES
+        # Skip parsing the RDATA of DNSSEC types: signing generates those records again.
+        is_dnssec = rrtype in SIGNING_TYPES
         origin = self._origin.of_data(rrtype, text)
-        rdata = text.lower().encode() if is_made else read_rdata(rrtype, text, origin)
+        rdata = text.lower().encode() if is_dnssec else read_rdata(rrtype, text, origin)
         if why := remark(rrtype, text):
-            self._tell_once(why)
+            self._warn_once(why)
         if rrtype == SOA:
             self.apex = self.apex or owner
         self._add(owner, rrtype, self._ttls.of(ttl, rrtype, rdata), rdata)
@@ -261,17 +263,17 @@ class _Reader:
 
     def _add(self, owner: Name, rrtype: int, ttl: int, rdata: bytes) -> None:
         if ttl > MAX_TTL_SECONDS:
-            told = f"the TTL {ttl} is over {MAX_TTL_SECONDS} (RFC 2181, section 8)"
+            message = f"the TTL {ttl} is over {MAX_TTL_SECONDS} (RFC 2181, section 8)"
             if ttl > _MAX_NUMBER:
-                self._problem(told)
+                self._problem(message)
                 return
-            self._problem(f"{told}, so it counts as 0", Severity.WARNING)
+            self._problem(f"{message}, so it counts as 0", Severity.WARNING)
             ttl = 0
         if owner != self._last_owner:
             self._last_owner, self._block = owner, self._block + 1
         new = _Set(self._line, self._file, ttl, self._block)
         found = self.sets.setdefault((owner, rrtype), new)
-        # Each signature has the TTL of what it signs (RFC 4034, section 3).
+        # RRSIGs may differ in TTL: each has that of the RRset it covers (RFC 4034, section 3).
         if found.ttl_seconds != ttl and rrtype != RRSIG:
             self._problem(
                 f"the TTL {ttl} differs from {found.ttl_seconds} of the same RRset in line"
@@ -283,7 +285,7 @@ class _Reader:
         # Equal records count once (RFC 2181, section 5); the first spelling of names is kept.
         key = canonical_rdata(rrtype, rdata)
         if rrtype in SINGLE_TYPES and key not in found.rdatas:
-            # Whoever leaves it out names its line.
+            # Point at the surplus record, since the later error message is about that one.
             found.line, found.file = self._line, self._file
         found.rdatas.setdefault(key, rdata)
 
@@ -305,14 +307,14 @@ class _Reader:
         elif word == "$ORIGIN":
             self._origin = Origin(self._name(first_word(rest)[0]))
         elif word == "$INCLUDE" and include is not None:
-            self._read_other(include, *first_word(rest))
+            self._read_included(include, *first_word(rest))
         elif word == "$GENERATE":
             for line in generate(rest):
                 self._entry(line)
-        elif word != "$DATE":  # which BIND writes for caches
+        elif word != "$DATE":  # BIND writes $DATE in cache dumps; ignore it
             raise ValueError("no such directive: there are $TTL, $ORIGIN, $INCLUDE and $GENERATE")
 
-    def _read_other(self, include: Include, name: str, rest: str) -> None:
+    def _read_included(self, include: Include, name: str, rest: str) -> None:
         if self._depth == _MAX_INCLUDES:
             raise ValueError(f"$INCLUDE goes deeper than {_MAX_INCLUDES} files")
         shown, data = include(name.strip('"'), self._file)
@@ -324,3 +326,105 @@ class _Reader:
         self._depth -= 1
         # The included file does not change the origin of this one (section 5.1).
         self._file, self._line, self._origin, self._owner = before
+
+
+# --- origins ------------------------------------------------------------------------------------
+
+
+class NamelessError(ValueError):
+    """A relative name occurs while the origin is unknown, so reading cannot continue."""
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """The current origin while a file is read; `name` is None until it is known.
+
+    `apex` is set for exports whose names are fully qualified but lack the trailing dot. In these, a
+    single label such as `www` is still relative to the apex.
+    """
+
+    name: Name | None
+    apex: Name | None = None
+
+    def after(self, word: str) -> "Origin":
+        """Return the origin, inferred from this name if still unknown; raises NamelessError."""
+        if self.name is not None or word.endswith("."):
+            return self
+        if "." not in word:
+            raise NamelessError("the file does not say what its names are relative to")
+        return Origin(ROOT, ROOT)
+
+    def at_soa(self, owner: Name) -> "Origin":
+        """Return the origin to use once a SOA with this owner has been read."""
+        if self.name is None:
+            return Origin(owner)
+        return self if self.apex is None else Origin(ROOT, owner)
+
+    def of(self, word: str) -> Name | None:
+        """Return the origin that an owner name is relative to."""
+        return self.name if self.apex is None or "." in word else self.apex
+
+    def of_data(self, rrtype: int, text: str) -> Name:
+        """Return the origin that names in a record's RDATA are relative to."""
+        if self.apex is None:
+            return self.name or ROOT
+        words = text.split() or [""]
+        return self.apex if "." not in words[0 if rrtype == SOA else -1] else ROOT
+
+
+# --- TTLs ---------------------------------------------------------------------------------------
+
+_TTL = re.compile(r"(?:[0-9]{1,12}[wdhms]?)+", re.IGNORECASE)
+_PART = re.compile(r"([0-9]+)([a-z]?)")
+_UNIT_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
+
+
+def seconds(text: str) -> int | None:
+    """Parse a TTL such as ``3600`` or ``1h30m`` into seconds; None if the text is not a TTL."""
+    if not _TTL.fullmatch(text):
+        return None
+    return sum(int(number) * _UNIT_SECONDS[unit] for number, unit in _PART.findall(text.lower()))
+
+
+@dataclass(slots=True)
+class Ttls:
+    """Supplies omitted TTLs while a file is read; `default` is the value of `$TTL`."""
+
+    default: int | None = None
+    _last: int | None = None
+
+    def of(self, stated: int | None, rrtype: int, rdata: bytes) -> int:
+        """Return the next record's TTL: stated, default or last seen. Raises ValueError if none."""
+        if stated is not None:
+            self._last = stated
+            return stated
+        if self.default is None and self._last is None and rrtype == SOA:
+            # Files that predate $TTL, and those from Windows, use the SOA's minimum as the default.
+            self.default = int.from_bytes(rdata[-4:], "big")
+        found = self._last if self.default is None else self.default
+        if found is None:
+            raise ValueError("no TTL is stated up to here: begin the file with $TTL 3600")
+        return found
+
+
+# --- warnings about probable mistakes -----------------------------------------------------------
+
+# SPF, DKIM, DMARC and similar records written without quotes: `;` and spaces break them up.
+_CUT_TEXT = re.compile(r'v=(?:dkim1|dmarc1|stsv1|tlsrptv1|bimi1|spf1\s[^"]*)', re.IGNORECASE)
+_MACHINE_READ = re.compile(r'"?\W*v=(?:spf1|dkim1|dmarc1)\b', re.IGNORECASE)
+# A URL, a host with a port, or an IPv4 address, where a host name is expected.
+_NO_HOST = re.compile(r"(?:.*\s)?(?:\S*//.*|\S+:[0-9]+|[0-9]+(?:\.[0-9]+){3}\.?)")
+# Types whose RDATA names a host. MX targets are checked elsewhere.
+_OF_HOSTS = (CNAME, NS, TYPE_NUMBERS["SRV"])
+
+
+def remark(rrtype: int, text: str) -> str | None:
+    """Return a warning if a record's data is valid but probably a mistake, else None."""
+    if rrtype == TXT:
+        if _CUT_TEXT.fullmatch(text):
+            return "has a text without quotes, which ends at a ; and is cut at each blank"
+        if not text.isascii() and _MACHINE_READ.match(text):
+            return "has characters that receivers of mail do not read: type it anew"
+    elif rrtype in _OF_HOSTS and _NO_HOST.fullmatch(text):
+        return "has something else where the name of a host belongs"
+    return None

@@ -18,9 +18,10 @@ def parse_zone_file(
 ) -> tuple[list["FileRRset"], list[Problem]]:
     """Return the RRsets that a file adds to the zone `origin`, and all problems.
 
-    Those are errors, but for remarks. Such a file has neither `$INCLUDE` nor `$GENERATE`.
+    The reader's warnings count as errors here, except its `remarks`. `$INCLUDE` and `$GENERATE` are
+    not allowed.
     """
-    # Most configurations have no such file.
+    # Imported late, because most configurations have no records file.
     from rrdns.zonefile.reader import read_zone
 
     found = read_zone(data, file, origin, default_ttl_seconds=default_ttl_seconds)

@@ -6,10 +6,10 @@ from hypothesis import strategies as st
 
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import from_text, to_text
-from rrdns.model.rrtypes import type_text
+from rrdns.model.rrtypes import TYPE_NUMBERS, A, type_number, type_text
 from rrdns.model.zones import RRset
 from rrdns.zonefile.rdata import rdata_text
-from rrdns.zonefile.reader import FileRRset, ZoneText, read_zone
+from rrdns.zonefile.reader import FileRRset, Ttls, ZoneText, read_zone, remark, seconds
 from rrdns.zonefile.records_file import parse_zone_file
 
 ORIGIN = from_text("zone.test.")
@@ -317,3 +317,89 @@ def test_files_that_are_no_text_have_one_problem(data: bytes, why: str) -> None:
     found = read_zone(data, "f.zone", ORIGIN)
     assert [str(each)[: len(why) + 12] for each in found.problems] == [f"f.zone:1:1: {why}"]
     assert not found.rrsets
+
+
+# --- origins ------------------------------------------------------------------------------------
+
+EXPORT = """\
+shop.test IN SOA ns1 host 7 3600 600 86400 300
+@ 300 MX 10 mail
+ftp.shop.test 300 CNAME www
+www 300 CNAME web.hoster.test
+"""
+
+
+def test_short_names_beside_complete_ones_are_those_of_the_zone() -> None:
+    found = read_zone(EXPORT, "export", None)
+    assert not found.problems
+    records = [
+        f"{to_text(each.owner)} {rdata_text(each.rrset.rrtype, each.rrset.rdatas[0])}"
+        for each in found.rrsets
+    ]
+    assert records == [
+        "shop.test. ns1.shop.test. host.shop.test. 7 3600 600 86400 300",
+        "shop.test. 10 mail.shop.test.",
+        "ftp.shop.test. www.shop.test.",
+        "www.shop.test. web.hoster.test.",
+    ]
+
+
+# --- TTLs ---------------------------------------------------------------------------------------
+
+SOA_RDATA = bytes(18) + (300).to_bytes(4, "big")
+
+
+@pytest.mark.parametrize(
+    ("text", "found"),
+    [("0", 0), ("1h30M", 5400), ("1w2d", 777_600), ("", None), ("1 h", None), ("IN", None)],
+)
+def test_a_time_has_units(text: str, found: int | None) -> None:
+    assert seconds(text) == found
+
+
+def test_a_record_has_the_default_else_the_last_ttl() -> None:
+    ttls = Ttls()
+    with pytest.raises(ValueError, match="no TTL is stated up to here"):
+        ttls.of(None, A, b"")
+    assert [ttls.of(60, TYPE_NUMBERS["SOA"], SOA_RDATA), ttls.of(None, A, b"")] == [60, 60]
+    ttls.default = 70
+    assert [ttls.of(80, A, b""), ttls.of(None, A, b"")] == [80, 70]
+
+
+def test_the_minimum_is_the_default_of_a_soa_without_ttl() -> None:
+    ttls = Ttls()
+    assert [ttls.of(each, TYPE_NUMBERS["SOA"], SOA_RDATA) for each in (None, 60, None)] == [
+        300,
+        60,
+        300,
+    ]
+
+
+# --- warnings about probable mistakes -----------------------------------------------------------
+
+CUT, ODD, WEB = "without quotes", "do not read", "something else"
+
+
+@pytest.mark.parametrize(
+    ("record", "told"),
+    [
+        ("TXT v=DKIM1", CUT),
+        ("TXT v=spf1 mx -all", CUT),
+        ("TXT v=spf1", None),
+        ('TXT "v=spf1 mx -all"', None),
+        ('TXT "v=spf1\xa0mx -all"', ODD),
+        ('TXT "caf\xe9"', None),
+        ("CNAME https://www.shop.test/", WEB),
+        ("SRV 0 5 443 //www.shop.test", WEB),
+        ("SRV 0 5 5060 sip.shop.test:5060", WEB),
+        ("CNAME 192.0.2.1", WEB),
+        ("MX 10 192.0.2.1.", None),
+        ("MX 10 mail", None),
+        ("CNAME 1.0/25.2.0.192.in-addr.arpa.", None),
+        ("A 192.0.2.1", None),
+    ],
+)
+def test_a_record_is_told_if_it_was_meant_otherwise(record: str, told: str | None) -> None:
+    rrtype, text = record.split(" ", 1)
+    found = remark(type_number(rrtype), text)
+    assert found is None if told is None else told in (found or "")
