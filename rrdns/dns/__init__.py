@@ -1,1 +1,1 @@
-"""DNS itself, without I/O: messages, lookup, the responder, zone files."""
+"""The DNS protocol: messages, lookup and the responder, without I/O; and a `client`."""

@@ -13,9 +13,9 @@ _MASK = 0xFFFFFFFFFFFFFFFF
 
 
 def server_cookie(client_cookie: bytes, client: bytes, unix_now: int, secret: bytes) -> bytes:
-    """Return the 16 octets of a server cookie (RFC 9018, section 4).
+    """Return a 16-byte server cookie (RFC 9018, section 4).
 
-    `client_cookie` has 8 octets, `client` is the packed address (4 or 16), `secret` 16 octets.
+    `client_cookie` has 8 bytes, `client` is the packed address (4 or 16), and `secret` has 16.
     """
     head = struct.pack("!II", 0x01000000, unix_now & 0xFFFFFFFF)
     return head + siphash24(secret, client_cookie + head + client)
@@ -55,7 +55,7 @@ def _age_seconds(server: bytes, unix_now: int) -> int:
 
 
 def siphash24(key: bytes, data: bytes) -> bytes:
-    """Return the 8 octets of SipHash-2-4 with a key of 16 octets."""
+    """Return the 8-byte SipHash-2-4 of `data` under a 16-byte key."""
     k0, k1 = struct.unpack("<QQ", key)
     v0 = k0 ^ 0x736F6D6570736575
     v1 = k1 ^ 0x646F72616E646F6D

@@ -20,7 +20,7 @@ _POLICIES_WITH_WEIGHTS = (Policy.WEIGHTED, Policy.PROPORTIONAL)
 
 @dataclass(frozen=True, slots=True)
 class AddressReason:
-    """One address of a host or of its `fallback`: whether it is answered, and why.
+    """One address of a host or of its `fallback`: whether it is returned in answers, and why.
 
     `fallback` is None for the host's own addresses.
     """
@@ -37,9 +37,10 @@ class AddressReason:
 
 @dataclass(frozen=True, slots=True)
 class HostReason:
-    """How the addresses of a host were selected in one family.
+    """How the addresses of a host were selected in one address family.
 
-    `by_fallback`: the fallback's addresses are answered. `max_answers` limits one answer.
+    `by_fallback` means that the fallback's addresses are returned. `max_answers` is the most
+    addresses in one reply.
     """
 
     host: str
@@ -56,11 +57,10 @@ class HostReason:
 class Explanation:
     """The answer to one name and type, and where it comes from.
 
-    `zone` is the apex that answers, and `profile` the profile if it is a filtered domain; both
-    are None outside our zones. `kind` is None for a QTYPE that needs no lookup. `answer` and
-    `authority` are whole records in presentation format. `file` has the zone as its owner wrote it,
-    if it is a whole zone, and `replaced` the records there that the profile's replace.
-    `is_partial`: not all of its records are known now.
+    `zone` is the apex that answers and `profile` its profile, if any; both are None outside our
+    zones. `kind` is None for a QTYPE that needs no lookup. `answer` and `authority` are records in
+    presentation format. For a whole zone, `file` is its zone file, `replaced` has the original
+    records that the profile overrides, and `is_partial` means that some records are unavailable.
     """
 
     name: str
@@ -81,23 +81,23 @@ class Explanation:
         why = _KIND_TEXT[self.kind]
         if self.kind is Kind.SERVFAIL and self.is_partial:
             why = f"not known now: {self.file} has an error, or gave no zone (see domain show)"
-        said = [f"{self.name} {self.rrtype}: {self.rcode}, {why}"]
+        lines = [f"{self.name} {self.rrtype}: {self.rcode}, {why}"]
         if self.zone is not None:
             owner = f"profile {self.profile}" if self.profile is not None else "a zone of our own"
             if self.file is not None:
                 owner = f"{self.file} under the profile {self.profile}"
-            said.append(f"zone: {self.zone} ({owner})")
+            lines.append(f"zone: {self.zone} ({owner})")
         if self.host is not None:
-            said += _host_lines(self.host)
+            lines += _host_lines(self.host)
         for title, records in (
             ("answer", self.answer),
             ("authority", self.authority),
             ("replaced in the owner's zone", self.replaced),
         ):
             if records:
-                said.append(f"{title}:")
-                said += [f"  {record}" for record in records]
-        return said
+                lines.append(f"{title}:")
+                lines += [f"  {record}" for record in records]
+        return lines
 
     def as_dict(self) -> dict[str, Any]:
         """Return the explanation as an object for JSON."""
@@ -130,7 +130,7 @@ _KIND_TEXT = {
 def explain(snapshot: Snapshot, name: Name, rrtype: int) -> Explanation:
     """Return the answer to a query for `name` and `rrtype`, with the reasons.
 
-    The addresses of a host are in the first order of its rotation.
+    A host's addresses are listed as at step 0 of its rotation.
     """
     if rrtype in RCODE_BY_QTYPE:
         rcode = RCODE_MNEMONICS[RCODE_BY_QTYPE[rrtype]]

@@ -29,7 +29,7 @@ class Record:
     """One resource record; `rdata` is uncompressed.
 
     `rname_in_owner`: the RNAME of this SOA ends in the owner name and is written with a pointer
-    to it, so that the replies for all domains of a profile have the same octets.
+    to it, so that the replies for all domains of a profile have the same bytes.
     """
 
     owner: Name
@@ -85,7 +85,7 @@ class _Buffer(dnslib.DNSBuffer):  # type: ignore[misc]
         self._encode(tuple(name.label), {})
 
     def encode_in_rdata(self, name: Name) -> None:
-        """Do the same with a wire name."""
+        """Write a wire-format name inside RDATA."""
         self._encode(tuple(names.labels(name)), {})
 
     def encode_below_owner(self, name: Name, owner: Name) -> None:
@@ -128,7 +128,7 @@ def encode_records(query: Query, reply: Reply) -> Encoded:
     flags |= _FLAG_AA if reply.authoritative else 0
     flags |= FLAG_RD if query.recursion_desired else 0
     sections = (reply.answer, reply.authority, reply.additional)
-    # An answer with more records is truncated anyway.
+    # Clamp the counts to 16 bits: a reply with more records is truncated anyway.
     counts = (min(len(section), 0xFFFF) for section in sections)
     header = struct.pack("!6H", query.ident, flags, 1 if query.question else 0, *counts)
     buffer = _Buffer(header, query.question)
@@ -172,7 +172,7 @@ def _label(name: Name) -> Any:
 
 
 def soa_parts(rdata: bytes) -> tuple[Name, Name, bytes]:
-    """Return MNAME, RNAME and the 20 octets of numbers of a SOA's RDATA."""
+    """Split a SOA's RDATA into MNAME, RNAME and the 20 bytes of serial and timers."""
     *_, root = names.suffix_offsets(rdata)
     return rdata[: root + 1], rdata[root + 1 : -20], rdata[-20:]
 
@@ -207,7 +207,7 @@ def truncate(query: Query, encoded: bytes) -> bytes:
 def finish(
     query: Query, reply: Reply, encoded: bytes, *, limit: int, udp_payload: int, options: bytes
 ) -> bytes:
-    """Add an OPT if the query had one, and truncate a reply that is longer than `limit` octets.
+    """Add an OPT if the query had one, and truncate a reply that is longer than `limit` bytes.
 
     `limit` is that of the transport: `limit_octets` over UDP, 65535 over TCP.
     """

@@ -37,7 +37,7 @@ class Asker:
 
 
 def cookie_time(unix_now: float) -> int:
-    """Return the start of the minute: cookies with this time can be reused for a minute."""
+    """Round a time down to the minute, so that a reply's cookie can be reused that long."""
     whole = int(unix_now)
     return whole - whole % _COOKIE_CLOCK_SECONDS
 

@@ -24,7 +24,8 @@ OPTION_EXPIRE = 9
 OPTION_COOKIE = 10
 OPTION_KEEPALIVE = 11
 
-# The first octet of a pointer in a name is at least this; the other bits are where it leads.
+# A length byte of at least this value starts a compression pointer; the other 14 bits are its
+# target.
 POINTER = 0xC0
 MAX_POINTER = 0x3FFF
 FLAG_RD = 0x0100
@@ -73,7 +74,7 @@ class Query:
 
 
 def scan(packet: bytes) -> Query | None:
-    """Read a packet; None if it gets no reply: under 12 octets, or a response (QR=1).
+    """Read a packet; None if it gets no reply: under 12 bytes, or a response (QR=1).
 
     Checks the question, the framing of every record, the OPT (RFC 6891, section 6.1.1: one, with
     the root as owner, in the additional section) and the TSIG (RFC 8945, section 5.1: one, the last
@@ -114,8 +115,8 @@ def scan(packet: bytes) -> Query | None:
 
 
 def question_end(packet: bytes) -> int | None:
-    """Return where the question of a message ends; None where it has none that is whole."""
-    # A question has no earlier name to point to, and names end within 255 octets (RFC 1035).
+    """Return the offset after a message's question; None if it is truncated or malformed."""
+    # A question has no earlier name to point to, and names end within 255 bytes (RFC 1035).
     position = HEADER_OCTETS
     while position < len(packet):
         length = packet[position]
@@ -155,7 +156,7 @@ def _skip_questions(packet: bytes, count: int) -> int | None:
 def _scan_records(
     packet: bytes, position: int, counts: Sequence[int]
 ) -> tuple[Edns | None, int, int | None]:
-    """Return the OPT, the offset of the TSIG, and FORMERR where something is wrong."""
+    """Return the parsed OPT, the offset of the TSIG (or 0), and FORMERR or None."""
     edns: Edns | None = None
     tsig_at = 0
     for section, count in enumerate(counts):
@@ -196,7 +197,7 @@ def opt_of(message: bytes, position: int) -> bytes:
 
 
 def find_tsig(message: bytes) -> int | None:
-    """Return the offset of any message's TSIG, 0 where it has none; None: malformed."""
+    """Return the offset of a message's TSIG record: 0 if it has none, None if it is malformed."""
     if len(message) < HEADER_OCTETS:
         return None
     qdcount, *counts = struct.unpack_from("!4H", message, 4)
@@ -208,18 +209,18 @@ def find_tsig(message: bytes) -> int | None:
 
 
 def pointer_to(offset: int) -> bytes:
-    """Return the octets that stand for the name at an offset of the message."""
+    """Return the two-byte compression pointer to an offset in the message."""
     return (POINTER << 8 | offset).to_bytes(2, "big")
 
 
 def read_name(message: bytes, position: int) -> tuple[Name, int] | None:
-    """Return the lowercase name at an offset, and where it ends; None where there is no name."""
+    """Return the lowercase name at an offset and the offset after it; None if it is malformed."""
     found = read_written_name(message, position)
     return None if found is None else (found[0].lower(), found[1])
 
 
 def read_written_name(message: bytes, position: int) -> tuple[bytes, int] | None:
-    """Return the same with its letter case, which a name in RDATA keeps (RFC 4343, section 4.1).
+    """Read a name like `read_name`, but keep its case, as RDATA must (RFC 4343, section 4.1).
 
     Pointers lead backwards only (RFC 1035, section 4.1.4).
     """
@@ -259,14 +260,14 @@ def _options(rdata: bytes) -> tuple[tuple[int, bytes], ...] | None:
 
 
 def _cookie_lengths_fit(edns: Edns) -> bool:
-    # RFC 7873, section 5.2.2: 8 octets, optionally followed by a server cookie of 8 to 32.
+    # RFC 7873, section 5.2.2: 8 bytes, optionally followed by a server cookie of 8 to 32.
     return edns.cookie is None or len(edns.cookie) == 8 or 16 <= len(edns.cookie) <= 40
 
 
 def limit_octets(edns: Edns | None, udp_payload: int, *, ipv6: bool = False) -> int:
     """Return the size of the largest UDP reply for a query, 512 at least (RFC 6891, 6.2.3).
 
-    Over IPv6 the reply also fits into the minimum MTU of 1280 octets (RFC 8200, section 5),
+    Over IPv6 the reply also fits into the minimum MTU of 1280 bytes (RFC 8200, section 5),
     because routers do not fragment it.
     """
     if edns is None:

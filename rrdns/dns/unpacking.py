@@ -1,4 +1,4 @@
-"""RDATA as a message has it, to the uncompressed form that records are kept in."""
+"""Decompresses the RDATA of a received message into the form in which records are stored."""
 
 from typing import Final
 
@@ -10,7 +10,7 @@ _SOA_NUMBERS: Final = 20
 
 
 def unpacked(message: bytes, start: int, end: int, rrtype: int) -> bytes | None:
-    """Return the uncompressed RDATA between two offsets; None if it is none of this type."""
+    """Return the uncompressed RDATA between two offsets; None if it is malformed for its type."""
     if rrtype not in NAMES_IN_RDATA:
         rdata = message[start:end]
         return rdata if _is_sound(rrtype, rdata) else None
@@ -36,5 +36,5 @@ def _is_sound(rrtype: int, rdata: bytes) -> bool:
         while position < len(rdata):
             position += 1 + rdata[position]
         return bool(rdata) and position == len(rdata)
-    # Nobody has to read it: it is answered as the owner's server does (RFC 3597, section 3).
+    # Other types are opaque and are served exactly as received (RFC 3597, section 3).
     return True

@@ -1,6 +1,6 @@
-"""One question to one name server itself, as a resolver asks it: over UDP, and over TCP.
+"""Sends one non-recursive query directly to a name server, over UDP or TCP.
 
-Nothing is remembered, and nothing waits for long: a server that says nothing costs four seconds.
+Nothing is cached. A server that does not respond costs four seconds.
 """
 
 from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
@@ -20,7 +20,7 @@ async def ask_server(
     dnssec_ok: bool = False,
     over_tcp: bool = False,
 ) -> Reply | None:
-    """Return what a name server replies, None where no reply came, or none that can be read.
+    """Query a name server; return None if there is no reply or it is malformed.
 
     A truncated reply is fetched over TCP. With `over_tcp`, UDP is not tried.
     """

@@ -1,4 +1,4 @@
-"""One question sent, and its reply: over UDP, and over TCP where the reply was truncated."""
+"""Sends a query and receives its reply: over UDP, then over TCP if the reply is truncated."""
 
 import asyncio
 import contextlib
@@ -19,22 +19,22 @@ RECURSION_DESIRED = 0x0100
 CHECKING_DISABLED = 0x0010
 _TRUNCATED = 0x02
 _MOST_OCTETS = 65_535
-# No IP packet of this size is fragmented.
+# The EDNS payload size that avoids IP fragmentation.
 _UDP_OCTETS = 1232
 _PLAIN, _DNSSEC_OK = (opt_record(_UDP_OCTETS, dnssec_ok=wanted) for wanted in (False, True))
 
 
 def encoded(name: Name, rrtype: int, flags: int, *, dnssec_ok: bool = False) -> bytes:
-    """Return a question with an ID at random; it ends with its OPT record."""
+    """Return a query in wire format, with a random ID and an OPT record."""
     header = struct.pack("!6H", secrets.randbits(16), flags, 1, 0, 0, 1)
     opt = _DNSSEC_OK if dnssec_ok else _PLAIN
     return b"".join((header, name, struct.pack("!2H", rrtype, CLASS_IN), opt))
 
 
 async def exchange(question: bytes, where: Endpoint, seconds: float) -> bytes | None:
-    """Return the reply of a server; None where none came in time.
+    """Send a query and return the reply, or None on a timeout or a network error.
 
-    Each question has a socket of its own, so that source ports cannot be guessed (RFC 5452).
+    Each query has its own socket, so that source ports cannot be guessed (RFC 5452).
     """
     with contextlib.suppress(OSError, EOFError, TimeoutError):
         reply = await _over_udp(question, where, seconds)
@@ -46,7 +46,7 @@ async def exchange(question: bytes, where: Endpoint, seconds: float) -> bytes | 
 
 
 async def exchange_over_tcp(question: bytes, where: Endpoint, seconds: float) -> bytes | None:
-    """Return the reply of a server over TCP alone; None where none came in time."""
+    """Send a query over TCP and return the reply, or None on a timeout or a network error."""
     with contextlib.suppress(OSError, EOFError, TimeoutError):
         async with asyncio.timeout(seconds):
             return await _over_tcp(question, where)
@@ -56,9 +56,9 @@ async def exchange_over_tcp(question: bytes, where: Endpoint, seconds: float) ->
 async def what_fails(
     question: bytes, where: Endpoint, seconds: float, *, over_tcp: bool
 ) -> str | None:
-    """Return why a question cannot reach a server, as far as this machine knows.
+    """Send a query and return the OS error, such as "Connection refused", if there is one.
 
-    There may be no route to it, or nothing listens there. None means that only silence is known.
+    None means a reply, a timeout or a closed connection.
     """
     try:
         async with asyncio.timeout(seconds):
@@ -72,31 +72,31 @@ async def what_fails(
 
 async def _over_udp(question: bytes, where: Endpoint, seconds: float) -> bytes | None:
     until = asyncio.get_running_loop().time() + seconds
-    family, place = _place(where)
+    family, place = _socket_address(where)
     with socket.socket(family, socket.SOCK_DGRAM) as connection:
         connection.setblocking(False)
-        # Only this server's datagrams arrive then, and a refused port is an error at once.
+        # A connected socket receives only this server's datagrams, and reports a closed port.
         connection.connect(place)
         connection.send(question)
-        while await _something_came(connection, until):
+        while await _wait_readable(connection, until):
             reply = connection.recv(_MOST_OCTETS)
             if _replies_to(reply, question):
                 return reply
     return None
 
 
-def _place(where: Endpoint) -> tuple[socket.AddressFamily, tuple[Any, ...]]:
-    """Return the address as sockets take it; only so do they heed its interface (fe80::1%eth0)."""
+def _socket_address(where: Endpoint) -> tuple[socket.AddressFamily, tuple[Any, ...]]:
+    """Return the family and socket address; getaddrinfo resolves scopes such as fe80::1%eth0."""
     found = socket.getaddrinfo(
         where.address, where.port, type=socket.SOCK_DGRAM, flags=socket.AI_NUMERICHOST
     )
     return found[0][0], found[0][4]
 
 
-async def _something_came(connection: socket.socket, until: float) -> bool:
-    """Wait for a datagram, and return whether there is one.
+async def _wait_readable(connection: socket.socket, until: float) -> bool:
+    """Wait until a socket is readable or the loop time `until`; return whether it is readable.
 
-    One that came in time counts, even if this process had no CPU time to look at it.
+    The final check finds a datagram that arrived while this process was starved of CPU time.
     """
     loop = asyncio.get_running_loop()
     woken = loop.create_future()
@@ -128,7 +128,7 @@ async def _over_tcp(question: bytes, where: Endpoint) -> bytes:
 
 
 def _replies_to(reply: bytes, question: bytes) -> bool:
-    """Return whether a message is the reply to a question, which errors may leave out."""
+    """Return whether a reply matches a query's ID and question; errors may omit the question."""
     if len(reply) < HEADER_OCTETS or reply[:2] != question[:2] or not reply[2] & 0x80:
         return False
     found = read_name(question, HEADER_OCTETS)

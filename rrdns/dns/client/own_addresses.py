@@ -1,4 +1,4 @@
-"""Which addresses are this machine's own."""
+"""Tests whether an address belongs to this machine."""
 
 import socket
 from collections.abc import Sequence
@@ -12,22 +12,22 @@ ONLY_THIS_ONE = "this is the server itself, so no other one is asked: name the o
 
 
 def is_local(address: str) -> bool:
-    """Return whether an address is one of this machine's.
+    """Return whether an address is configured on this machine.
 
-    That it can be bound is not enough: machines that share an address by VRRP may bind any.
+    A successful bind does not prove it: hosts that use VRRP often allow binding any address.
     """
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
         if family == socket.AF_INET:
             probe.bind((address, 0))
-        # Nothing is sent. From an address to itself there is a way only if it is ours.
+        # A UDP connect sends nothing. Source and destination are equal only for a local address.
         probe.connect((address, _PORT))
         return bool(probe.getsockname()[0] == probe.getpeername()[0])
     return False
 
 
 def is_this_one(server: Endpoint, listen: Sequence[Endpoint]) -> bool:
-    """Return whether an address and port are of the server that listens at these."""
+    """Return whether `server` is this server, given the endpoints that it listens on."""
     ports = {each.port for each in listen if each.address == server.address}
     every = {each.port for each in listen if each.address in ("0.0.0.0", "::")}  # noqa: S104
     return server.port in ports or (server.port in every and is_local(server.address))

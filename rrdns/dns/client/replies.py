@@ -1,4 +1,4 @@
-"""Replies as the survey needs them: the RCODE, and the records of a few types."""
+"""Parses DNS replies for the client: the RCODE, and the records of a few types."""
 
 import struct
 from collections.abc import Sequence
@@ -10,7 +10,7 @@ from rrdns.dns.unpacking import unpacked
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, CNAME, DNSKEY, DS, MX, NS, RRSIG, SOA, TXT, A
 
-# The types that are read, each with the number of octets before a name in its data.
+# The types that are parsed, each with the offset of the name in its RDATA to lowercase, or None.
 _READ = {MX: 2, NS: 0, CNAME: 0} | dict.fromkeys((A, AAAA, TXT, DS, DNSKEY, RRSIG, SOA), None)
 
 
@@ -33,7 +33,7 @@ class Reply:
 
 
 def read_reply(message: bytes, wanted: int | None = None) -> Reply | None:
-    """Read a message, with the records of the type `wanted`, too; None if it is malformed."""
+    """Parse a reply, keeping the usual types and the type `wanted`; None if it is malformed."""
     if len(message) < HEADER_OCTETS:
         return None
     flags, questions, answers, authorities = struct.unpack_from("!4H", message, 2)

@@ -1,6 +1,6 @@
-"""Questions to the operator's resolver and to the name servers of parent zones, at a limited rate.
+"""Rate-limited queries to the operator's resolver and to the name servers of parent zones.
 
-Every datagram counts against the rate, so what the resolver counts is what the operator allowed.
+Retries count against the rate too, so the resolver never sees more than the configured rate.
 """
 
 import asyncio
@@ -21,34 +21,34 @@ from rrdns.model.settings import Endpoint
 _TIMEOUT_SECONDS = 5.0
 _TRIES = 2
 _SERVER_TIMEOUT_SECONDS = 2.0
-# After this many servers in a row without an answer, a firewall lets only the resolver out.
+# After this many direct queries in a row fail, assume that a firewall blocks them, and stop.
 _FIREWALL_FAILURES = 20
-# After this many SERVFAIL in a row, it may be the resolver that reaches nobody.
+# After this many SERVFAIL replies in a row, check whether the resolver itself is broken.
 _RESOLVER_FAILURES = 50
 _REMEMBERED = 20_000
-# Each question has a socket, and many systems allow a process 1024 open files.
+# Limits concurrent queries: each has a socket, and many systems allow only 1024 open files.
 _MOST_AT_ONCE = 500
-# This many questions may wait for their turn, so that the rate is always used up.
+# Keep this many seconds of queries queued, so that the allowed rate is fully used.
 _AHEAD_SECONDS = 0.1
 
 
 class CannotAskError(RrdnsError):
-    """The resolver itself gives no answers: that says nothing about any domain."""
+    """The resolver itself is not working, so nothing can be concluded about any domain."""
 
 
 class Pace:
-    """Lets questions go one at a time, evenly, at most `per_second`."""
+    """A rate limiter that spaces queries evenly, at most `per_second`."""
 
     def __init__(self, per_second: float) -> None:
         self._step_seconds = 1 / per_second
         self._next_at = 0.0
 
     def line_seconds(self) -> float:
-        """Return how long one more question would wait for its turn."""
+        """Return how long a new query would have to wait."""
         return self._next_at - asyncio.get_running_loop().time()
 
     async def turn(self) -> None:
-        """Return when the next question may be sent."""
+        """Wait until the next query may be sent."""
         loop = asyncio.get_running_loop()
         now = loop.time()
         at = max(now, self._next_at)
@@ -58,10 +58,10 @@ class Pace:
 
 
 class Asker:
-    """Asks a resolver, and other servers where a resolver cannot know the answer.
+    """A rate-limited client for a resolver, and for direct queries to authoritative servers.
 
-    None as an answer means that nobody answered. `asked` counts the datagrams. When the resolver
-    does not answer, or refuses to, the next one of `more` takes its place.
+    Its methods return None if no reply came. `asked` counts the queries sent. If the resolver times
+    out or refuses, the next one in `more` takes over.
     """
 
     def __init__(
@@ -97,8 +97,8 @@ class Asker:
         self._failures = 0
 
     async def ready_for_more(self) -> None:
-        """Return when few questions wait for their turn, so that more of them are welcome."""
-        # What was just begun takes its turns first.
+        """Wait until the queue of queries is short, so that the caller may start more work."""
+        # Let newly created tasks queue their queries first.
         await asyncio.sleep(0)
         await asyncio.sleep(max(self._pace.line_seconds() - _AHEAD_SECONDS, 0.0))
         async with self._at_once:
@@ -107,10 +107,10 @@ class Asker:
     async def ask(
         self, name: Name, rrtype: int, *, validated: bool = True, dnssec_ok: bool = False
     ) -> Reply | None:
-        """Ask the resolver; raises CannotAskError where it has stopped answering anything.
+        """Query the resolver; raises CannotAskError if it has stopped answering altogether.
 
-        Without `validated`, records come even where their DNSSEC signatures are wrong (RFC 4035,
-        section 3.2.2). With `dnssec_ok`, they come with their signatures.
+        `validated=False` sets the CD bit, so bogus records are returned too (RFC 4035, section
+        3.2.2). `dnssec_ok` requests their signatures.
         """
         flags = RECURSION_DESIRED if validated else RECURSION_DESIRED | CHECKING_DISABLED
         begun_at = asyncio.get_running_loop().time()
@@ -136,7 +136,7 @@ class Asker:
         return reply
 
     async def ask_server(self, address: str, name: Name, rrtype: int) -> Reply | None:
-        """Ask an authoritative server itself, with DO; for what a resolver does not pass on."""
+        """Query an authoritative server directly with DO, for data that a resolver hides."""
         if self._unanswered_servers >= _FIREWALL_FAILURES:
             return None
         question = encoded(name, rrtype, 0, dnssec_ok=True)
@@ -145,7 +145,7 @@ class Asker:
         return reply
 
     async def rdatas(self, name: Name, rrtype: int) -> tuple[bytes, ...] | None:
-        """Return the records of a name, without validation; None if nobody knows."""
+        """Return the RDATA for a name and type, without validation; None if the lookup fails."""
         reply = await self.ask(name, rrtype, validated=False)
         if reply is None or reply.rcode not in (NOERROR, NXDOMAIN):
             return None
@@ -157,7 +157,7 @@ class Asker:
         return tuple(str(ipaddress.ip_address(each)) for each in found)
 
     async def texts(self, name: Name) -> tuple[str, ...] | None:
-        """Return the TXT records of a name, each with its strings joined; None if nobody knows."""
+        """Return a name's TXT records, each with its strings joined; None if the lookup fails."""
         found = await self.rdatas(name, TXT)
         return None if found is None else tuple(map(_joined, found))
 
@@ -182,27 +182,27 @@ Value = TypeVar("Value")
 
 
 class Shared(Generic[Key, Value]):
-    """Answers that many domains share: each is worked out once, by the first that needs it."""
+    """A bounded cache for an async function; concurrent callers of a key share one call."""
 
     def __init__(self, work_out: Callable[[Key], Coroutine[None, None, Value]]) -> None:
         self._work_out = work_out
         self._found: OrderedDict[Key, asyncio.Task[Value]] = OrderedDict()
 
     async def get(self, key: Key) -> Value:
-        """Return what is known of a key, else work it out."""
+        """Return the cached result for a key, computing it on first use."""
         task = self._found.get(key)
         if task is None:
             task = self._found[key] = asyncio.create_task(self._work_out(key))
             if len(self._found) > _REMEMBERED:
                 self._found.popitem(last=False)
-        # One that is cancelled must not take the answer away from the others.
+        # Cancelling one caller must not cancel the task that other callers await.
         return await asyncio.shield(task)
 
 
 def system_resolvers(file: str = "/etc/resolv.conf") -> tuple[Endpoint, ...]:
-    """Return the resolvers that this machine uses; without any in the file, it is one of its own.
+    """Return the resolvers in resolv.conf, or 127.0.0.1 if it lists none.
 
-    What is no address is left out, as the C library does (resolv.conf(5)).
+    Invalid addresses are skipped, as the C library does (resolv.conf(5)).
     """
     found = []
     with contextlib.suppress(OSError):

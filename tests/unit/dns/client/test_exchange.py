@@ -12,7 +12,7 @@ from support.machines.ports import free_port
 from rrdns.dns.client.exchange import (
     CHECKING_DISABLED,
     RECURSION_DESIRED,
-    _place,
+    _socket_address,
     encoded,
     exchange,
     what_fails,
@@ -94,7 +94,7 @@ async def test_nobody_there_is_no_reply() -> None:
 
 
 def test_the_interface_of_a_link_local_resolver_is_heeded():
-    family, place = _place(Endpoint("fe80::1%lo", 53))
+    family, place = _socket_address(Endpoint("fe80::1%lo", 53))
     assert (family, place) == (socket.AF_INET6, ("fe80::1", 53, 0, socket.if_nametoindex("lo")))
 
 
