@@ -8,7 +8,7 @@ from rrdns.config.lists.domain_set import NOTHING_READ, ReadDomains
 from rrdns.config.zones import FileRecords
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
-from rrdns.model.packed_zones import HEAD, origin_of, packed_origin
+from rrdns.model.packed_zones import is_from, origin_of
 from rrdns.model.zone_map import packed_zones
 from rrdns.model.zones import Zone
 
@@ -87,12 +87,7 @@ class Earlier:
         if apex is None or self.terms.get(profile) != terms:
             return None
         data = packed_zones(self.zones).get(apex)
-        return None if data is None or not _is_from(data, profile, file) else (apex, data, False)
-
-
-def _is_from(data: bytes, profile: str, file: str) -> bool:
-    """Return whether this is what `origin_of` returns, which takes longer."""
-    return data.startswith(packed_origin(profile, file), HEAD.unpack_from(data)[3])
+        return None if data is None or not is_from(data, profile, file) else (apex, data, False)
 
 
 class KnownFile(NamedTuple):
