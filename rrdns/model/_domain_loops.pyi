@@ -10,20 +10,20 @@ def insert(blob: bytearray, slots: array[int], end: int, names: list[Name], /) -
     """See `rrdns.model.domain_loops.insert`."""
 
 def parents(blob: bytearray, start: int, /) -> tuple[Mapping[Name, int], int]:
-    """See `rrdns.model.domain_loops.parents`; ValueError for octets that are no records."""
+    """See `rrdns.model.domain_loops.parents`; raises ValueError for a malformed blob."""
 
 def strangers(
     blob: bytearray, other: bytearray, slots: array[int], numbers: list[int], start: int, /
 ) -> tuple[list[Name], int]:
-    """See `rrdns.model.domain_loops.strangers`; ValueError for octets that are no records."""
+    """See `rrdns.model.domain_loops.strangers`; raises ValueError for a malformed blob."""
 
 def tick(
     blob: bytearray, slots: array[int], ticks: bytearray, names: list[Name], number: int, /
 ) -> tuple[list[int], list[int]]:
-    """See `rrdns.model.domain_loops.tick`; ValueError if there are too few ticks."""
+    """See `rrdns.model.domain_loops.tick`; raises ValueError if `ticks` is too short."""
 
 def unticked(blob: bytearray, ticks: bytearray, start: int, /) -> tuple[list[Name], int]:
-    """See `rrdns.model.domain_loops.unticked`; ValueError for octets that are no records."""
+    """See `rrdns.model.domain_loops.unticked`; raises ValueError for a malformed blob."""
 
 def plain_names(piece: bytes) -> list[Name] | None:
     """See `rrdns.config.lists.domains.plain_names`."""

@@ -1,4 +1,4 @@
-"""The C that all extension modules share: the hash of names, memory, and words between threads.
+"""C helpers for all extension modules: name hashing, aligned allocation, atomic counters.
 
 The atomic functions are the compiler's own (GCC, Clang).
 """
@@ -11,12 +11,12 @@ cdef extern from *:
     #if PY_VERSION_HEX >= 0x030E0000
     #define rrdns_hash(octets, size) ((uint64_t) Py_HashBuffer((octets), (Py_ssize_t) (size)))
     #else
-    /* Python 3.13 exports it without a declaration for everybody. */
+    /* Python 3.13 exports this function but has no public declaration. */
     PyAPI_FUNC(Py_hash_t) _Py_HashBytes(const void *, Py_ssize_t);
     #define rrdns_hash(octets, size) ((uint64_t) _Py_HashBytes((octets), (Py_ssize_t) (size)))
     #endif
     """
-    # The hash that Python gives the octets as `bytes`: keyed anew by every process.
+    # The same value as Python's `hash()` of these bytes; its key is random in each process.
     uint64_t hash_of "rrdns_hash"(const uint8_t *octets, size_t size) noexcept nogil
 
 cdef extern from "<stdlib.h>" nogil:
@@ -37,21 +37,24 @@ cdef enum:
 
 
 cdef inline void count(uint64_t *counter, uint64_t more) noexcept nogil:
-    """Add to a counter that only this thread writes: others read it whole, and no bus is locked."""
+    """Add to a counter that only this thread writes.
+
+    With a single writer, an atomic load and store suffice: no locked instruction is needed.
+    """
     __atomic_store_n(
         counter, __atomic_load_n(counter, __ATOMIC_RELAXED) + more, __ATOMIC_RELAXED
     )
 
 
 cdef inline uint64_t counted(const uint64_t *counter) noexcept nogil:
-    """Return what another thread has counted."""
+    """Atomically read a counter that another thread writes."""
     return __atomic_load_n(counter, __ATOMIC_RELAXED)
 
 
 cdef inline void *new_lines(size_t size) noexcept nogil:
-    """Return this number of octets, all zero, in cache lines that nothing else shares; NULL for none.
+    """Allocate `size` zeroed bytes in whole, aligned cache lines; return NULL on failure.
 
-    Threads on several cores write all the time, and would wait for each other's lines.
+    This prevents false sharing between threads that write constantly on different cores.
     """
     cdef void *block
     size = (size + CACHE_LINE - 1) & ~<size_t> (CACHE_LINE - 1)

@@ -1,12 +1,12 @@
-"""Long lists of names in a message: the first ones, and a number for the rest."""
+"""Shortens long lists of names for messages: "a, b and 7 more"."""
 
 from collections.abc import Sequence
 
 
 def abridged(names: Sequence[str], most: int, total: int | None = None) -> str:
-    """Return at most `most` names, and how many more there are.
+    """Join the first `most` names with commas, and append the count of the rest.
 
-    `total` is their number where `names` has only the first of them.
+    Pass `total`, the length of the full list, if `names` is already truncated.
     """
     more = (len(names) if total is None else total) - most
     return ", ".join(names[:most]) + (f" and {more} more" if more > 0 else "")

@@ -19,10 +19,10 @@ from rrdns.model.zones import Zone
 
 @dataclass(frozen=True, slots=True)
 class Ancestors:
-    """The names above the apexes of zones and filtered domains, but for the root.
+    """The ancestor names of all zone apexes and filtered domains, excluding the root.
 
-    `below` has the number of apexes below each of them; `between` those that are no apex and have
-    one above them too.
+    `below` maps each ancestor to the number of apexes below it. `between` is the set of ancestors
+    that are not an apex themselves but lie below one.
     """
 
     zones: Mapping[Name, Zone]
@@ -32,19 +32,22 @@ class Ancestors:
 
     @classmethod
     def of(cls, zones: Mapping[Name, Zone], domains: DomainMap) -> "Ancestors":
-        """Return the names above these apexes; looks at every domain."""
+        """Compute the ancestors from scratch, which visits every domain."""
         below: Counter[Name] = Counter()
         parents = Counter(apex[1 + apex[0] :] for apex in zones if apex != ROOT)
         for parent, count in chain(parents.items(), domains.parents().items()):
             for name in (parent, *_above(parent)):
                 below[name] += count
         del below[ROOT]
-        found = cls(zones, domains, Shards.of(below), frozenset())
-        between = frozenset(name for name in below if found.is_between(name))
-        return cls(zones, domains, found.below, between)
+        ancestors = cls(zones, domains, Shards.of(below), frozenset())
+        between = frozenset(name for name in below if ancestors.is_between(name))
+        return cls(zones, domains, ancestors.below, between)
 
     def followed_by(self, zones: Mapping[Name, Zone], domains: DomainMap) -> "Ancestors":
-        """Return the names above other apexes; costs what differs if the domains share blocks."""
+        """Return the ancestors for a new set of zones and domains.
+
+        The update is incremental if the old and new domain maps share their blocks.
+        """
         if not have_same_blocks(self.domains, domains):
             return Ancestors.of(zones, domains)
         # 1 for an added apex, -1 for a removed one.
@@ -63,15 +66,15 @@ class Ancestors:
             {name: count for name, count in changed.items() if count},
             [name for name, count in changed.items() if not count],
         )
-        found = Ancestors(zones, domains, below, frozenset())
+        ancestors = Ancestors(zones, domains, below, frozenset())
         touched = {*changed, *(apex for apex, step in steps.items() if step)}
         upper = {apex for apex in touched if steps[apex] and (apex == ROOT or apex in below)}
         if upper:
             touched.update(name for name in below if not upper.isdisjoint(_above(name)))
         between = self.between
         if touched:
-            between = between - touched | {name for name in touched if found.is_between(name)}
-        # The same object shows that nothing changed.
+            between = between - touched | {name for name in touched if ancestors.is_between(name)}
+        # Reuse the old object if equal: callers detect changes by identity.
         between = self.between if between == self.between else between
         return Ancestors(zones, domains, below, between)
 
@@ -88,5 +91,5 @@ class Ancestors:
 
 
 def _above(name: Name) -> Iterator[Name]:
-    """Yield the names above a name, the root's last."""
+    """Yield the ancestors of a name, from its parent up to the root."""
     return (name[offset:] for offset in suffix_offsets(name) if offset)

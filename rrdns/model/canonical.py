@@ -1,4 +1,4 @@
-"""The canonical form of RDATA: what is compared (RFC 4343) and signed (RFC 4034, section 6.2)."""
+"""Canonical RDATA, used for comparing (RFC 4343) and signing (RFC 4034, section 6.2)."""
 
 from rrdns.model.names import suffix_offsets
 from rrdns.model.rrtypes import NAMES_IN_RDATA
@@ -7,12 +7,12 @@ _NAPTR = 35
 
 
 def canonical_rdata(rrtype: int, rdata: bytes) -> bytes:
-    """Return RDATA with its names in lowercase, where the type is an old one (RFC 6840, 5.1)."""
-    # Loading 100,000 zones comes here a million times, and hardly ever has anything to change.
+    """Return RDATA with embedded names lowercased, for types that need it (RFC 6840, 5.1)."""
+    # Fast path: loading 100,000 zones calls this a million times, nearly always in lowercase.
     if rdata == rdata.lower():
         return rdata
     if rrtype == _NAPTR:
-        # Order and preference, then three texts of a length octet each.
+        # Skip order and preference (4 bytes), then three length-prefixed strings.
         start = 4
         for _ in range(3):
             start += 1 + rdata[start]

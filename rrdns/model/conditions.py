@@ -1,4 +1,4 @@
-"""What the recent checks of a target say beyond up or down; selection takes it into account."""
+"""Details from a target's recent health checks, beyond up or down, that selection uses."""
 
 from collections.abc import Mapping
 from enum import IntEnum
@@ -9,7 +9,7 @@ from rrdns.model.targets import TargetKey
 
 
 class Response(IntEnum):
-    """How a target responds to senders, the best for mail first.
+    """How a target responds to sending mail servers, ordered from best to worst.
 
     DEFERS costs a sender a second, REJECTS may bounce its mail or leave it stuck, and SILENT (no
     connection, or no reply) can never accept any.

@@ -1,4 +1,4 @@
-"""What two maps of domains have not in common."""
+"""Computes the differences between two domain maps."""
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
@@ -10,20 +10,20 @@ from rrdns.model.names import Name
 from rrdns.model.shards import differing
 from rrdns.model.zones import Profile
 
-# The compiled one is many times quicker, where it is built.
+# Prefer the much faster Cython version if the extension is built.
 with suppress(ImportError):
     from rrdns.model._domain_loops import strangers
 
 
 class Changes(NamedTuple):
-    """What makes one map of domains of another: `put` added or given a profile, `drop` removed."""
+    """A diff of two domain maps: `put` has added or changed domains, `drop` removed ones."""
 
     put: Mapping[Name, Profile]
     drop: Collection[Name]
 
     @classmethod
     def between(cls, old: DomainMap, new: DomainMap) -> "Changes":
-        """Return what makes `new` of `old`."""
+        """Return the changes that turn `old` into `new`."""
         put: dict[Name, Profile] = {}
         drop: list[Name] = []
         for name, _, now in differences(old, new):
@@ -37,10 +37,10 @@ class Changes(NamedTuple):
 def differences(
     old: DomainMap, new: DomainMap
 ) -> Iterator[tuple[Name, Profile | None, Profile | None]]:
-    """Yield each domain that is not in both with profiles of the same name, and its profiles.
+    """Yield (domain, old profile, new profile) for each added, removed or reassigned domain.
 
-    First those of the new map, then those that it no longer has. Maps that share their blocks are
-    compared by what is newer than the blocks.
+    Profiles are compared by name, and None means that the domain is absent. Removed domains come
+    last. If the maps share their blocks, only their overlays (`newer`) are compared.
     """
     if old is new:
         return
@@ -53,23 +53,23 @@ def differences(
         return
     old, new = old.settled(), new.settled()
     added = 0
-    for name in _walk(new, old):
+    for name in _missing_or_changed(new, old):
         before = old.get(name)
         added += before is None
         yield name, before, new[name]
     if len(old) + added > len(new):
-        for name in _walk(old, new):
+        for name in _missing_or_changed(old, new):
             if name not in new:
                 yield name, old[name], None
 
 
-def _walk(one: DomainMap, other: DomainMap) -> Iterator[Name]:
-    """Yield the domains of `one` that `other` lacks, or has with another profile."""
+def _missing_or_changed(one: DomainMap, other: DomainMap) -> Iterator[Name]:
+    """Yield the domains of `one` that are missing from `other` or have another profile there."""
     names = [profile.name for profile in other.profiles]
     numbers = [
         names.index(profile.name) if profile.name in names else -1 for profile in one.profiles
     ]
     start = 0
     while start < len(one.blob):
-        found, start = strangers(one.blob, other.blob, other.slots, numbers, start)
-        yield from found
+        changed_names, start = strangers(one.blob, other.blob, other.slots, numbers, start)
+        yield from changed_names

@@ -1,6 +1,6 @@
-"""A new version of a long list of domains, compared with the map of the version before.
+"""Loads a new version of a long domain list as a diff against the previous domain map.
 
-A name that both have costs a look into the old map, and no memory.
+An unchanged domain costs one lookup in the old map, and no memory.
 """
 
 from collections.abc import Sequence
@@ -11,40 +11,42 @@ from rrdns.model.domains import DomainMap, newer_domains
 from rrdns.model.names import Name
 from rrdns.model.zones import Profile
 
-# Compiled ones are many times quicker, where they are built.
+# Prefer the much faster Cython versions if the extension is built.
 with suppress(ImportError):
     from rrdns.model._domain_loops import tick, unticked
 
 
 class FarError(Exception):
-    """A list differs so much from the known one that it needs a map of its own."""
+    """The new list differs too much from the old map to be stored as a diff against it."""
 
 
 class Revision:
     """Builds a map that shares the blocks of `known`; used like a `DomainMapBuilder`.
 
-    Its methods raise FarError. It is of no use then, and a builder has to take its place.
+    `add` and `build` raise FarError if too many domains differ. The caller must then start over
+    with a `DomainMapBuilder`.
     """
 
     def __init__(self, known: DomainMap) -> None:
         self._known = known
-        # Names that the blocks have are ticked there. The others are here, with their profiles.
+        # Names found in the old map's blob are marked in the `_ticks` bitmap. New names, and names
+        # with a changed profile, are kept in `_others`.
         self._ticks = bytearray((len(known.blob) >> 4) + 1)
         self._others: dict[Name, Profile] = {}
 
     def add(self, names: Sequence[Name], profile: Profile) -> list[int]:
-        """Add those of `names` that are new; return the indexes of the others."""
+        """Add `names` with this profile; return the indexes of duplicates, which are skipped."""
         known = self._known
         numbers = (n for n, each in enumerate(known.profiles) if each.name == profile.name)
-        found = tick(known.blob, known.slots, self._ticks, list(names), next(numbers, -1))
-        others, again = found
+        indexes = tick(known.blob, known.slots, self._ticks, list(names), next(numbers, -1))
+        others, duplicates = indexes
         for index in others:
             if names[index] in self._others:
-                again.append(index)
+                duplicates.append(index)
             else:
                 self._others[names[index]] = profile
-        self._look(len(self._others))
-        return sorted(again)
+        self._require_few_changes(len(self._others))
+        return sorted(duplicates)
 
     def get(self, name: Name) -> Profile | None:
         """Return the profile with which a name was added, None if it was not."""
@@ -62,8 +64,8 @@ class Revision:
         while start < len(known.blob):
             names, start = unticked(known.blob, self._ticks, start)
             drop.update(names)
-            self._look(len(put) + len(drop))
-        # Until here these are the differences to the blocks.
+            self._require_few_changes(len(put) + len(drop))
+        # So far `put` and `drop` are relative to the old blob. Correct them for its overlay.
         for name, before in newer_domains(known).items():
             put.pop(name, None)
             drop.discard(name)
@@ -74,6 +76,6 @@ class Revision:
                 put[name] = now
         return known.changed(put, drop)
 
-    def _look(self, differing: int) -> None:
+    def _require_few_changes(self, differing: int) -> None:
         if not self._known or not self._known.has_space(differing):
             raise FarError

@@ -1,20 +1,20 @@
-"""The filtered domains and their profiles, in little memory: a Mapping without an object a name.
+"""The filtered domains and their profiles, as a compact Mapping with no Python object per name.
 
-Two blocks of plain octets hold it, so that a domain costs at most 26 octets beyond its name, the
-garbage collector has nothing to look at, and a compiled executor has nothing to copy:
+Two buffers, the "blocks", hold the data. A domain costs at most 26 bytes beyond its name, the
+garbage collector has nothing to scan, and a compiled executor has nothing to copy:
 
-- `blob`: the records one after another, each the number of its profile (two octets, big-endian)
-  and the name in wire format, which ends in its zero octet.
+- `blob`: the records one after another, each the number of its profile (two bytes, big-endian)
+  and the name in wire format, which ends in its zero byte.
 - `slots`: a hash table with linear probing of 64-bit words, a power of two of them and at least
   three for every two names. A word is 0 where it is empty, else the upper 32 bits of the name's
-  hash, then one more than the record's offset in `blob`. A name's first place is its hash modulo
-  their number. The hash is Python's own of the name's octets (keyed, so that nobody can choose
+  hash, then one more than the record's offset in `blob`. A name's first slot is its hash modulo
+  their number. The hash is Python's own of the name's bytes (keyed, so that nobody can choose
   names that collide), as an unsigned number of 64 bits.
 
-A name has no zero octet but its last, as no host name has: so a record is compared without knowing
-its length, and records are told apart by a regular expression.
+Like any host name, a name has no zero byte except its last. So a record can be compared without
+knowing its length, and a regular expression can split the blob into records.
 
-A map that is made from another one shares these blocks, and has beside them what differs.
+A map derived from another shares its blocks, and keeps the differences in an overlay, `newer`.
 """
 
 from array import array
@@ -38,7 +38,7 @@ from rrdns.model.names import Name
 from rrdns.model.shards import Shards
 from rrdns.model.zones import Profile
 
-# Compiled ones are many times quicker, where they are built.
+# Prefer the much faster Cython versions if the extension is built.
 with suppress(ImportError):
     from rrdns.model._domain_loops import insert, parents
 
@@ -49,16 +49,17 @@ MAX_PROFILES = 1 << 16
 MAX_BLOB_OCTETS = (1 << 32) - 1
 _FEWEST_SLOTS = 8
 _BLOCK_SLOTS = 1 << 13
-# The most domains that may be newer than the blocks, in addition to one for each 32 domains.
+# The overlay (`newer`) may hold this many domains plus 1/32 of the map's size.
 _FEW_NEWER = 256
 _NOTHING_NEWER: Newer = Shards.of({})
 
 
 class DomainMap(Mapping[Name, Profile]):
-    """Filtered domains by apex; see the module's words. Nothing changes a map once it is there.
+    """An immutable, compact mapping from filtered domain to profile (layout: module docstring).
 
-    `profiles` has the profiles by number. `newer` has the domains that differ from the blocks: None
-    means one that is gone. Maps are made by `of`, by a builder, or from others by `changed`.
+    `profiles` is indexed by profile number. `newer` is an overlay of the domains that differ from
+    the shared blocks, where None marks a removed domain. Create a map with `of`, with a
+    `DomainMapBuilder`, or from another map with `changed`.
     """
 
     __slots__ = ("_count", "_mask", "blob", "newer", "profiles", "slots")
@@ -80,7 +81,7 @@ class DomainMap(Mapping[Name, Profile]):
 
     @classmethod
     def of(cls, domains: Mapping[Name, Profile]) -> "DomainMap":
-        """Return any mapping of domains as a DomainMap: itself if it is one."""
+        """Convert a mapping to a DomainMap; a DomainMap is returned unchanged."""
         if isinstance(domains, cls):
             return domains
         builder = DomainMapBuilder(len(domains))
@@ -114,8 +115,8 @@ class DomainMap(Mapping[Name, Profile]):
     def get(
         self, name: Name, /, default: Profile | _Default | None = None
     ) -> Profile | _Default | None:
-        """Return the profile of a domain, or `default` for what is none."""
-        # Every query for a domain comes through here where no compiled executor runs.
+        """Return the profile of a domain, or `default` if the name is not in the map."""
+        # Hot path: without the C extension, every query for a domain calls this.
         slots, mask, newer = self.slots, self._mask, self.newer
         hashed = hash(name)
         if newer is not None:
@@ -132,30 +133,30 @@ class DomainMap(Mapping[Name, Profile]):
         return default
 
     def parents(self) -> Mapping[Name, int]:
-        """Return the names right above domains, each with the number of domains there."""
-        found: Counter[Name] = Counter()
+        """Return the parent name of every domain, with the number of domains directly below it."""
+        counts: Counter[Name] = Counter()
         start = 0
         while start < len(self.blob):
             some, start = parents(self.blob, start)
-            found.update(some)
+            counts.update(some)
         for name, profile in () if self.newer is None else self.newer.items():
             was_there = find(self.blob, self.slots, name) >= 0
-            found[name[1 + name[0] :]] += (profile is not None) - was_there
+            counts[name[1 + name[0] :]] += (profile is not None) - was_there
         # The root has no parent.
-        del found[b""]
-        return +found
+        del counts[b""]
+        return +counts
 
-    # --- other maps ---------------------------------------------------------------------------
+    # --- derived maps -------------------------------------------------------------------------
 
     def has_space(self, more: int) -> bool:
-        """Return whether a changed map can have this many further domains beside the blocks."""
+        """Return whether the overlay can take `more` domains without a rebuild of the blocks."""
         return len(newer_domains(self)) + more <= _FEW_NEWER + self._count // 32
 
     def changed(self, put: Mapping[Name, Profile], drop: Collection[Name] = ()) -> "DomainMap":
-        """Return a map with the domains of `put` added or given their profile, without `drop`.
+        """Return a copy with the domains of `put` added or updated, and those of `drop` removed.
 
-        It shares the blocks, so it costs the domains that change. When many are newer than the
-        blocks, everything is put into new ones.
+        The copy shares the blocks and keeps the changes in its overlay, so the cost depends on the
+        number of changes. If the overlay grows too large, the blocks are rebuilt.
         """
         changes: dict[Name, Profile | None] = {name: None for name in drop if name in self}
         changes |= put
@@ -164,7 +165,7 @@ class DomainMap(Mapping[Name, Profile]):
         count = self._count
         for name, profile in changes.items():
             count += (profile is not None) - (name in self)
-        # Of a domain that the blocks never had, nothing is left.
+        # A removed domain needs no removal marker in the overlay if it is not in the blocks.
         gone = [
             name
             for name, profile in changes.items()
@@ -173,12 +174,12 @@ class DomainMap(Mapping[Name, Profile]):
         for name in gone:
             del changes[name]
         newer = newer_domains(self).changed(changes, gone)
-        made = DomainMap(self.blob, self.slots, self.profiles, count, newer)
-        return made if made.has_space(0) else made.settled()
+        updated = DomainMap(self.blob, self.slots, self.profiles, count, newer)
+        return updated if updated.has_space(0) else updated.settled()
 
     def with_profiles(self, profiles: Mapping[str, Profile]) -> "DomainMap":
-        """Return a map of the same domains with other profiles of the same names."""
-        found = tuple(profiles.get(profile.name, profile) for profile in self.profiles)
+        """Return a copy in which each profile is replaced by its namesake in `profiles`."""
+        replacements = tuple(profiles.get(profile.name, profile) for profile in self.profiles)
         newer = self.newer
         if newer is not None:
             newer = newer.changed(
@@ -188,10 +189,10 @@ class DomainMap(Mapping[Name, Profile]):
                     if profile is not None
                 }
             )
-        return DomainMap(self.blob, self.slots, found, self._count, newer)
+        return DomainMap(self.blob, self.slots, replacements, self._count, newer)
 
     def settled(self) -> "DomainMap":
-        """Return a map of the same domains in which none is newer than the blocks."""
+        """Return an equal map whose overlay is merged into new blocks."""
         if self.newer is None:
             return self
         builder = DomainMapBuilder(self._count)
@@ -213,12 +214,12 @@ class DomainMap(Mapping[Name, Profile]):
 
 
 def have_same_blocks(one: Mapping[Name, Profile], other: Mapping[Name, Profile]) -> bool:
-    """Return whether both are maps with the same blocks, whose differences are quickly found."""
+    """Return whether both are DomainMaps that share a blob, and so are cheap to compare."""
     return isinstance(one, DomainMap) and isinstance(other, DomainMap) and one.blob is other.blob
 
 
 def newer_domains(domains: Mapping[Name, Profile]) -> Newer:
-    """Return the domains of a map that differ from its blocks; None marks a removed one."""
+    """Return a map's overlay: the domains changed since its blocks were built (None: removed)."""
     newer = domains.newer if isinstance(domains, DomainMap) else None
     return _NOTHING_NEWER if newer is None else newer
 
@@ -234,20 +235,20 @@ class DomainMapBuilder:
 
     @property
     def so_far(self) -> DomainMap:
-        """What was added so far; the next addition ends its life."""
+        """A view of the domains added so far; the next call of `add` invalidates it."""
         return DomainMap(self._blob, self._slots, self._profiles, self._count)
 
     def add(self, names: Sequence[Name], profile: Profile) -> list[int]:
-        """Add those of `names` that are new; return the indexes of the others.
+        """Add `names` with this profile; return the indexes of duplicates, which are skipped.
 
-        Raises ValueError for a name with a zero octet inside, and where there would be more than
-        65,536 profiles, or 4 GiB of names: the builder is of no use then.
+        Raises ValueError if a name contains a zero byte before its end, or if the map would exceed
+        65,536 profiles or 4 GiB of names. The builder is unusable afterwards.
         """
         if not names:
             return []
         prefix = self._number(profile).to_bytes(2, "big")
         blob, end = self._blob, len(self._blob)
-        # All at once is far quicker than one by one; what turns out not to be new is cut out.
+        # Appending all names at once is much faster; `insert` deletes duplicates afterwards.
         blob += prefix + prefix.join(names)
         if blob.count(0, end) != len(names) * (1 + prefix.count(0)):
             raise ValueError("the name of a domain ends in its first zero octet")
@@ -256,16 +257,16 @@ class DomainMapBuilder:
         needed = _slots_for(self._count + len(names))
         if needed > len(self._slots):
             self._resize(needed, end)
-        known = insert(blob, self._slots, end, list(names))
-        self._count += len(names) - len(known)
-        return known
+        duplicates = insert(blob, self._slots, end, list(names))
+        self._count += len(names) - len(duplicates)
+        return duplicates
 
     def get(self, name: Name) -> Profile | None:
         """Return the profile with which a name was added, None if it was not."""
         return self.so_far.get(name)
 
     def build(self) -> DomainMap:
-        """Return the finished map; nothing may be added any more."""
+        """Return the finished map; `add` must not be called afterwards."""
         needed = _slots_for(self._count)
         if needed * 2 < len(self._slots):
             self._resize(needed, len(self._blob))
@@ -281,7 +282,7 @@ class DomainMapBuilder:
         return len(self._profiles) - 1
 
     def _resize(self, count: int, end: int) -> None:
-        """Distribute the records before `end` over `count` slots."""
+        """Rebuild the hash table with `count` slots, from the records up to blob offset `end`."""
         slots, mask = _empty(count), count - 1
         offset = 1
         for name in names_before(self._blob, end):
@@ -299,7 +300,7 @@ def _slots_for(count: int) -> int:
 
 
 def _empty(count: int) -> Slots:
-    # Block by block: to touch so much memory at once would hold up other threads for long.
+    # Grow in chunks: zeroing all the memory in one call would hold the GIL for too long.
     slots = array("Q")
     block = bytes(8 * min(count, _BLOCK_SLOTS))
     for _ in range(0, count, _BLOCK_SLOTS):

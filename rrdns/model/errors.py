@@ -36,16 +36,16 @@ class Problem:
     def __str__(self) -> str:
         place = f"{self.path}: " if self.path else ""
         mark = "" if self.severity is Severity.ERROR else f"{self.severity}: "
-        # A file may have anything in it, and this is for terminals.
+        # The message may quote control characters from the file: escape them for the terminal.
         return escaped(f"{self.file}:{self.line}:{self.column}: {mark}{place}{self.message}")
 
 
 class RrdnsError(Exception):
-    """A fault that an operator has to mend; `str()` of it is the line to print."""
+    """An error that an operator has to fix; its `str()` is the line to print."""
 
 
 class ConfigError(RrdnsError):
-    """A configuration is refused; `problems` has all of its problems, in the files' order."""
+    """The configuration is invalid; `problems` lists every problem, in file order."""
 
     def __init__(self, problems: Iterable[Problem]) -> None:
         self.problems = tuple(problems)
@@ -65,7 +65,7 @@ class ControlError(RrdnsError):
 
 
 class NotRunningError(ControlError):
-    """No server runs, or it hangs."""
+    """No server is running, or the server does not respond."""
 
 
 class RefusedError(ControlError):
@@ -73,12 +73,12 @@ class RefusedError(ControlError):
 
 
 class UnfitChangeError(RrdnsError):
-    """A change of domains makes no sense with this configuration."""
+    """A request to add or remove domains conflicts with the configuration."""
 
 
 class NoListError(RrdnsError):
-    """There is no list that a request could change."""
+    """The configuration has no domain list that the CLI or the API may edit."""
 
 
 class NotKeptError(RrdnsError):
-    """A change could not be written down, so that it was not carried out."""
+    """A change could not be saved, and was therefore not applied."""

@@ -1,4 +1,4 @@
-"""Addresses for documentation: nobody has one of them."""
+"""Recognizes the IP addresses that are reserved for documentation."""
 
 import ipaddress
 

@@ -1,4 +1,4 @@
-"""Nodes and hosts: the addresses that each has, and the ones that a host answers with.
+"""Nodes (filtering servers), hosts (DNS names), and the addresses that a host returns.
 
 Frozen data only. Durations are seconds.
 """
@@ -12,7 +12,7 @@ from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA
 from rrdns.model.targets import Family, Health, Override, Target
 
-# The role of the addresses that a host lists itself, instead of taking those of nodes.
+# The role of addresses that are configured directly on a host rather than on a node.
 OWN_ADDRESS = "address"
 
 
@@ -63,10 +63,10 @@ class MinHealthy:
 class Host:
     """A name whose A and AAAA records are the addresses of its healthy members.
 
-    `rank` counts the configuration's hosts from 0, so that their rotations start at different
-    places. `ipv6_ttl_seconds` is that of AAAA records, if it is another one. `fallback` is the
-    absolute name of the host that is used if too few members are healthy.
-    `tlsa` has the RDATA of its TLSA records.
+    `rank` is the host's index in the configuration; it makes hosts start their rotations at
+    different addresses. `ipv6_ttl_seconds` overrides the TTL for AAAA records. `fallback` is the
+    absolute name of the host to use if too few members are healthy. `tlsa` has the RDATA of the
+    host's TLSA records.
     """
 
     name: Name
@@ -153,12 +153,12 @@ class Selection:
 
     @property
     def selected(self) -> tuple[Member, ...]:
-        """The members that are answered, in the configuration's order."""
+        """The members in rotation, in the configuration's order."""
         return tuple(
             choice.member for choice in (*self.choices, *self.stand_ins) if choice.selected
         )
 
     @property
     def by_fallback(self) -> bool:
-        """Whether the fallback's addresses are answered instead of the host's own."""
+        """Whether the fallback's addresses are returned instead of the host's own."""
         return any(choice.selected for choice in self.stand_ins)

@@ -18,11 +18,11 @@ from rrdns.model.zones import Zone
 class Index:
     """Lookup tables that are derived from one `Config`.
 
-    `targets` has every target that some host uses, once. `hosts_by_name` has the hosts by their
-    absolute names. `hosts_by_target` has the hosts that the health of a target decides on: its
-    members' hosts, and those with such a host as fallback. `used_by` has the users of a target as
-    text: ``NODE/ROLE``, separated by commas. `ancestors` has the names that exist only
-    because an apex is below them.
+    `targets` has every target that some host uses, once. `hosts_by_name` is keyed by absolute name.
+    `hosts_by_target` gives the hosts that a target's health affects: hosts with the target as a
+    member, and hosts that use one of these as fallback. `used_by` gives a target's users as
+    comma-separated ``NODE/ROLE`` text. `ancestors` has the names that exist only because an apex is
+    below them.
     """
 
     targets: tuple[Target, ...]
@@ -35,8 +35,8 @@ class Index:
 def index_of(config: Config, before: Index | None = None) -> Index:
     """Return the index of a configuration.
 
-    With a million domains it takes a part of a second. `before` is the index of a configuration
-    like this one: where domains or zones changed and no host did, only those are looked at.
+    With a million domains this takes a fraction of a second. Pass the previous configuration's
+    index as `before` to update it incrementally; its host tables are reused if no host changed.
     """
     domains = DomainMap.of(config.domains)
     if before is None:
@@ -70,18 +70,18 @@ def targets_of(config: Config) -> tuple[Target, ...]:
 
 
 def _hosts_by_target(hosts: Mapping[Name, Host]) -> dict[TargetKey, tuple[Host, ...]]:
-    found: dict[TargetKey, dict[Name, Host]] = {}
+    hosts_by_key: dict[TargetKey, dict[Name, Host]] = {}
     for host in hosts.values():
         fallback = () if host.fallback is None else hosts[host.fallback].members
         for member in (*host.members, *fallback):
-            found.setdefault(member.target.key, {})[host.name] = host
-    return {key: tuple(users.values()) for key, users in found.items()}
+            hosts_by_key.setdefault(member.target.key, {})[host.name] = host
+    return {key: tuple(users.values()) for key, users in hosts_by_key.items()}
 
 
 def _used_by(config: Config) -> dict[TargetKey, str]:
-    found: dict[TargetKey, dict[str, None]] = {}
+    users_by_key: dict[TargetKey, dict[str, None]] = {}
     for host in config.hosts():
         for member in host.members:
-            users = found.setdefault(member.target.key, {})
+            users = users_by_key.setdefault(member.target.key, {})
             users[f"{member.node}/{member.role}"] = None
-    return {key: ",".join(users) for key, users in found.items()}
+    return {key: ",".join(users) for key, users in users_by_key.items()}

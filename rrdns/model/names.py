@@ -20,7 +20,7 @@ _MAIL_LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 _MAIL_DOMAIN = re.compile(rf"{_MAIL_LABEL}(?:\.{_MAIL_LABEL})+")
 # The label of a wildcard, the leftmost one of its owner (RFC 4592, section 2.1.1).
 WILDCARD: Prefix = b"\x01*"
-# Names without escapes and without errors.
+# Matches valid names without escapes, which can take the fast path.
 _COMMON = re.compile(r"(?:[A-Za-z0-9_*-]{1,63}\.)*[A-Za-z0-9_*-]{1,63}\.?")
 _PLAIN = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_*/+")
 _PLAIN_OCTETS = bytes(sorted(_PLAIN))
@@ -36,7 +36,7 @@ def from_text(text: str, origin: Name | None = None) -> Name:
 
 
 def as_written(text: str, origin: Name | None = None) -> bytes:
-    """Return the same with its letter case, which a name in RDATA keeps (RFC 4343, section 4.1)."""
+    """Like `from_text`, but keep the letter case, as names in RDATA do (RFC 4343, 4.1)."""
     if text == ".":
         return ROOT
     if text in ("", "@"):
@@ -103,14 +103,14 @@ def _checked(label: bytearray, text: str) -> bytes:
 
 
 def to_text(name: Name) -> str:
-    """Return a name in presentation format with its final dot; special octets are escaped."""
+    """Return a name in presentation format with its final dot; special bytes are escaped."""
     if name == ROOT:
         return "."
-    found = labels(name)
-    if not b"".join(found).translate(None, _PLAIN_OCTETS):
-        # Nearly all are so, and a message may be about a hundred thousand names.
-        return b".".join(found).decode() + "."
-    return "".join(_label_text(label) + "." for label in found)
+    name_labels = labels(name)
+    if not b"".join(name_labels).translate(None, _PLAIN_OCTETS):
+        # Fast path without escapes: one message may list a hundred thousand names.
+        return b".".join(name_labels).decode() + "."
+    return "".join(_label_text(label) + "." for label in name_labels)
 
 
 def prefix_to_text(prefix: Prefix) -> str:
@@ -131,12 +131,12 @@ def _label_text(label: bytes) -> str:
 
 def labels(name: Name) -> list[bytes]:
     """Return the labels of a name, leftmost first, without the root label."""
-    found = []
+    name_labels = []
     index = 0
     while index < len(name) and name[index]:
-        found.append(name[index + 1 : index + 1 + name[index]])
+        name_labels.append(name[index + 1 : index + 1 + name[index]])
         index += 1 + name[index]
-    return found
+    return name_labels
 
 
 def suffix_offsets(name: Name) -> Iterator[int]:
@@ -154,8 +154,8 @@ def canonical(name: Name | Prefix) -> tuple[bytes, ...]:
 
 
 def sort_key(prefix: Prefix) -> bytes:
-    """Return octets that sort as `canonical` does, so that C can compare them too."""
-    # An end of a label comes before any octet of a longer one.
+    """Return a key whose byte order is the canonical DNS order, so that C can use memcmp."""
+    # Labels end in byte 0, so a label sorts before longer ones; bytes 0 and 1 are escaped.
     return b"".join(
         label.replace(b"\1", b"\1\2").replace(b"\0", b"\1\1") + b"\0"
         for label in reversed(labels(prefix + ROOT))

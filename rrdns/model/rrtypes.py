@@ -12,7 +12,7 @@ TYPE_NUMBERS: Final = {
     "MAILB": 253, "MAILA": 254, "ANY": 255, "URI": 256, "CAA": 257,
 }  # fmt: skip
 TYPE_MNEMONICS: Final = {number: mnemonic for mnemonic, number in TYPE_NUMBERS.items()}
-# With the types that zones of others may have, and nobody counts.
+# Adds rare types that imported zones may contain; these get no metric label of their own.
 _ALL_NUMBERS: Final = {
     **TYPE_NUMBERS,
     "MD": 3, "MF": 4, "MB": 7, "MG": 8, "MR": 9, "NULL": 10, "WKS": 11, "MINFO": 14, "X25": 19,
@@ -54,19 +54,20 @@ ANY: Final = 255
 
 FIRST_META: Final = 128
 LAST_META: Final = 255
-# Types that no record has, and QTYPEs that do not ask for records of one type (RFC 6895, 3.1).
+# Meta-types and QTYPEs such as OPT, AXFR and ANY, which no zone can store (RFC 6895, 3.1).
 META_TYPES: Final = frozenset({0, OPT, *range(FIRST_META, LAST_META + 1)})
-# A name has one record of these at most.
+# A name may have at most one record of each of these types.
 SINGLE_TYPES: Final = frozenset({CNAME, SOA, DNAME})
-# Types whose records signing a zone makes: RRSIG, NSEC, NSEC3 and NSEC3PARAM.
+# The types that a zone signer generates: RRSIG, NSEC, NSEC3 and NSEC3PARAM.
 SIGNING_TYPES: Final = frozenset({RRSIG, 47, 50, 51})
-# What some providers and servers write like types. They make answers of it; no reply contains it.
+# Vendor-specific pseudo-types. Their servers synthesize answers from them, and they never appear on
+# the wire.
 SPECIAL_TYPES: Final = frozenset(
     {"ALIAS", "ANAME", "LUA", "URLFWD", "URL", "URL301", "FRAME", "MXE", "WINS", "WINSR"}
     | {"HTTPRED", "WR", "MBOXFW", "CURL", "NETLIFY"}
 )
-# The names in the RDATA of the old types that have some, but for NAPTR: the octets before them, and
-# their number. In messages they may be compressed (RFC 3597, section 4).
+# Type -> (offset of the first name in RDATA, number of consecutive names), for the old types whose
+# names may be compressed in messages (RFC 3597, section 4). NAPTR is handled separately.
 NAMES_IN_RDATA: Final = {
     2: (0, 1),  # NS
     3: (0, 1),  # MD

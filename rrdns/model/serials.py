@@ -1,18 +1,19 @@
-"""Serials of zones: numbers of 32 bits that go round (RFC 1982).
+"""SOA serials: 32-bit numbers that wrap around (RFC 1982).
 
-The serial of a version is the time at which it came to be. So of several servers, the one that
-changed last has the newest, whatever each of them served before. Somebody may have given a zone a
-serial that is beyond the time, such as 2026122301: this floor shifts the times of that zone, on all
-servers alike.
+A zone's serial is the Unix time of its last change. So among several servers, the one that changed
+last has the newest serial, whatever each served before. A zone may already have a serial ahead of
+the clock, such as 2026122301. That serial becomes its `floor`, a lower bound that shifts the zone's
+time-based serials by the same offset on all servers.
 """
 
 from collections.abc import Iterable
 
 _HALF = 1 << 31
 _MASK = (1 << 32) - 1
-# The start of 2025. Floors before it shift nothing, because every later time is above them.
+# The start of 2025. A lower bound before this needs no offset: the clock is already past it.
 _EPOCH = 1_735_689_600
-# Floors that come from what was served are rounded: several servers served nearly the same.
+# Lower bounds derived from served serials are rounded up to a multiple of this, so that servers
+# with slightly different serials agree.
 _STEP = 1 << 20
 _LEAD_SECONDS = 86400
 
@@ -24,41 +25,41 @@ def is_newer(one: int, other: int) -> bool:
 
 def newest(serials: Iterable[int]) -> int | None:
     """Return the serial that comes after all others; None if there are none."""
-    found = None
+    latest = None
     for serial in serials:
-        found = serial if found is None or is_newer(serial, found) else found
-    return found
+        latest = serial if latest is None or is_newer(serial, latest) else latest
+    return latest
 
 
 def following(last: int, wanted: int) -> int:
-    """Return the serial to serve after `last`: the wanted one if it is newer, else the next.
+    """Return the serial to serve after `last`: `wanted` if it is newer, else `last` + 1.
 
-    It is never 0, which some servers take for no serial at all.
+    The result is never 0, which some servers treat as a missing serial.
     """
     return wanted if wanted and is_newer(wanted, last) else (last + 1 & _MASK) or 1
 
 
 def at_time(unix: int, floor: int) -> int:
-    """Return the serial of a version that came to be at a time (unix seconds)."""
+    """Return the serial for a change at Unix time `unix`, shifted by the lower bound `floor`."""
     return unix + max(floor - _EPOCH, 0) & _MASK
 
 
 def at_time_after(last: int, unix: int) -> int:
-    """Return the serial of a version that came to be at a time, after `last` was served.
+    """Return the serial for a change at Unix time `unix`, given that `last` was served before.
 
-    For zones whose floor nobody keeps. One that is ahead of the time stays ahead by the same: a
-    secondary that misses a thousand changes must still find the next one newer.
+    This is for zones with no stored lower bound. A serial that is ahead of the clock keeps its
+    offset, so that a secondary that misses a thousand changes still sees the next one as newer.
     """
     ahead = last - unix & _MASK if is_newer(last, unix) else 0
-    # Rounded up, because several servers served nearly the same.
+    # Round the offset up, so that servers with slightly different serials agree.
     steps = max(-((_LEAD_SECONDS - ahead) // _STEP), 0)
     return following(last, unix + steps * _STEP & _MASK)
 
 
 def floor_above(last: int, floor: int, unix_now: int) -> int:
-    """Return the floor of a zone from whose name `last` was served: another one if it has to be.
+    """Return a zone's lower bound for serials, raised if needed to exceed the served `last`.
 
-    A serial that is a little ahead of the time needs none: the time catches up.
+    If `last` is at most a day ahead, `floor` is returned unchanged: the clock will catch up.
     """
     if is_newer(last, at_time(unix_now + _LEAD_SECONDS, floor)):
         return (last // _STEP + 1) * _STEP

@@ -1,9 +1,9 @@
-"""Mappings of names in parts, so that a change copies only a few of them.
+"""Immutable mappings split into shards, so that an update copies only a few small dicts.
 
-A dict of a hundred thousand names is copied whole for one of them. `Shards` spreads its names over
-many small dicts by their hashes: a changed one copies the dicts that change, and shares the others
-with the one before it. So two of them also show quickly where they differ. `OrderedShards` does the
-same for keys whose order counts and that seldom come or go.
+Updating an immutable dict of 100,000 names means copying all of it. `Shards` spreads its names over
+many small dicts by hash. An updated version copies the affected dicts and shares the rest, which
+also makes two versions cheap to compare. `OrderedShards` does the same for keys whose order matters
+and that are rarely added or removed.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -20,15 +20,15 @@ with suppress(ImportError):
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 
-# Names for each part: when a mapping is made, and when it has grown so far that it is spread anew.
-# A change copies a part or two, and looks at each of the others some ten times.
-_FEW = 256
-_MANY = 2048
+# Names per shard: the target for a new mapping, and the average at which it is resharded. An update
+# copies one or two shards, and visits each of the others about ten times.
+_NAMES_PER_SHARD = 256
+_MAX_NAMES_PER_SHARD = 2048
 _MISSING = object()
 
 
 class Shards(Mapping[Name, Value]):
-    """An immutable mapping of names. `parts[hash(name) & mask]` is the dict that may have a name.
+    """An immutable mapping of names, sharded by hash: a name is in `parts[hash(name) & mask]`.
 
     The number of parts is a power of two.
     """
@@ -43,7 +43,7 @@ class Shards(Mapping[Name, Value]):
     @classmethod
     def of(cls, values: Mapping[Name, Value]) -> "Shards[Value]":
         """Return a mapping with these values."""
-        mask = (1 << (len(values) // _FEW).bit_length()) - 1
+        mask = (1 << (len(values) // _NAMES_PER_SHARD).bit_length()) - 1
         parts: tuple[dict[Name, Value], ...] = tuple({} for _ in range(mask + 1))
         for name, value in values.items():
             parts[hash(name) & mask][name] = value
@@ -80,11 +80,11 @@ class Shards(Mapping[Name, Value]):
             else:
                 part.pop(name, None)
             count += len(part)
-        found = Shards(tuple(parts), count)
-        return found if count <= _MANY * len(parts) else Shards.of(found)
+        updated = Shards(tuple(parts), count)
+        return updated if count <= _MAX_NAMES_PER_SHARD * len(parts) else Shards.of(updated)
 
     def each(self, change: Callable[[dict[Name, Value]], dict[Name, Value]]) -> "Shards[Value]":
-        """Return a mapping with what `change` makes of each part: other values for its names."""
+        """Return a copy with `change` applied to each shard; `change` must keep the keys."""
         return Shards(tuple(map(change, self.parts)), self._count)
 
     def revised(
@@ -92,9 +92,9 @@ class Shards(Mapping[Name, Value]):
         before: "Shards[Value]",
         change: Callable[[dict[Name, Value], dict[Name, Value]], dict[Name, Value]],
     ) -> "Shards[Value]":
-        """Return this mapping with what `change` makes of each part that is another one before.
+        """Return a copy with `change` applied to each shard that differs from that of `before`.
 
-        It gets the part of before, too, and returns other values for the new one's names.
+        `change` is called with the new and the old shard, and must keep the new shard's keys.
         """
         parts, others = list(self.parts), before.parts
         if self.mask != before.mask:
@@ -102,17 +102,17 @@ class Shards(Mapping[Name, Value]):
                 {name: before[name] for name in part if name in before} for part in parts
             )
         for number in other_places(others, self.parts):
-            made = change(parts[number], others[number])
-            # The same part shows that nothing changed.
-            parts[number] = others[number] if made == others[number] else made
+            revised_part = change(parts[number], others[number])
+            # Reuse the old shard if equal: callers detect changes by identity.
+            parts[number] = others[number] if revised_part == others[number] else revised_part
         return Shards(tuple(parts), self._count)
 
 
 class OrderedShards(Mapping[Key, Value]):
-    """An immutable mapping that keeps the order of its keys: `parts` has them one after the other.
+    """An immutable mapping that keeps its key order; `parts` holds consecutive slices of it.
 
-    `places` has the number of each key's part. Another value for a key copies one part; a key that
-    is added or removed costs all.
+    `places` maps each key to the index of its shard. Changing a value copies one shard; adding or
+    removing a key rebuilds all shards.
     """
 
     __slots__ = ("parts", "places")
@@ -125,7 +125,7 @@ class OrderedShards(Mapping[Key, Value]):
     def of(cls, values: Mapping[Key, Value]) -> "OrderedShards[Key, Value]":
         """Return a mapping with these values."""
         items = iter(values.items())
-        parts = tuple(iter(lambda: dict(islice(items, _FEW)), {}))
+        parts = tuple(iter(lambda: dict(islice(items, _NAMES_PER_SHARD)), {}))
         return cls(parts, {key: number for number, part in enumerate(parts) for key in part})
 
     def __len__(self) -> int:
@@ -141,7 +141,7 @@ class OrderedShards(Mapping[Key, Value]):
         return self.parts[self.places[key]][key]
 
     def replaced(self, values: Mapping[Key, Value]) -> "OrderedShards[Key, Value]":
-        """Return a mapping with these values alone, which shares with this one what is the same."""
+        """Return a mapping equal to `values` that shares its unchanged shards with this one."""
         if list(values) != list(self):
             return OrderedShards.of(values)
         return self.changed({key: new for key, new in values.items() if new is not self[key]})
@@ -161,12 +161,12 @@ class OrderedShards(Mapping[Key, Value]):
                 copied[number] = self.parts[number].copy()
             copied[number][key] = value
         parts = tuple(copied.get(number, part) for number, part in enumerate(self.parts))
-        # The same object shows that nothing changed.
+        # Return `self` if nothing changed: callers detect changes by identity.
         return OrderedShards(parts, self.places) if copied else self
 
 
 def differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
-    """Return the keys with different objects in the two mappings, or in one of them only.
+    """Return the keys that were added or removed, or whose values are not identical.
 
     This takes a few nanoseconds for each key if both have the same keys in the same order.
     """
@@ -174,19 +174,19 @@ def differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
 
 
 def each_differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> Iterable[Key]:
-    """Return them one after the other, for those who may need only the first."""
+    """Like `differing`, but lazy, for callers that may stop at the first difference."""
     if old is new:
         return ()
-    # To ask for the very type takes a tenth of the time: a Mapping asks its subclasses, too.
+    # `type() is` is ten times faster than `isinstance`, which is slow for subclasses of an ABC.
     if (type(old) is Shards and type(new) is Shards and old.mask == new.mask) or (
         type(old) is OrderedShards and type(new) is OrderedShards and old.places is new.places
     ):
-        return chain.from_iterable(starmap(_differing, _others(old, new)))
+        return chain.from_iterable(starmap(_differing, _changed_shards(old, new)))
     return _differing(old, new)
 
 
-def _others(old: Any, new: Any) -> Iterator[tuple[dict[Any, Any], dict[Any, Any]]]:
-    """Return the parts that differ: of hundreds, one or two."""
+def _changed_shards(old: Any, new: Any) -> Iterator[tuple[dict[Any, Any], dict[Any, Any]]]:
+    """Return the (old, new) pairs of shards that are not identical: usually one or two."""
     places = other_places(old.parts, new.parts)
     return ((old.parts[place], new.parts[place]) for place in places)
 
@@ -196,8 +196,8 @@ def only_in_one(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]
     if old is new:
         return []
     if isinstance(old, Shards) and isinstance(new, Shards) and old.mask == new.mask:
-        # Of zones that all changed at once, the names are the same objects in the same order.
-        parts = (each for each in _others(old, new) if not have_same_keys(*each))
+        # Skip shards with identical keys, which is common when many zones change only in content.
+        parts = (each for each in _changed_shards(old, new) if not have_same_keys(*each))
         return list(chain.from_iterable(one.keys() ^ other.keys() for one, other in parts))
     if isinstance(old, OrderedShards) and isinstance(new, OrderedShards):
         same = old.places is new.places
@@ -209,5 +209,5 @@ def _differing(old: Mapping[Key, Value], new: Mapping[Key, Value]) -> list[Key]:
     if type(old) is dict and type(new) is dict and have_same_keys(old, new):
         return other_values(old, new)
     missing = cast("Value", _MISSING)
-    found = [key for key, value in new.items() if old.get(key, missing) is not value]
-    return found + [key for key in old if key not in new]
+    changed_keys = [key for key, value in new.items() if old.get(key, missing) is not value]
+    return changed_keys + [key for key in old if key not in new]

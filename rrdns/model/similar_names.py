@@ -1,11 +1,11 @@
-"""Names that somebody may have meant by another word."""
+"""Finds "did you mean" suggestions for a misspelled name."""
 
 from collections.abc import Iterable
 
 
 def near_names(word: str, names: Iterable[str], count: int = 1, likeness: float = 0.6) -> list[str]:
-    """Return the names that are most like a word, the nearest first; 1 is the same one."""
-    # Only errors need it.
+    """Return the names most similar to `word`, best first; `likeness` is a cutoff from 0 to 1."""
+    # Imported late: only error messages need it.
     from difflib import get_close_matches
 
     return get_close_matches(word, [*names], count, likeness)

@@ -1,4 +1,4 @@
-"""Where lists of filtered domains come from, and how they are."""
+"""The sources of domain lists, and their current state."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -6,12 +6,13 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """One list of domains: its name as operators see it, what its domains' profile is by default.
+    """One source of domains; `profile` is the default profile of its domains.
 
-    The name holds no secret: logs, metrics and pages show it. `origin` has the settings of its
-    kind, which a module in `sources/` defines. Earlier releases had `former_names` for it, in which
-    there may be a secret. `digest` is that of what decides the list, such as a query: names
-    of several lists from one place are numbered, and change when one of them goes.
+    `name` appears in logs, metrics and web pages, so it contains no secret. `origin` has the
+    settings specific to the kind of source. `former_names` are the names that earlier releases
+    used, which may contain a secret. `digest` hashes the settings that define the list, such as its
+    SQL query. It is needed because lists from the same place have numbered names, which shift when
+    one list is removed.
     """
 
     name: str
@@ -23,13 +24,13 @@ class Source:
 
 @dataclass(frozen=True, slots=True)
 class SourceState:
-    """How the list of one source is.
+    """The refresh state of one domain source.
 
-    `good_at` is when it was last known to be right, in unix seconds; None for one that is right as
-    long as nothing else is told: that of the configuration, of a file, of the API. `trouble` says
-    why the last list was not taken, `held_back` why it waits for an operator. `odd` names are left
-    out; `first_odd` says why. `failures` has the number of failed refreshes by their reason.
-    `zones` counts whole zones by how they are; it is empty for lists.
+    `good_at` is the Unix time at which the list was last known to be current. It is None for lists
+    that are current until a change is reported (configuration, file, API). `trouble` says why the
+    last list was rejected, `held_back` why it awaits an operator's approval. `odd` counts skipped
+    invalid names, and `first_odd` explains the first. `failures` counts failed refreshes by reason.
+    `zones` counts whole zones by state; it is empty for plain lists.
     """
 
     domains: int = 0
@@ -42,5 +43,5 @@ class SourceState:
     zones: Mapping[str, int] = field(default_factory=dict)
 
     def age_seconds(self, unix_now: float) -> float:
-        """Return the time since the list was last known to be right."""
+        """Return the seconds since the list was last known to be current."""
         return 0.0 if self.good_at is None else max(0.0, unix_now - self.good_at)

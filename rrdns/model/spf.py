@@ -1,4 +1,4 @@
-"""SPF records as receivers read them (RFC 7208), as far as an audit needs that."""
+"""Parses SPF records as mail receivers do (RFC 7208), as far as the audit needs."""
 
 import re
 from collections.abc import Iterable
@@ -8,16 +8,16 @@ from typing import Final, NamedTuple
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX, TXT, A
 
-# RFC 7208, section 4.6.4: a receiver gives up after so many questions, or after more than two to
-# which there is no record.
+# RFC 7208, section 4.6.4: a receiver gives up after 10 DNS lookups, or after more than two lookups
+# that return no record.
 MOST_LOOKUPS: Final = 10
 MOST_VOID_LOOKUPS: Final = 2
-# What each mechanism asks for; that of `ptr` depends on the message.
-_ASKED = {"include": TXT, "a": A, "mx": MX, "exists": A}
-# A record as web forms make it of one that was pasted, with quotes or without its blank.
-_MEANT = re.compile(r"\W*v\s*=\s*spf", re.IGNORECASE)
-# The grammar (section 12), in lowercase. A domain ends with a name that is no number, or with a
-# macro that stands for one.
+# The record type that each mechanism queries. `ptr` is absent: its query depends on the sender.
+_QUERIED_TYPES = {"include": TXT, "a": A, "mx": MX, "exists": A}
+# Also matches SPF records mangled by pasting into a web form: with quotes, or a missing space.
+_LOOKS_LIKE_SPF = re.compile(r"\W*v\s*=\s*spf", re.IGNORECASE)
+# The SPF grammar (RFC 7208, section 12), in lowercase. A domain ends in a non-numeric label or in a
+# macro.
 _EXPANDED = r"%\{[slodiphcrtv]\d*r?[-.+,/_=]*\}"
 _TEXT = rf"(?:[!-$&-~]|{_EXPANDED}|%[%_-])*"
 _DOMAIN = rf"{_TEXT}(?:{_EXPANDED}|\.[a-z\d-]*[a-z][a-z\d-]*\.?)"
@@ -34,10 +34,10 @@ _TERM = re.compile(
 
 
 class Term(NamedTuple):
-    """A term that makes receivers ask for records of type `rrtype` at `name`.
+    """An SPF term that makes receivers query `name` for records of type `rrtype`.
 
-    The name is empty where the message fills in a part, and the type is 0 where it decides on the
-    question. `passes`: mail that fits the term passes.
+    `name` is empty if it contains a macro, and `rrtype` is 0 if the query depends on the sender
+    (`ptr`). `passes` says whether mail that matches the term passes SPF.
     """
 
     written: str
@@ -47,10 +47,10 @@ class Term(NamedTuple):
 
 
 class Spf(NamedTuple):
-    """What a record says: the terms that make receivers ask, in their order.
+    """A parsed SPF record; `terms` are the terms that cause DNS lookups, in order.
 
-    `mistake` says why receivers refuse the whole record. `passes_all` is the term by which
-    everybody may send, an empty text where none is.
+    `mistake` says why receivers reject the whole record. `passes_all` is the term that lets any
+    sender pass, such as ``+all``. Both are empty if they do not apply.
     """
 
     terms: tuple[Term, ...]
@@ -59,20 +59,20 @@ class Spf(NamedTuple):
 
 
 def spf_records(texts: Iterable[str]) -> list[str]:
-    """Return the SPF records among the texts of a domain; more than one is an error (4.5)."""
+    """Return the SPF records among a domain's TXT strings; two are an error (RFC 7208, 4.5)."""
     return [each for each in texts if each.lower().split(" ", 1)[0] == "v=spf1"]
 
 
 def meant_as_spf(texts: Iterable[str]) -> list[str]:
-    """Return the texts that should be SPF records; some are none for receivers."""
-    return list(filter(_MEANT.match, texts))
+    """Return the TXT strings that look like SPF, including malformed ones receivers ignore."""
+    return list(filter(_LOOKS_LIKE_SPF.match, texts))
 
 
 def read_spf(record: str, owner: Name) -> Spf:
-    """Read a record of `owner`.
+    """Parse the SPF record published at `owner`.
 
-    Nothing after `all` counts, nor does a redirect beside it (RFC 7208, sections 5.1 and 6.1), but
-    a mistake does, wherever it stands (section 4.6).
+    Terms after `all` are ignored, and so is `redirect` if there is an `all` (RFC 7208, sections 5.1
+    and 6.1). A syntax error anywhere invalidates the record (section 4.6).
     """
     is_spf = bool(spf_records([record]))
     mistakes = [] if is_spf else ["it has to begin with v=spf1 and a blank"]
@@ -86,24 +86,24 @@ def read_spf(record: str, owner: Name) -> Spf:
     modifiers = [term["modifier"] for term in terms]
     twice = (each for each in ("redirect", "exp") if modifiers.count(each) > 1)
     mistakes += [f"it has more than one {modifier}" for modifier in twice]
-    found, everybody = list[Term](), ""
+    lookups, everybody = list[Term](), ""
     for term in terms:
         passes = term["sign"] in ("", "+")
         if term["asking"]:
             name = _name(term["domain"]) if term["domain"] else owner
-            found.append(Term(term[0], name, _ASKED.get(term["asking"], 0), passes))
+            lookups.append(Term(term[0], name, _QUERIED_TYPES.get(term["asking"], 0), passes))
         elif passes and (term["all"] or term[0].endswith("/0")):
             everybody = everybody or ("+all" if term["all"] else term[0])
         if term["all"]:
             break
     else:
         redirects = (term for term in terms if term["modifier"] == "redirect")
-        found += [Term(term[0], _name(term["target"]), TXT, passes=True) for term in redirects]
-    return Spf(tuple(found), next(iter(mistakes), ""), everybody)
+        lookups += [Term(term[0], _name(term["target"]), TXT, passes=True) for term in redirects]
+    return Spf(tuple(lookups), next(iter(mistakes), ""), everybody)
 
 
 def _name(written: str) -> Name:
-    """Return a name; an empty one for macros, and for what is too long."""
+    """Return a domain in wire format, or empty bytes if it has macros or is too long."""
     try:
         return b"" if "%" in written else from_text(written)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Text files as editors save them, and texts of others in messages."""
+"""Decodes text files saved by various editors, and makes untrusted text safe to print."""
 
 import re
 
@@ -6,7 +6,7 @@ _UTF_8_MARK = b"\xef\xbb\xbf"
 _UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
 _UTF_32_MARKS = (b"\xff\xfe\0\0", b"\0\0\xfe\xff")
 _FIRST_OCTETS = 8
-# What spreadsheets have in a cell whose formula found nothing, in English, German and French.
+# Spreadsheet error values such as #N/A, in English, German and French.
 _FAILED_CELL = re.compile(
     rb"#(?:N/?A|NV|NAME\?|NOM\?|REF!|BEZUG!|VALUE!|WERT!|VALEUR!|NULL!|DIV/0!)\s*(?:[,;|]|$)"
 )
@@ -14,36 +14,36 @@ _SHOWN_CHARACTERS = 60
 
 
 def shortened(text: str) -> str:
-    """Return the beginning of a text that is too long for a message."""
+    """Truncate a text to 60 characters for a message, marking the cut with "..."."""
     return text if len(text) <= _SHOWN_CHARACTERS else text[: _SHOWN_CHARACTERS - 3] + "..."
 
 
 def printable(text: str, characters: int = _SHOWN_CHARACTERS) -> str:
-    """Return a text of others for a log or terminal: short, and with no control characters."""
+    """Truncate untrusted text for a log or terminal, and replace control characters by "?"."""
     short = text if len(text) <= characters else text[: characters - 3] + "..."
     return short if short.isprintable() else "".join(c if c.isprintable() else "?" for c in short)
 
 
 def escaped(text: str) -> str:
-    """Return a whole text of others as one line, with escapes for what is not printable."""
+    """Return untrusted text in full on one line, with unprintable characters escaped."""
     if text.isprintable():
         return text
     return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in text)
 
 
 def without_comment(line: bytes) -> bytes:
-    """Return a line of a list up to its first ``#``.
+    """Strip the ``#`` comment from a line of a domain list.
 
-    ``#N/A`` alone is no comment: a row of a spreadsheet has lost its name there.
+    A spreadsheet error such as ``#N/A`` is kept: it marks a row whose domain name was lost.
     """
     return line if _FAILED_CELL.match(line) else line.partition(b"#")[0]
 
 
 def in_utf_8(data: bytes) -> bytes:
-    """Return a text file's octets in UTF-8 and without a byte-order mark.
+    """Convert a text file from UTF-16 or UTF-32 to UTF-8, and drop any byte-order mark.
 
-    Some editors of Windows and its PowerShell write UTF-16, and some programs do without that mark.
-    All other octets stay as they are.
+    Some Windows editors and PowerShell write UTF-16, and some programs omit the mark. Data in any
+    other encoding is returned unchanged.
     """
     encoding = "utf-32" if data.startswith(_UTF_32_MARKS) else _utf_16(data)
     if encoding is not None:
@@ -59,7 +59,7 @@ def is_utf_16(data: bytes) -> bool:
 def _utf_16(data: bytes) -> str | None:
     if data.startswith(_UTF_16_MARKS):
         return "utf-16"
-    # No other text has a NUL beside each of its first letters.
+    # Without a byte-order mark, recognize UTF-16 by a NUL in every other byte at the start.
     first = data[:_FIRST_OCTETS]
     if len(first) == _FIRST_OCTETS and first.count(0) == _FIRST_OCTETS // 2:
         return {0: "utf-16-be", 1: "utf-16-le"}.get(_side_of_nuls(first))

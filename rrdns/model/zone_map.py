@@ -1,8 +1,8 @@
-"""All zones of a server: those with hosts as objects, and whole zones as octets.
+"""All zones of a server: zones with hosts as objects, and whole zones packed into bytes.
 
-A `ZoneMap` is read like any mapping of zones. A whole zone is read from its octets whenever it is
-asked for, so it is an equal object then, not the same one. `changed_zones` finds differences by
-identity of the octets, and `own_zones` gives only the zones that are there as objects.
+A `ZoneMap` is read like any mapping of zones. A packed zone is unpacked on every access, so two
+accesses return equal but not identical objects. `changed_zones` therefore compares the packed bytes
+by identity, and `own_zones` returns only the zones that are stored as objects.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -18,10 +18,10 @@ NOTHING_PACKED: Packed = Shards.of({})
 
 
 class ZoneMap(Mapping[Name, Zone]):
-    """Zones by apex; nothing changes a map once it is there.
+    """An immutable mapping from apex to zone.
 
-    `own` has zones as objects, `packed` the octets of the others (see `packedzones`). No apex is in
-    both.
+    `own` has the zones stored as objects, `packed` the zones serialized to bytes (see
+    `packed_zones`). No apex is in both.
     """
 
     __slots__ = ("own", "packed")
@@ -50,17 +50,17 @@ class ZoneMap(Mapping[Name, Zone]):
         self,
         put: Mapping[Name, Zone],
         drop: Collection[Name] = (),
-        apart: Collection[Name | str] = (),
+        keep_unpacked: Collection[Name | str] = (),
     ) -> "ZoneMap":
         """Return a map with the zones of `put`, and without those of `drop`.
 
-        Whole zones become octets, but not those in `apart`: the signed ones, whose answers are
-        compiled. It costs the zones that change.
+        Whole zones are packed into bytes, except those in `keep_unpacked`: signed zones stay
+        objects because their answers are compiled. The cost depends on the number of changed zones.
         """
         packed = {
             apex: pack(zone.contents, zone.whole)
             for apex, zone in put.items()
-            if zone.whole is not None and not zone.contents.hosts and apex not in apart
+            if zone.whole is not None and not zone.contents.hosts and apex not in keep_unpacked
         }
         own = {apex: zone for apex, zone in put.items() if apex not in packed}
         return self.with_packed(packed, drop, own)
@@ -68,28 +68,28 @@ class ZoneMap(Mapping[Name, Zone]):
     def with_packed(
         self, packed: Mapping[Name, bytes], drop: Collection[Name], own: Mapping[Name, Zone]
     ) -> "ZoneMap":
-        """Return a map with these zones, packed ones and others, and without those of `drop`."""
+        """Return a copy with the zones of `packed` and `own`, and without those of `drop`."""
         gone = [apex for apex in chain(drop, packed) if apex in self.own]
         gone_octets = [apex for apex in chain(drop, own) if apex in self.packed]
         return ZoneMap(self.own.changed(own, gone), self.packed.changed(packed, gone_octets))
 
 
 def own_zones(zones: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
-    """Return the zones that a mapping has as objects: all of those that have hosts."""
+    """Return the zones stored as objects rather than packed; this includes all with hosts."""
     return zones.own if isinstance(zones, ZoneMap) else zones
 
 
-def with_own(zones: Mapping[Name, Zone], found: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
-    """Return a mapping with other versions of some zones that it has as objects."""
-    if not found:
+def with_own(zones: Mapping[Name, Zone], replacements: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
+    """Return a copy of `zones` in which the given zones replace their unpacked old versions."""
+    if not replacements:
         return zones
     if isinstance(zones, ZoneMap):
-        return ZoneMap(zones.own.changed(found), zones.packed)
-    return {**zones, **found}
+        return ZoneMap(zones.own.changed(replacements), zones.packed)
+    return {**zones, **replacements}
 
 
 def packed_zones(zones: Mapping[Name, Zone]) -> Packed:
-    """Return the octets of the other zones."""
+    """Return the zones that are stored as packed bytes, by apex."""
     return zones.packed if isinstance(zones, ZoneMap) else NOTHING_PACKED
 
 
@@ -105,15 +105,15 @@ def other_names(old: Mapping[Name, Zone], new: Mapping[Name, Zone]) -> list[Name
 
     This takes milliseconds if a hundred thousand zones changed, but kept their names.
     """
-    found = chain(
+    candidates = chain(
         only_in_one(own_zones(old), own_zones(new)),
         only_in_one(packed_zones(old), packed_zones(new)),
     )
-    return [apex for apex in found if (apex in old) != (apex in new)]
+    return [apex for apex in candidates if (apex in old) != (apex in new)]
 
 
 def origins(zones: Mapping[Name, Zone]) -> Iterator[tuple[Name, tuple[str, str]]]:
-    """Yield each whole zone with its profile's name and its file."""
+    """Yield (apex, (profile name, file name)) for each whole zone."""
     for apex, zone in own_zones(zones).items():
         if zone.whole is not None:
             yield apex, (zone.whole.profile, zone.whole.file)

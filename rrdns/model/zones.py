@@ -31,9 +31,9 @@ class RRset:
 class Soa:
     """A start of authority (RFC 1035, section 3.3.13).
 
-    With `rname_in_zone`, `rname` is a prefix to which the apex is appended, so that all domains
-    of a profile can share one SOA. `is_serial_given`: an operator chose the serial, as the lowest
-    one to be served. `floor` keeps that number when the serial has moved on (see `serials`).
+    With `rname_in_zone`, `rname` is a prefix to which the apex is appended, so that all domains of
+    a profile can share one SOA. `is_serial_given` means that an operator configured the serial as a
+    lower bound. `floor` keeps that bound after the serial has advanced (see `serials`).
     """
 
     mname: Name
@@ -67,7 +67,7 @@ class Soa:
 
 
 class Described(Mapping[Prefix, Mapping[int, RRset]]):
-    """RRsets by owner that already know what `Contents` derives from others."""
+    """A mapping of RRsets by owner that supplies the name sets `Contents` would have to compute."""
 
     __slots__ = ()
 
@@ -98,7 +98,8 @@ class Contents:
 
     `rrsets` has the NS of the apex and all static records, but not the SOA. `hosts` has the names
     with health-checked addresses. No owner has both a host and a static A, AAAA or CNAME.
-    `is_partial`: the other records are not known now, so nothing can be said about them.
+    `is_partial` means that some of the zone's records are unavailable, so a missing record must not
+    be reported as nonexistent.
     """
 
     soa: Soa
@@ -141,11 +142,11 @@ class Contents:
 
 @dataclass(frozen=True, slots=True)
 class Whole:
-    """The origin of a filtered domain's whole zone: its owner's file, under a profile's records.
+    """Describes how a whole zone was merged from the customer's zone file and a profile.
 
-    `file` is the file's name for messages. `covered` has the owner's RRsets in whose place those of
-    the profile are answered, by owner and type; without records if both have the same. Of the SOA,
-    it has the primary server alone.
+    `file` is the file's name for messages. `covered` has the file's RRsets that the profile
+    overrides, by owner and type; an RRset there is empty if the profile has the same records. For
+    the SOA it has only the primary server's name.
     """
 
     profile: str
@@ -154,13 +155,13 @@ class Whole:
 
     @property
     def replaced(self) -> Mapping[tuple[Prefix, int], RRset]:
-        """The owner's RRsets that are not answered."""
+        """The zone file's RRsets that are not served because the profile has different ones."""
         return {key: rrset for key, rrset in self.covered.items() if rrset.rdatas and key[1] != SOA}
 
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """A zone with names of our own, or, with `whole`, that of a filtered domain."""
+    """A zone from the configuration or, if `whole` is set, a filtered domain's whole zone."""
 
     apex: Name
     contents: Contents

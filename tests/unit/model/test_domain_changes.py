@@ -57,8 +57,8 @@ def test_the_differences_between_maps_that_share_blocks(
     old, new = blocks.changed(one), blocks.changed(two, drop)
     assert have_same_blocks(old, new)
     found = list(differences(old, new))
-    apart = differences(old, new.settled())
-    assert sorted(found, key=repr) == sorted(apart, key=repr)
+    unshared = differences(old, new.settled())
+    assert sorted(found, key=repr) == sorted(unshared, key=repr)
     assert old.changed(*Changes.between(old, new)) == new
     gone = [now is None for _, _, now in found]
     assert gone == sorted(gone)

@@ -21,7 +21,7 @@ ZONES = {
     SHOP: Zone(SHOP, PLAIN, WHOLE),
     SIGNED: Zone(SIGNED, ODD, WHOLE),
 }
-MAP = ZoneMap({}).changed(ZONES, apart={SIGNED})
+MAP = ZoneMap({}).changed(ZONES, keep_unpacked={SIGNED})
 
 
 def test_only_unsigned_whole_zones_become_octets() -> None:
@@ -53,7 +53,7 @@ def test_a_change_shares_what_it_leaves() -> None:
 
 
 def test_a_zone_stands_in_one_place_only() -> None:
-    moved = MAP.changed(ZONES, apart={SHOP})
+    moved = MAP.changed(ZONES, keep_unpacked={SHOP})
     assert moved.own.keys() == {OWN, SHOP}
     assert packed_zones(moved).keys() == {SIGNED}
     assert set(changed_zones(MAP, moved)) == {SHOP, SIGNED}

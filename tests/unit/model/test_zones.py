@@ -34,7 +34,7 @@ def test_only_ok_passes() -> None:
     assert [reason for reason in Reason if ProbeResult(reason).ok] == [Reason.OK]
 
 
-def test_a_host_keeps_its_families_apart_and_in_order() -> None:
+def test_a_host_keeps_its_families_separate_and_in_order() -> None:
     found = host("mx1.test.", "192.0.2.2", "2001:db8::1", "192.0.2.1")
     assert [each.target.address for each in found.considered(Family.IPV4)] == [
         "192.0.2.2",
