@@ -1,4 +1,4 @@
-"""What limits the rate of responses: the settings, and the accounts of client prefixes."""
+"""C structures for response rate limiting: the settings, and token buckets per client prefix."""
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 
@@ -13,16 +13,16 @@ cdef struct range_t:
     uint8_t last[16]
 
 cdef struct networks_t:
-    # Networks as ranges of addresses, for IPv4 and IPv6; sorted and apart.
+    # Networks as sorted, non-overlapping address ranges; index 0 is IPv4, index 1 is IPv6.
     uint32_t count[2]
     const range_t *ranges[2]
 
 cdef struct limits_t:
-    # Rate limiting as configured, and the accounts. Executors may share them: two threads that meet
-    # at an account leave it a reply out in its balance, and nothing worse.
+    # The rate limit settings and token buckets ("accounts"). Executors may share them without a
+    # lock: a race between two threads only makes a balance wrong by one reply.
     int64_t per_second
     int64_t all_per_second      # 0: not limited
     uint32_t slip
     const networks_t *exempt
     account_t *accounts
-    account_t *totals           # of prefixes alone: no name can push one out
+    account_t *totals           # per client prefix only, so varying the name cannot evict one

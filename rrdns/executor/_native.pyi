@@ -1,4 +1,4 @@
-"""What Python sees of the compiled executor; loops use `_native.pxd`."""
+"""Type stubs for the compiled executor; Cython loops use `_native.pxd` instead."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -13,9 +13,9 @@ RESPONSE: int
 NUMBERS: Mapping[str, object]
 
 class NativeTable:
-    """A table as one immutable structure; what is the same object in `previous` is shared with it.
+    """A table converted to immutable C structures; unchanged data is shared with `previous`.
 
-    Raises ValueError for a table that no compiler makes.
+    Raises ValueError if the table is malformed.
     """
 
     def __init__(self, table: Table, previous: NativeTable | None = None) -> None: ...
@@ -27,15 +27,15 @@ class NativeTable:
         """The number of the table."""
     @property
     def read(self) -> int:
-        """How many names of our zones were read from the Python table; the others are shared."""
+        """The number of names converted from the Python table rather than shared."""
 
 class NativeNetworks:
-    """Networks as the compiled loops look clients up in them."""
+    """A set of networks, stored as sorted ranges for lookups without the GIL."""
 
     def __init__(self, networks: Iterable[IPv4Network | IPv6Network]) -> None: ...
 
 class NativeLimits:
-    """Rate limiting for one executor, with accounts of its own; see `RateLimiter`."""
+    """Rate limit settings with their own token buckets; see `RateLimiter`."""
 
     def __init__(
         self,
@@ -46,25 +46,25 @@ class NativeLimits:
     ) -> None: ...
 
 class NativeExecutor:
-    """Does what `PythonExecutor` does; see there. It also limits, where it was told to.
+    """The compiled equivalent of `PythonExecutor`, with optional rate limiting built in.
 
-    One thread executes; it may be one that does without the interpreter (see `_native.pxd`). What
-    it did can be asked for by any. `offer`, `limit_to` and `release` are for one other thread.
+    One thread executes queries, possibly without the GIL (see `_native.pxd`). Any thread may read
+    the counters. `offer`, `limit_to` and `release` may be called from one other thread.
     """
 
     def __init__(self, table: Table | NativeTable, stagger: int = 0) -> None: ...
     def offer(self, table: Table | NativeTable) -> None:
-        """Let the executing thread go on to a table when it looks for one next."""
+        """Queue a new table; the executing thread switches at its next `adopt_offered`."""
     def limit_to(self, limits: NativeLimits | None) -> None:
-        """Let the executing thread limit so from when it looks for a table next."""
+        """Queue new rate limits (None: off); they take effect like an offered table."""
     def release(self) -> None:
         """Free the tables that the executing thread does not use any more."""
     def adopt(self, table: Table | NativeTable) -> None:
-        """Offer a table, and go on to it at once; for the executing thread."""
+        """Switch to a table immediately; only the executing thread may call this."""
     def set_time(self, unix_now: float) -> None:
-        """Make and check cookies of this time (unix seconds) from now on."""
+        """Set the Unix time used to create and validate DNS cookies."""
     def allow_plans(self, count: int) -> None:
-        """Do nothing: no query that is not a miss takes as long as one."""
+        """Do nothing: only `PythonExecutor` has slow hits that need a budget."""
     @property
     def table(self) -> Table:
         """The table that was offered last."""
@@ -74,17 +74,17 @@ class NativeExecutor:
     def execute(self, packet: bytes, slot: int, client: bytes = ...) -> bytes | None:
         """Return the reply to a packet from a packed address, or None for a miss."""
     def execute_within(
-        self, packet: bytes, room: int, slot: int, client: bytes = ...
+        self, packet: bytes, capacity: int, slot: int, client: bytes = ...
     ) -> tuple[int, bytes]:
-        """Execute as a loop does, in a buffer of exactly `room` octets (at least the packet's).
+        """Execute a packet in a buffer of exactly `capacity` bytes, at least the packet's size.
 
-        Returns the reply's size, or MISS, SHORT or RESPONSE, and what is in the buffer then. For
-        tests: a sanitizer sees every octet that is touched beyond the buffer.
+        Returns the reply's size (or MISS, SHORT or RESPONSE) and the buffer's contents. This is for
+        tests: the exact size lets a sanitizer detect any overrun.
         """
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
-        """Return what to send in place of a reply to a packet, as `RateLimiter.limit`."""
+        """Rate-limit a reply: return it, a truncated one, or None; see `RateLimiter.limit`."""
     def turn(self, host: Name, rrtype: int) -> int:
-        """Return and advance the rotation of a host, for the responder's answers."""
+        """Return a host's rotation step and advance it; the responder uses this for misses."""
     @property
     def truncated(self) -> int:
         """The number of replies that were sent with TC."""
@@ -93,4 +93,4 @@ class NativeExecutor:
     def answered(self) -> Mapping[tuple[str, int, int], int]:
         """Return the number of hits since the start by (type label, RCODE, slot)."""
     def leads(self) -> Counter[tuple[Name, bytes]]:
-        """Return how often each packed address led the answers of each host since the start."""
+        """Return how often each (host, packed address) was listed first since the start."""

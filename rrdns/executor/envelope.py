@@ -1,8 +1,8 @@
-"""Plans for the parts of a reply around the question: flags, counts and OPT.
+"""Caches the parts of a reply that depend on the query's flags and EDNS options: the "plan".
 
-Few kinds of queries are in use, so each is parsed once and its plan is kept. Plans for queries with
-options are kept for each client, as long as its cookie does not change. Making one takes as long as
-a miss, so their number is limited, and other queries with options are misses.
+Few combinations occur in practice, so each is parsed once. Plans for queries with EDNS options are
+cached per client, until its cookie changes. Making such a plan costs as much as a table miss, so
+their rate is limited, and queries over the limit are treated as misses.
 """
 
 from dataclasses import dataclass
@@ -30,9 +30,10 @@ Key = TypeVar("Key")
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """How to answer: `head` indexes `Entry.heads`, `limit` is the largest reply in octets.
+    """The header variant, OPT record and size limit for replies to one kind of query.
 
-    With `dnssec_ok`, signatures and proofs are wanted (RFC 3225).
+    `head` indexes `Entry.heads`, and `limit` is the largest reply in bytes. `dnssec_ok` means that
+    the client wants signatures and proofs (RFC 3225).
     """
 
     head: int
@@ -43,11 +44,11 @@ class Plan:
 
 
 class Planner:
-    """Makes and keeps the plans of one transport and address family.
+    """Creates and caches reply plans for one transport and address family.
 
-    `common` has those of queries without options, by the octets before and after the question;
-    the hot path looks there itself. `allowance` is the number of queries with options that may be
-    planned for, until it is set anew; at first there is no bound.
+    `common` has the plans for queries without EDNS options, keyed by the bytes before and after the
+    question; the hot path reads it directly. `allowance` is how many more plans may be made for
+    queries with options. It is unlimited until the caller sets it.
     """
 
     def __init__(self, transport: Transport, snapshot: Snapshot) -> None:
@@ -59,13 +60,13 @@ class Planner:
         self._personal: dict[tuple[bytes, bytes], Plan] = {}
 
     def adopt(self, snapshot: Snapshot) -> None:
-        """Make plans for another snapshot from now on."""
+        """Switch to a new snapshot, and discard all cached plans."""
         self._snapshot = snapshot
         self.common.clear()
         self._personal.clear()
 
     def set_time(self, unix_now: float) -> None:
-        """Make cookies of this time (unix seconds) from now on."""
+        """Set the Unix time for DNS cookies, and discard plans with outdated cookies."""
         if cookie_time(unix_now) != self.unix_now:
             self.unix_now = cookie_time(unix_now)
             self._personal.clear()
@@ -87,7 +88,7 @@ class Planner:
             return None
         plan = self._plan(query.edns, client, query.recursion_desired)
         if len(packet) - end <= _MAX_TAIL_OCTETS:
-            # Long octets after a question are not worth keeping.
+            # Only plans with a short key are cached, which bounds the cache's memory.
             if query.edns is None or not query.edns.options:
                 _keep(self.common, around, plan)
             else:

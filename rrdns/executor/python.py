@@ -1,9 +1,9 @@
-"""The pure-Python executor: a packet and a table to a reply, or a miss.
+"""The pure-Python executor: answers a packet from a table, or reports a miss.
 
-This is the hot path. It looks up octets instead of parsing them: the QNAME ends at its first zero
-octet, and the flags, counts and OPT around the question are keys of a dict. Whole replies are kept
-for packets that come again with another ID. All other packets are left to the responder, and the
-replies must have the same octets as the responder's.
+This is the hot path, so it looks bytes up instead of parsing them. The QNAME ends at its first zero
+byte, and the flags, counts and OPT around the question form a dict key. Whole replies are cached
+for packets that recur with another ID. Misses are left to the responder; a hit must be byte for
+byte the reply that the responder would give.
 """
 
 from collections import Counter
@@ -25,17 +25,17 @@ _MAX_KEPT_OCTETS = 2048
 _IN = CLASS_IN.to_bytes(2, "big")
 # QTYPEs that do not mean "the records of this type".
 _SPECIAL = frozenset(number.to_bytes(2, "big") for number in (DS, *META_TYPES))
-# What signing adds to a zone; the responder answers most of it.
+# The DNSSEC record types, most of which are left to the responder.
 _OF_SIGNING = frozenset(number.to_bytes(2, "big") for number in (RRSIG, NSEC, DNSKEY, CDS, CDNSKEY))
 _NOBODY = bytes(4)
 _Kept = tuple[tuple[bytes, ...], int, int]
 
 
 class PythonExecutor:
-    """Executes the newest table; owns the rotation and the counts of one thread.
+    """Answers queries from the newest table; holds one thread's rotation state and counters.
 
-    A slot numbers the protocol and family of a client, as in `table.SLOTS`. Rotations begin at
-    step `stagger`, so that several executors do not all begin with the same address.
+    A slot is the index of a client's protocol and address family in `table.SLOTS`. Rotations begin
+    at step `stagger`, so that several executors do not all begin with the same address.
     """
 
     def __init__(self, table: Table, stagger: int = 0) -> None:
@@ -45,41 +45,41 @@ class PythonExecutor:
         self._rotation = Rotation.none()
         self._planners = tuple(Planner(Transport(proto), table.snapshot) for proto, _ in SLOTS)
         self._plans = tuple(planner.common for planner in self._planners)
-        # What follows the ID in the replies to a packet without its ID, by slot: the variants, the
-        # number of their rotor, the place of their counters.
-        self._known: tuple[dict[bytes, _Kept], ...] = tuple({} for _ in SLOTS)
+        # The reply cache for each slot. Query without its ID -> (reply without ID for each address
+        # order, rotor number, counter index).
+        self._reply_cache: tuple[dict[bytes, _Kept], ...] = tuple({} for _ in SLOTS)
         self._moved: dict[int, bytes] = {}
         self.adopt(table)
 
     # --- tables and time ----------------------------------------------------------------------
 
     def adopt(self, table: Table) -> None:
-        """Execute `table` from now on; rotations continue where they are."""
-        # One assignment: other threads read it for the metrics.
+        """Switch to a new table; rotations resume at their current positions."""
+        # Replace it in one assignment, because other threads read it for the metrics.
         self._rotation = self._rotation.followed_by(table.rotors, table.numbers, self._stagger)
         self._turns = self._rotation.turns
         for planner in self._planners:
             planner.adopt(table.snapshot)
         self._moved.clear()
-        for known in self._known:
-            known.clear()
+        for cache in self._reply_cache:
+            cache.clear()
         self.table = table
         self._names = table.names.parts
         self._names_mask = table.names.mask
         self._domains = table.snapshot.domains
         self._presignatures = table.snapshot.presignatures
-        # Whole zones: the responder reads them in place.
+        # Queries for packed whole zones are misses here: the responder answers them.
         self._packed = packed_zones(table.snapshot.zones)
         self._is_signed = bool(table.snapshot.signed)
         self._profiles = table.profiles
 
     def set_time(self, unix_now: float) -> None:
-        """Make cookies of this time (unix seconds) from now on."""
+        """Set the Unix time used for DNS cookies."""
         for planner in self._planners:
             planner.set_time(unix_now)
 
     def allow_plans(self, count: int) -> None:
-        """Plan for at most `count` queries with new options (cookies): each costs a miss."""
+        """Allow `count` more queries with uncached EDNS options; each is as slow as a miss."""
         for planner in self._planners:
             planner.allowance = count
 
@@ -92,9 +92,9 @@ class PythonExecutor:
 
     def execute(self, packet: bytes, slot: int, client: bytes = _NOBODY) -> bytes | None:
         """Return the reply to a packet from a packed address, or None for a miss."""
-        known = self._known[slot].get(packet[2:])
-        if known is not None:
-            tails, rotor, counter = known
+        cached = self._reply_cache[slot].get(packet[2:])
+        if cached is not None:
+            tails, rotor, counter = cached
             if rotor < 0:
                 tail = tails[0]
             else:
@@ -133,10 +133,10 @@ class PythonExecutor:
         elif entry.bodies:
             body = entry.bodies[0]
         else:
-            found = self._shared_body(entry, name, len(name))
-            if found is None:
+            shared_body = self._shared_body(entry, name, len(name))
+            if shared_body is None:
                 return None
-            body = found
+            body = shared_body
         reply = packet[:2] + head + packet[12:end] + body + plan.opt
         if len(reply) > plan.limit:
             return self._large(packet, slot, plan, entry, end)
@@ -148,9 +148,10 @@ class PythonExecutor:
     def _keep(
         self, packet: bytes, slot: int, plan: Plan, entry: Entry, body: bytes, end: int
     ) -> None:
-        """Keep whole replies for a packet that may come again, with another ID.
+        """Cache the complete replies to a packet, in case it recurs with another ID.
 
-        Only where the name is lowercase, so that resolvers that mix cases do not crowd out others.
+        Only called for lowercase names, so that resolvers that randomize case do not fill the
+        cache.
         """
         bodies = entry.bodies if entry.rotor >= 0 else (body,)
         # Another variant may be longer than the one that was just sent, and need truncation.
@@ -162,10 +163,10 @@ class PythonExecutor:
             entry.head_of(plan.head, number) + question + variant + plan.opt
             for number, variant in enumerate(bodies)
         )
-        known = self._known[slot]
-        if len(known) >= _MAX_KEPT:
-            known.clear()
-        known[packet[2:]] = (tails, entry.rotor, entry.tally)
+        cache = self._reply_cache[slot]
+        if len(cache) >= _MAX_KEPT:
+            cache.clear()
+        cache[packet[2:]] = (tails, entry.rotor, entry.tally)
 
     def _no_data(
         self, packet: bytes, slot: int, plan: Plan, node: Node, name: Name, end: int
@@ -183,27 +184,27 @@ class PythonExecutor:
     def _beside_names(
         self, packet: bytes, slot: int, plan: Plan, name: Name, end: int
     ) -> bytes | None:
-        """Answer for a name outside the zones' names: of a filtered domain, missing, or foreign."""
+        """Answer by the enclosing apex a name without a node: wildcard, NXDOMAIN, REFUSED etc."""
         type_and_class = packet[end - 4 : end]
         if type_and_class[2:] != _IN or type_and_class[:2] in _SPECIAL:
             return None
         if self._is_of_signing(type_and_class):
             return None
-        found = self._entry_beside_names(name, type_and_class, plan)
-        if found is None:
+        located = self._entry_beside_names(name, type_and_class, plan)
+        if located is None:
             return None
-        entry, apex_octets = found
+        entry, apex_octets = located
         body = self._shared_body(entry, name, apex_octets)
         return self._shared(packet, slot, plan, entry, body, end)
 
     def _is_of_signing(self, type_and_class: bytes) -> bool:
-        """Return whether a type is one that signing adds: the table has only some of those."""
+        """Return whether this is a DNSSEC type that the table may lack although it exists."""
         return self._is_signed and type_and_class[:2] in _OF_SIGNING
 
     def _shared(
         self, packet: bytes, slot: int, plan: Plan, entry: Entry, body: bytes | None, end: int
     ) -> bytes | None:
-        """Put a reply together that may be one for several QTYPEs, and count it by the query's."""
+        """Build a reply from an entry that serves several QTYPEs; count it by the query's."""
         if body is None:
             return None
         opt = self._opt(plan, entry)
@@ -218,9 +219,8 @@ class PythonExecutor:
     ) -> tuple[Entry, int] | None:
         if len(name) > MAX_NAME_OCTETS or name in self._packed:
             return None
-        # The name itself is no apex: those have been looked for. Its labels are walked: the first
-        # zero octet may have been inside of one, or the name a pointer; neither then ends where
-        # the octets do.
+        # The caller already looked up the full name, so start at its parent. The loop also rejects
+        # a name that was cut at a zero byte inside a label, or that contains a compression pointer.
         offset, octets = 0, len(name)
         while offset < octets and (length := name[offset]) <= MAX_LABEL_OCTETS:
             entry: Entry | None = None
@@ -239,12 +239,12 @@ class PythonExecutor:
                 entry = _in_branch(node.branch, name[:offset], type_and_class)
             else:
                 entry = self.table.refused
-            # What has bodies of its own is for one name alone.
+            # An entry with fixed bodies is valid only for its own name, so this is a miss.
             return None if entry is None or entry.bodies else (entry, octets - offset)
         return None
 
     def _shared_body(self, entry: Entry, name: Name, apex_octets: int) -> bytes | None:
-        """Return the body of an answer that many names share; None for a domain without a seal."""
+        """Fill in a templated or presigned answer; None if the domain has no signatures yet."""
         if entry.template is not None:
             return self._moved_body(entry.template, len(name), apex_octets)
         apex, presigned = name[len(name) - apex_octets :], entry.presigned
@@ -256,7 +256,8 @@ class PythonExecutor:
         )
 
     def _moved_body(self, template: Template, name_octets: int, apex_octets: int) -> bytes:
-        # A template lives as long as its table, and the cache no longer: its id is unique.
+        # id() is a safe key: the cache is cleared whenever the table and its templates are
+        # replaced.
         key = id(template) << 16 | name_octets << 8 | apex_octets
         body = self._moved.get(key)
         if body is None:
@@ -279,7 +280,7 @@ class PythonExecutor:
         return packet[:2] + flags + counts + packet[12:end] + opt
 
     def turn(self, host: Name, rrtype: int) -> int:
-        """Return and advance the rotation of a host, for the responder's answers."""
+        """Return a host's rotation step and advance it; the responder uses this for misses."""
         return self._rotation.turn(host, rrtype)
 
     # --- counts -------------------------------------------------------------------------------
@@ -294,7 +295,7 @@ class PythonExecutor:
         }
 
     def leads(self) -> Counter[tuple[Name, bytes]]:
-        """Return how often each packed address led the answers of each host since the start."""
+        """Return how often each (host, packed address) was listed first since the start."""
         return self._rotation.leads()
 
 

@@ -1,7 +1,7 @@
-"""What the replies to different names have in common, for counting them together.
+"""Groups names that get the same reply, so that rate limiting counts them together.
 
 A wildcard gives any number of names the same answer, and all domains of a profile have the same
-negative answers. With an account for each name, a forged client would get as many as it likes.
+negative answers. With a limit per name, a spoofed client could vary the name to evade it.
 """
 
 from rrdns.dns.places import Place, source_of
@@ -13,31 +13,31 @@ _MAX_KNOWN = 8192
 
 
 class RateLimitKeys:
-    """Tells what the names of one table have in common; all names are lowercase."""
+    """Maps lowercase names to the wildcard or profile under which they are rate-limited."""
 
     def __init__(self, table: Table) -> None:
         self._table = table
         self._packed = packed_zones(table.snapshot.zones)
-        self._known: dict[Name, Name | None] = {}
+        self._wildcard_cache: dict[Name, Name | None] = {}
 
     def zone_of(self, apex: Name) -> Name | str:
-        """Return an apex, or for a filtered domain the name of its profile."""
+        """Return a zone's rate-limit key: its apex, or the profile name for a filtered domain."""
         profile = self._table.snapshot.domains.get(apex)
         return apex if profile is None else profile.name
 
     def wildcard_of(self, name: Name) -> Name | None:
-        """Return the wildcard that answers for a name; None where the name itself does."""
-        # Most names are asked for again.
-        if name in self._known:
-            return self._known[name]
-        if len(self._known) >= _MAX_KNOWN:
-            self._known.clear()
-        found = self._known[name] = self._find_wildcard(name)
-        return found
+        """Return the wildcard that matches a name, or None if no wildcard applies."""
+        # Cached, because most names are queried repeatedly.
+        if name in self._wildcard_cache:
+            return self._wildcard_cache[name]
+        if len(self._wildcard_cache) >= _MAX_KNOWN:
+            self._wildcard_cache.clear()
+        wildcard = self._wildcard_cache[name] = self._find_wildcard(name)
+        return wildcard
 
     def _find_wildcard(self, name: Name) -> Name | None:
         offset = 0
-        # A label may have a zero octet, and then the name seems to end there.
+        # Check the bound: the caller cuts a name at its first zero byte, even inside a label.
         while offset < len(name):
             if name[offset:] in self._packed:
                 return self._in_whole_zone(name[offset:], name[:offset])
@@ -65,13 +65,13 @@ class RateLimitKeys:
 
 def encloser_of(branch: Branch, prefix: Prefix) -> Prefix | None:
     """Return the nearest ancestor that exists (RFC 4592, section 3.3.1); None below a cut."""
-    encloser, found = b"", False
+    encloser, has_encloser = b"", False
     for offset in suffix_offsets(prefix + ROOT):
         ancestor = prefix[offset:]
         if ancestor in branch.cuts:
             return None
-        if not found and ancestor in branch.prefixes:
-            encloser, found = ancestor, True
+        if not has_encloser and ancestor in branch.prefixes:
+            encloser, has_encloser = ancestor, True
     return encloser
 
 

@@ -1,4 +1,8 @@
-"""Rotation: the steps of each host through the orders of its answers, across tables."""
+"""Tracks each host's position in the cycle of its address orders, across table changes.
+
+A rotor describes one such cycle. Its leads are the addresses listed first at each step, and a turn
+is the number of steps taken.
+"""
 
 from bisect import bisect_right
 from collections import Counter
@@ -13,14 +17,13 @@ from rrdns.table.table import Rotor
 
 
 def continuation(old: Rotor, new: Rotor, led: Mapping[bytes, int] = {}) -> tuple[int, ...]:
-    """Return the next step of a new rotor for each position of the old one.
+    """Map each position of a host's old rotation to the step at which the new one resumes.
 
-    A position is a turn modulo the number of leads; an old turn is taken modulo the length of what
-    is returned, and the answer is the new turn. The new rotor continues after the place that the
-    old one had in the sequence that their policy makes of all of a host's addresses. So with a node
-    that flaps, even at every query, the others lead as they would without it. Where no address
-    stays (another tier, a fallback) it continues with the one that has led least for its share;
-    `led` says how often each address has led this host.
+    Index the result with the old turn modulo the result's length. The new rotor resumes after the
+    old one's mark, its position in the policy's sequence of all the host's addresses. So a flapping
+    node does not disturb the order of the other addresses, even if it flaps at every query. If no
+    address remains (another tier, a fallback), the rotation resumes with the address that was
+    listed first least often for its share; `led` has those counts.
     """
     if old.leads == new.leads:
         return tuple(range(len(old.leads) or 1))
@@ -45,7 +48,7 @@ def _least_led(rotor: Rotor, led: Mapping[bytes, int]) -> int:
 
 
 def moved_rotors(old: Sequence[Rotor], new: Sequence[Rotor]) -> list[int]:
-    """Return the numbers whose rotor differs in `new`, or that only one of the two has."""
+    """Return the indexes of the rotors that were replaced, added or removed."""
     if old is new:
         return []
     shorter, longer = sorted((len(old), len(new)))
@@ -53,8 +56,8 @@ def moved_rotors(old: Sequence[Rotor], new: Sequence[Rotor]) -> list[int]:
 
 
 def add_leads(leads: Counter[tuple[Name, bytes]], rotor: Rotor, start: int, turn: int) -> None:
-    """Add how often each address led while a rotor went from step `start` to `turn`."""
-    # Addresses that never led get their zero.
+    """Add to `leads` how often each address was listed first from step `start` to `turn`."""
+    # Adding zero is intended: addresses that were never listed first still get a count.
     rounds, rest = divmod(turn - start, len(rotor.leads) or 1)
     for address, times in Counter(rotor.leads).items():
         leads[rotor.host, address] += rounds * times
@@ -65,10 +68,11 @@ def add_leads(leads: Counter[tuple[Name, bytes]], rotor: Rotor, start: int, turn
 
 @dataclass(frozen=True, slots=True)
 class Rotation:
-    """The first and the present step of each rotor of a table, and the leads by former rotors.
+    """The rotation state for one table: each rotor's starting step and current step.
 
-    `turns` is the one thing that moves: an executor counts in it, others may read it. `numbers`
-    has the rotors' numbers by (host, type).
+    Only `turns` is mutated: one executor increments it, and other threads may read it. `numbers`
+    maps (host, type) to a rotor's index. `earlier` counts how often each address was listed first
+    under rotors that have since been replaced.
     """
 
     rotors: tuple[Rotor, ...]
@@ -79,7 +83,7 @@ class Rotation:
 
     @classmethod
     def none(cls) -> "Rotation":
-        """Return the rotation of no table."""
+        """Return an empty rotation, for use before the first table."""
         return cls((), {}, [], [], Counter())
 
     def followed_by(
@@ -119,7 +123,7 @@ class Rotation:
         return turn
 
     def leads(self) -> Counter[tuple[Name, bytes]]:
-        """Return how often each packed address led the answers of each host."""
+        """Return how often each (host, packed address) was listed first."""
         leads = Counter(self.earlier)
         for rotor, start, turn in zip(self.rotors, self.starts, self.turns, strict=True):
             add_leads(leads, rotor, start, turn)

@@ -1,4 +1,4 @@
-# Memory for many small things that live and die together.
+# An arena allocator, for many small objects that are freed together.
 
 from libc.stdlib cimport calloc, free, malloc, realloc
 from libc.string cimport memcmp, memcpy, memmove, memset
@@ -9,7 +9,7 @@ cdef enum:
 
 
 cdef void *own_lines(size_t size) except NULL:
-    """Return this number of octets, all zero, in cache lines that nothing else shares."""
+    """Allocate `size` zeroed bytes in whole cache lines, to avoid false sharing."""
     cdef void *block = new_lines(size)
     if block == NULL:
         raise MemoryError
@@ -17,9 +17,9 @@ cdef void *own_lines(size_t size) except NULL:
 
 
 cdef class Arena:
-    """Memory that is freed with this object; all of it is zero at first.
+    """An allocator of zeroed memory that is all freed together with this object.
 
-    `first` is how many octets are expected; more are taken from the system in blocks.
+    `first` is the expected total in bytes; further memory is allocated in blocks.
     """
 
     def __cinit__(self, size_t first=0):
@@ -28,11 +28,11 @@ cdef class Arena:
             self._left = first
 
     cdef void *take(self, size_t size) except NULL:
-        """Return this number of octets, aligned for anything."""
+        """Allocate `size` bytes, aligned for any type."""
         cdef void *taken
         size = rounded(size)
         if size > self._left:
-            # What is large gets a block of its own; the one at hand continues to be filled.
+            # A large request gets its own block, so that the current one can still be filled.
             if size > BLOCK // 4:
                 return self._add(size)
             self._free = <uint8_t *> self._add(BLOCK)
@@ -48,7 +48,7 @@ cdef class Arena:
         if blocks == NULL:
             raise MemoryError
         self._blocks = blocks
-        # Not `own_lines`, which writes the zeros: a large block has no memory until it is used.
+        # calloc, not `own_lines`: without a memset, unused pages of a large block cost nothing.
         blocks[self._count] = calloc(1, size + CACHE_LINE)
         place = <size_t> blocks[self._count]
         if place == 0:
@@ -64,12 +64,12 @@ cdef class Arena:
 
 
 cdef inline size_t rounded(size_t size) noexcept:
-    """Return how many octets of an arena a block of this size takes."""
+    """Round an allocation size up to the arena's alignment."""
     return (max(size, <size_t> 1) + ALIGNMENT - 1) & ~<size_t> (ALIGNMENT - 1)
 
 
 cdef uint8_t *copied(Arena arena, bytes octets) except NULL:
-    """Return the octets, in the arena's memory."""
+    """Copy bytes into the arena, and return the copy."""
     cdef uint8_t *place = <uint8_t *> arena.take(len(octets))
     memcpy(place, <const uint8_t *> octets, len(octets))
     return place

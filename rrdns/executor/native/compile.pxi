@@ -1,5 +1,5 @@
-# A Python table's parts to the structures that are executed. This runs on the control side, once
-# for each table, and knows no more of DNS than `rrdns.table.table` does.
+# Converts the entries, nodes and branches of a Python table to C structures. This runs in the
+# control thread, once per table, and adds no DNS logic to that of `rrdns.table.table`.
 
 
 # --- entries ----------------------------------------------------------------------------------
@@ -72,14 +72,14 @@ cdef void fill_moves(entry_t *to, Arena arena, object template) except *:
 
 
 cdef uint32_t checked(Py_ssize_t offset, Py_ssize_t size) except? 0xFFFFFFFF:
-    """Return where a pointer stands; ValueError if that is not within its body."""
+    """Return a compression pointer's offset; raise ValueError if it is outside the body."""
     if offset < 0 or offset + 2 > size:
         raise ValueError("a pointer stands outside of its body")
     return <uint32_t> offset
 
 
 cdef const entry_t *new_entry(Arena arena, object entry, int rrtype) except? NULL:
-    """Return an entry, NULL for None."""
+    """Convert a Python entry to a C one in the arena; None becomes NULL."""
     cdef entry_t *made
     if entry is None:
         return NULL
@@ -89,7 +89,7 @@ cdef const entry_t *new_entry(Arena arena, object entry, int rrtype) except? NUL
 
 
 cdef const node_t *new_node(Arena arena, object node) except? NULL:
-    """Return a node, NULL for None."""
+    """Convert a Python node to a C one in the arena; None becomes NULL."""
     cdef node_t *made
     cdef entry_t *entries
     cdef branch_t *branch
@@ -116,7 +116,7 @@ cdef const node_t *new_node(Arena arena, object node) except? NULL:
 
 
 cdef size_t octets_of(object node) except 0:
-    """Return about how many octets a node without a branch takes."""
+    """Estimate the arena bytes that a node needs, not counting its branch."""
     cdef size_t total = rounded(sizeof(node_t)) + rounded(len(node.entries) * sizeof(entry_t))
     cdef list entries = list(node.entries.values())
     if node.nodata is not None:
@@ -154,14 +154,14 @@ cdef void fill_map(map_t *to, Arena arena, dict numbers) except *:
 
 cdef void fill_branch(branch_t *to, Arena arena, object branch) except *:
     cdef bint is_plain = not branch.wildcards and not branch.cuts and branch.denial is None
-    # Where nothing hangs on which names exist, only those that say something are of use.
+    # Without wildcards, cuts or NSEC gaps, only the names that have a node need to be stored.
     cdef object prefixes = branch.nodes if is_plain else branch.prefixes
     cdef dict numbers = {prefix: number for number, prefix in enumerate(prefixes)}
     cdef below_t *below = <below_t *> arena.take(len(numbers) * sizeof(below_t))
     cdef below_t *each
     for prefix, number in numbers.items():
         each = &below[<Py_ssize_t> number]
-        # The apex itself has been found before anything is looked for below it.
+        # The apex (empty prefix) needs no node here: the lookup finds it before its branch.
         each.node = new_node(arena, branch.nodes.get(prefix)) if prefix else NULL
         each.is_cut = prefix in branch.cuts
         each.has_wildcard = prefix in branch.wildcards
@@ -175,7 +175,7 @@ cdef void fill_branch(branch_t *to, Arena arena, object branch) except *:
 
 
 cdef void fill_gaps(branch_t *to, Arena arena, object denial, dict numbers) except *:
-    """Fill in the gaps between a signed zone's names; `numbers` are those of names in `to.below`."""
+    """Convert a signed zone's NSEC gaps; `numbers` maps prefixes to indexes in `to.below`."""
     cdef gap_t *gaps = <gap_t *> arena.take(len(denial.order) * sizeof(gap_t))
     cdef denied_t *denied
     cdef Py_ssize_t index, place
@@ -196,7 +196,7 @@ cdef void fill_gaps(branch_t *to, Arena arena, object denial, dict numbers) exce
 
 
 cdef inline void note_depth(uint64_t *depths, const uint8_t *name, uint64_t size) noexcept nogil:
-    """Note how many labels a name has, with or without its root label."""
+    """Set the bit for a name's label count in `depths`; the root label is not counted."""
     cdef uint64_t at = 0
     cdef uint32_t depth = 0
     while at < size and name[at]:
@@ -206,7 +206,7 @@ cdef inline void note_depth(uint64_t *depths, const uint8_t *name, uint64_t size
 
 
 cdef void note_depths(const uint8_t *blob, uint64_t size, uint64_t *depths) noexcept nogil:
-    """Note how many labels the names of a domain map have."""
+    """Set a bit in `depths` for the label count of each name in a domain map's blob."""
     cdef uint64_t at = 0, start
     while at + 2 < size:
         start = at + 2

@@ -27,7 +27,7 @@ cdef inline void sip_round(uint64_t *v) noexcept nogil:
 
 
 cdef uint64_t siphash24(const uint8_t *key, const uint8_t *data, uint32_t size) noexcept nogil:
-    """Return SipHash-2-4 of data with a key of 16 octets."""
+    """Return SipHash-2-4 of data with a key of 16 bytes."""
     cdef uint64_t k0 = load64_little(key), k1 = load64_little(key + 8), word
     cdef uint64_t v[4]
     cdef uint32_t at = 0
@@ -71,7 +71,7 @@ cdef bint is_signed(
     const asked_t *asked, const uint8_t *secrets, uint32_t count, int32_t oldest_seconds,
     uint32_t now, const uint8_t *client, uint32_t client_octets,
 ) noexcept nogil:
-    """Tell whether the query has a cookie of ours, made with one of the secrets."""
+    """Return whether the query has an unexpired server cookie made with one of the secrets."""
     cdef int32_t age_seconds
     cdef uint32_t index
     if not asked.has_cookie or asked.cookie_octets != WHOLE_COOKIE or asked.cookie[8] != 1:
@@ -92,7 +92,7 @@ cdef void write_cookie(
     uint8_t *to, const asked_t *asked, const uint8_t *secrets, uint32_t now,
     const uint8_t *client, uint32_t client_octets,
 ) noexcept nogil:
-    """Write the 24 octets for the reply: the cookie that came while it is new, else one of now."""
+    """Write the reply's 24-byte cookie: the query's if valid and recent, else a new one."""
     if is_signed(asked, secrets, 1, RENEWAL_SECONDS, now, client, client_octets):
         memcpy(to, asked.cookie, WHOLE_COOKIE)
         return

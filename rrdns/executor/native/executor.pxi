@@ -1,16 +1,16 @@
-# The executor as Python knows it: the control side of a loop's, and the whole of the one for TCP.
+# The Python interface of the compiled executor, used to control the UDP and TCP loops.
 
 cdef enum:
     SCRATCH = 65535
 
 
 cdef class _Edition:
-    """One edition's memory, and what it refers to."""
+    """Owns the memory of one `edition_t`, and keeps its table and rate limits alive."""
 
     cdef edition_t raw
     cdef NativeTable table
     cdef NativeLimits limits
-    cdef list moved          # the numbers of rotors that differ from those of the edition before
+    cdef list moved          # the numbers of the rotors that changed since the previous edition
     cdef Arena arena
 
     def __cinit__(
@@ -45,7 +45,7 @@ cdef class _Edition:
         self.raw.moved_count = len(moves)
 
     cdef void add_leads(self, object leads, object numbers) except *:
-        """Add who led by these rotors of the edition, up to its end or up to now."""
+        """Add to `leads` how often each address was listed first by the rotors in `numbers`."""
         cdef tuple rotors = self.table.table.rotors
         cdef Py_ssize_t number
         for number in numbers:
@@ -148,15 +148,15 @@ cdef class NativeExecutor:
         )
         return self._scratch[:size] if size >= 0 else None
 
-    def execute_within(self, bytes packet, uint32_t room, uint32_t slot, bytes client=bytes(4)):
+    def execute_within(self, bytes packet, uint32_t capacity, uint32_t slot, bytes client=bytes(4)):
         cdef uint8_t *buffer
         cdef int32_t size
         check_asker(slot, client)
-        if room < len(packet):
+        if capacity < len(packet):
             raise ValueError("a buffer has room for its packet")
-        buffer = copy_of(packet, room)
+        buffer = copy_of(packet, capacity)
         size = execute(
-            self.state, buffer, len(packet), room, <const uint8_t *> client, len(client), slot
+            self.state, buffer, len(packet), capacity, <const uint8_t *> client, len(client), slot
         )
         try:
             return size, buffer[:size if size >= 0 else len(packet)]
@@ -173,7 +173,7 @@ cdef class NativeExecutor:
         self.state.asked = &self.state.own
         memset(&self.state.found, 0, sizeof(found_t))
         if self.state.own.code == 0:
-            # The responder has answered; this finds what such replies are counted by.
+            # The responder made this reply; look the name up only to get its rate-limit key.
             find_entry(self.state.edition.table, &self.state.own, &self.state.found)
         buffer = copy_of(reply, len(reply))
         size = limit_reply(
@@ -219,7 +219,7 @@ cdef class NativeExecutor:
         return found
 
     def leads(self):
-        # All of this is taken at once: another thread may release editions meanwhile.
+        # Copy the state first: another thread may release editions while this runs.
         cdef uint64_t adopted = published_number(&self.state.adopted)
         cdef list editions = list(self._editions)
         cdef object earlier = self._earlier
@@ -234,9 +234,9 @@ cdef class NativeExecutor:
         return leads
 
 
-cdef uint8_t *copy_of(bytes octets, size_t room) except NULL:
-    """Return octets in a buffer of exactly so much room, for a sanitizer to watch; free it."""
-    cdef uint8_t *buffer = <uint8_t *> malloc(max(room, <size_t> 1))
+cdef uint8_t *copy_of(bytes octets, size_t capacity) except NULL:
+    """Copy bytes to a new buffer of exactly `capacity` bytes; the caller must free it."""
+    cdef uint8_t *buffer = <uint8_t *> malloc(max(capacity, <size_t> 1))
     if buffer == NULL:
         raise MemoryError
     memcpy(buffer, <const uint8_t *> octets, len(octets))

@@ -1,5 +1,5 @@
-# Response rate limiting, as `rrdns.executor.rate_limit` does it: accounts in a fixed number of places,
-# credited every second and debited by every reply. These accounts belong to one executor.
+# Response rate limiting, equivalent to `rrdns.executor.rate_limit`. Token buckets ("accounts") live
+# in a fixed-size hash table; each is refilled every second and charged for every reply.
 
 cdef enum:
     PLACES = 1 << 16
@@ -8,7 +8,7 @@ cdef enum:
     SLIPPED = 1
     RCODE_NOERROR = 0
     RCODE_NXDOMAIN = 3
-    IPV4_PREFIX = 3     # octets: a /24
+    IPV4_PREFIX = 3     # bytes: a /24
     IPV6_PREFIX = 7     # a /56
     LONGEST_ACCOUNT = 1 + IPV6_PREFIX + MAX_NAME + 1 + 4
 
@@ -38,7 +38,7 @@ cdef uint32_t limit_reply(
 cdef bint has_client(
     const networks_t *networks, const uint8_t *client, uint32_t client_octets,
 ) noexcept nogil:
-    """Find a client in the ranges of its family by halving; they are sorted and apart."""
+    """Binary-search the sorted, disjoint ranges of the client's address family."""
     cdef uint32_t family = client_octets == 16
     cdef const range_t *ranges = networks.ranges[family]
     cdef uint32_t low = 0, high = networks.count[family], middle
@@ -57,7 +57,7 @@ cdef account_t *account_of(
     limits_t *limits, const found_t *found, const uint8_t *reply, uint32_t size,
     const uint8_t *client, uint32_t client_octets, int64_t now,
 ) noexcept nogil:
-    """Return the account of a client's prefix and of what such replies are counted by."""
+    """Return the token bucket for this client prefix and this kind of reply."""
     cdef uint8_t key[LONGEST_ACCOUNT]
     cdef uint32_t octets = write_prefix(key, client, client_octets)
     octets += write_kind(key + octets, found, reply, size)
@@ -67,7 +67,7 @@ cdef account_t *account_of(
 cdef account_t *total_of(
     limits_t *limits, const uint8_t *client, uint32_t client_octets, int64_t now,
 ) noexcept nogil:
-    """Return the account of a client's prefix, whatever is asked."""
+    """Return the token bucket that counts all replies to this client prefix."""
     cdef uint8_t key[LONGEST_ACCOUNT]
     cdef uint32_t octets = write_prefix(key, client, client_octets)
     return claimed(limits.totals, hash_of(key, octets), limits.all_per_second, now)
@@ -85,9 +85,9 @@ cdef uint32_t write_prefix(
 cdef account_t *claimed(
     account_t *accounts, uint64_t tag, int64_t per_second, int64_t now,
 ) noexcept nogil:
-    """Return the account with this tag. On a collision the new account replaces the old one.
+    """Return the token bucket with this hash tag; on a collision, replace the old bucket.
 
-    It begins with a second's worth, and one.
+    A new bucket starts with one second's worth of replies.
     """
     cdef account_t *account = &accounts[tag & (PLACES - 1)]
     if account.tag != tag:
@@ -101,7 +101,7 @@ cdef account_t *claimed(
 cdef uint32_t write_kind(
     uint8_t *to, const found_t *found, const uint8_t *reply, uint32_t size,
 ) noexcept nogil:
-    """Write what replies are counted together by; return its size: see `ratelimit.account`."""
+    """Write the reply's part of the token bucket key (see `rate_limit`); return its size."""
     cdef uint32_t start = HEADER, end = end_of_name(reply, HEADER, size)
     to[0] = reply[3] & 15
     if to[0] != RCODE_NOERROR and to[0] != RCODE_NXDOMAIN:
@@ -110,10 +110,10 @@ cdef uint32_t write_kind(
         return 1
     if not (reply[6] | reply[7]) and reply[8] | reply[9] and reply[end + 4] >= POINTER:
         if found.apex != NULL and found.apex.entry_count and found.apex.entries[0].is_template:
-            # A profile's: all of its domains have the same negative answers.
+            # A filtered domain: all domains of a profile share one key for negative answers.
             memcpy(to, &found.apex, sizeof(found.apex))
             return sizeof(found.apex)
-        # The owner of the first authority record: the zone, by its place in the question.
+        # Key on the zone: the first authority record's owner points to it in the question.
         start = min(load16(reply + end + 4) & 0x3FFF, end)
     else:
         end += 4
@@ -141,7 +141,10 @@ cdef uint32_t over_limit(
     executor_t *state, account_t *account, uint8_t *reply, uint32_t size,
     const uint8_t *client, uint32_t client_octets,
 ) noexcept nogil:
-    """Return the size of what is sent in place of a reply that is over its account's limit."""
+    """Drop or truncate a reply that is over the rate limit; return the size to send, or 0.
+
+    A client with a valid cookie is exempt.
+    """
     cdef const table_t *table = state.edition.table
     cdef uint32_t slip = state.edition.limits.slip
     if is_signed(
@@ -154,14 +157,14 @@ cdef uint32_t over_limit(
         count(&state.limited[DROPPED], 1)
         return 0
     count(&state.limited[SLIPPED], 1)
-    # An error is as small as what would stand for it.
+    # An error reply is already as small as a truncated one, so it is sent unchanged.
     if (reply[3] & 15) != RCODE_NOERROR and (reply[3] & 15) != RCODE_NXDOMAIN:
         return size
     return empty_reply(reply, size)
 
 
 cdef uint32_t empty_reply(uint8_t *reply, uint32_t size) noexcept nogil:
-    """Take a reply's records out but for an OPT, the last one, and set TC; return its new size."""
+    """Set TC and remove all records except a final OPT; return the reply's new size."""
     cdef uint32_t end = HEADER, at, start, left
     cdef bint has_opt
     if reply[5]:

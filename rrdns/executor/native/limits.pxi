@@ -1,4 +1,4 @@
-# Rate limiting as it is configured, made ready for an executor.
+# Converts the rate limit settings and network lists to C structures.
 
 cdef class NativeNetworks:
     def __cinit__(self, object networks):

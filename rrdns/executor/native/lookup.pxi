@@ -1,18 +1,18 @@
-# A question to the entry that answers it, by walking the QNAME's suffixes from the whole name up:
-# the deepest apex answers. It follows `rrdns.executor.python.PythonExecutor` step by step.
+# Finds the table entry for a question. It tries the QNAME's suffixes from longest to shortest, so
+# the deepest apex wins. It mirrors `rrdns.executor.python.PythonExecutor` step by step.
 
 cdef enum:
     TYPE_DS = 43
-    FIRST_META = 128    # QTYPEs from here to 255 mean something else than "records of this type"
+    FIRST_META = 128    # QTYPEs from here to 255 are meta-types such as AXFR and ANY
     LAST_META = 255
     NOT_FOUND = -1
-    MAX_KNOWN = 48      # names in an answer that others may point to
+    MAX_KNOWN = 48      # the most compression targets tracked in one answer
 
 
 cdef void read_packet(
     const executor_t *state, asked_t *asked, const uint8_t *packet, uint32_t size,
 ) noexcept nogil:
-    """Read a packet, and ask the memory for where its QNAME may stand among the domains."""
+    """Parse a query, and prefetch the hash slot of its QNAME in the domain map."""
     cdef const domains_t *domains = &state.edition.table.domains
     asked.code = read_query(packet, size, asked)
     if asked.code == 0:
@@ -21,7 +21,7 @@ cdef void read_packet(
 
 
 cdef void read_ahead(const executor_t *state, const asked_t *asked) noexcept nogil:
-    """Ask the memory for the domain that the QNAME may be."""
+    """Prefetch the domain map's record for the QNAME, if its hash slot matches."""
     cdef const domains_t *domains = &state.edition.table.domains
     cdef uint64_t word
     if asked.code == 0:
@@ -31,7 +31,7 @@ cdef void read_ahead(const executor_t *state, const asked_t *asked) noexcept nog
 
 
 cdef bint find_entry(const table_t *table, const asked_t *asked, found_t *found) noexcept nogil:
-    """Find what answers a question; False is a miss."""
+    """Look up the table entry for a question; return False for a miss."""
     cdef const node_t *node
     cdef const whole_t *whole
     cdef const uint8_t *name
@@ -78,14 +78,14 @@ cdef bint find_entry(const table_t *table, const asked_t *asked, found_t *found)
 
 
 cdef inline const node_t *answering(const node_t *node, const asked_t *asked) noexcept nogil:
-    """Return the node that has what the client wants: with signatures and proofs, or without."""
+    """Return the node's signed variant if the query has DO set and there is one."""
     if asked.dnssec_ok and node.with_proofs != NULL:
         return node.with_proofs
     return node
 
 
 cdef inline bint is_common(const asked_t *asked) noexcept nogil:
-    """Tell whether the QTYPE is one of records, and no name has a reason to treat it apart."""
+    """Return whether the QTYPE is an ordinary record type: not 0, OPT, DS or a meta-type."""
     cdef uint32_t rrtype = asked.rrtype
     return not (
         rrtype == 0 or rrtype == TYPE_OPT or rrtype == TYPE_DS
@@ -94,19 +94,19 @@ cdef inline bint is_common(const asked_t *asked) noexcept nogil:
 
 
 cdef inline bint is_shared(const entry_t *entry) noexcept nogil:
-    """Tell whether an answer is one that several names share."""
+    """Return whether an entry serves many names: a template, or a presigned answer."""
     return entry.is_template or entry.presigned != NULL
 
 
 cdef inline bint is_of_signing(uint32_t rrtype) noexcept nogil:
-    """Tell whether the QTYPE is one that signing adds: RRSIG, NSEC, DNSKEY, CDS, CDNSKEY."""
+    """Return whether the QTYPE is a DNSSEC type: RRSIG, NSEC, DNSKEY, CDS or CDNSKEY."""
     return 46 <= rrtype <= 48 or rrtype == 59 or rrtype == 60
 
 
 cdef inline bint at_node(
     const node_t *node, const asked_t *asked, uint32_t apex_at, found_t *found,
 ) noexcept nogil:
-    """Find what a name says to the QTYPE."""
+    """Select the node's entry for the QTYPE, or its NODATA entry; return False for a miss."""
     cdef uint32_t index
     found.apex_at = apex_at
     for index in range(node.entry_count):
@@ -122,7 +122,7 @@ cdef inline bint at_node(
 cdef bint in_branch(
     const branch_t *branch, const asked_t *asked, uint32_t apex_index, found_t *found,
 ) noexcept nogil:
-    """Find what answers a name below the apex that is label number `apex_index` of the QNAME."""
+    """Look up a name below the apex, which starts at label `apex_index`; False is a miss."""
     cdef const below_t *below = find_below(branch, asked, 0, apex_index)
     cdef const below_t *encloser = NULL
     cdef const node_t *node
@@ -130,7 +130,7 @@ cdef bint in_branch(
     if below != NULL and below.node != NULL:
         return at_node(below.node, asked, found.apex_at, found) and is_shared(found.entry)
     if not branch.is_plain:
-        # RFC 4592, section 3.3.1: the nearest ancestor that exists decides.
+        # Find the closest encloser: the nearest ancestor that exists (RFC 4592, section 3.3.1).
         while True:
             if below != NULL:
                 if below.is_cut:
@@ -143,7 +143,7 @@ cdef bint in_branch(
             index += 1
             below = find_below(branch, asked, index, apex_index)
         if branch.gap_count or (encloser != NULL and encloser.has_wildcard):
-            # A positive answer can only be the wildcard's.
+            # The name does not exist, so any positive answer comes from the encloser's wildcard.
             found.wildcard_at = asked.labels[encloser_index]
             node = encloser.wildcard if branch.gap_count == 0 else find_denial(
                 branch, encloser, asked, apex_index
@@ -160,10 +160,10 @@ cdef bint in_branch(
 cdef const node_t *find_denial(
     const branch_t *branch, const below_t *encloser, const asked_t *asked, uint32_t apex_index,
 ) noexcept nogil:
-    """Find the proof that a name is missing, by the last owner of an NSEC record before it."""
+    """Return the signed answer for a nonexistent name, by binary search for its NSEC gap."""
     cdef uint8_t key[2 * MAX_NAME + MAX_LABELS]
     cdef uint32_t size = write_sort_key(key, asked, apex_index)
-    # The apex is the first owner, and comes before every name.
+    # Start at 1: gap 0 belongs to the apex, which sorts before every other name.
     cdef uint32_t low = 1, high = branch.gap_count, middle, index
     cdef const gap_t *gap
     cdef int order
@@ -220,17 +220,17 @@ cdef inline const below_t *find_below(
     return branch.below + number
 
 
-# --- names to what is known of them -----------------------------------------------------------
+# --- hash table lookups -----------------------------------------------------------------------
 
 cdef inline bint has_depth(const uint64_t *depths, uint32_t count) noexcept nogil:
-    """Tell whether any of a set of names has this number of labels."""
+    """Return whether the bitmap `depths` says that some name has `count` labels."""
     return depths[count >> 6] >> (count & 63) & 1
 
 
 cdef inline int64_t find_prefix(
     const map_t *names, uint64_t hashed, const uint8_t *octets, uint32_t size,
 ) noexcept nogil:
-    """Return the number of a name below an apex."""
+    """Return the index of a name relative to its apex, or NOT_FOUND."""
     cdef uint64_t place = hashed & names.mask
     cdef const key_t *key
     while True:
@@ -245,7 +245,7 @@ cdef inline int64_t find_prefix(
 cdef inline const node_t *find_name(
     const names_t *names, const uint8_t *name, uint32_t size, uint64_t hashed,
 ) noexcept nogil:
-    """Return what is known of a name of our zones."""
+    """Return the node of a name in our zones, or NULL."""
     cdef const part_t *part = &names.parts[hashed & names.mask]
     cdef uint64_t place = hashed >> 32 & part.mask
     cdef const named_t *named
@@ -261,9 +261,9 @@ cdef inline const node_t *find_name(
 cdef inline const node_t *find_domain(
     const domains_t *domains, const uint8_t *name, uint32_t size, uint64_t hashed,
 ) noexcept nogil:
-    """Return the apex of a filtered domain's profile.
+    """Return the apex node of a filtered domain's profile, or NULL if it is no such domain.
 
-    The domain's record is read only where half of the hash agrees.
+    The domain's record is read only if the upper 32 bits of the hash match.
     """
     cdef uint64_t place = hashed & domains.mask, word, offset
     while True:
@@ -271,7 +271,7 @@ cdef inline const node_t *find_domain(
         if word == 0:
             return NULL
         if word >> 32 == hashed >> 32:
-            # One more than where the record begins: the second octet of its profile's number.
+            # The slot stores the record's offset plus 1, so the name starts at `offset` + 1.
             offset = <uint32_t> word
             if offset + 1 + size <= domains.blob_size and memcmp(
                 domains.blob + offset + 1, name, size

@@ -1,8 +1,8 @@
-# Where rotations continue when a table follows another: what `rrdns.executor.rotation` says of it.
-# Only rotors that differ are looked at.
+# Computes where rotations resume after a table change, using `rrdns.executor.rotation`. Only the
+# rotors that changed are visited.
 
 cdef class _Led:
-    """How often addresses have led a host; counted when it is asked for, which is rarely."""
+    """How often each address of a host was listed first; computed lazily, as it is rarely used."""
 
     cdef NativeExecutor executor
     cdef object host
@@ -19,11 +19,11 @@ cdef class _Led:
 cdef tuple moves_between(
     NativeTable before, NativeTable table, list known, NativeExecutor executor,
 ):
-    """Return the moves of rotors for an executor, and those that hold for any (None: not that one).
+    """Compute where changed rotors resume in a new table; return (moves, reusable moves).
 
-    A move is the number of a rotor that differs, the number of its host's rotor in the table before
-    (-1: the host is new) and the new position for each old one (none: it continues where it is).
-    `known` are the moves that hold for any executor, where they have been worked out.
+    A move is (rotor number, that host's rotor number in the old table or -1 if it is new, the new
+    position for each old one or () if unchanged). The second list has None for each move that
+    depends on this executor's counts. Pass it as `known` to reuse it for the next executor.
     """
     cdef _Led led = _Led()
     cdef list found = [], shared = []

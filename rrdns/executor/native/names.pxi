@@ -1,26 +1,26 @@
-# The structures by which names of our zones and whole zones are found.
+# The hash tables that index the names of our zones and the apexes of whole zones.
 
 cdef struct named_t:
     uint64_t hash
-    const uint8_t *octets    # NULL: an empty place
+    const uint8_t *octets    # NULL: an empty slot
     const node_t *node
     uint32_t size
 
 cdef struct part_t:
-    # Some names of our zones, by open addressing with the upper half of their hashes.
+    # One shard of the names: an open-addressing table indexed by the upper half of the hash.
     const named_t *places
     uint64_t mask
 
 cdef struct names_t:
-    # The names of our zones in the parts of `rrdns.model.shards`. Tables share those that are equal.
+    # The names of our zones, sharded as in `rrdns.model.shards`. Tables share unchanged shards.
     const part_t *parts
     uint64_t mask
     uint64_t depths[2]
 
 cdef struct whole_t:
-    # A whole zone: its octets are those of `rrdns.model.packed_zones`.
+    # A whole zone, in the serialized format of `rrdns.model.packed_zones`.
     uint64_t hash
-    const uint8_t *apex      # NULL: an empty place
+    const uint8_t *apex      # NULL: an empty slot
     const uint8_t *zone
     uint32_t size            # of the apex
 
@@ -29,8 +29,8 @@ cdef struct whole_part_t:
     uint64_t mask
 
 cdef struct wholes_t:
-    # The whole zones in the parts of `rrdns.model.shards`, as `names_t`.
+    # The whole zones by apex, sharded like `names_t`.
     const whole_part_t *parts
     uint64_t mask
     uint64_t depths[2]
-    uint8_t is_left          # the responder alone answers for them: one of them is signed
+    uint8_t is_left          # some are signed, so all are left to the responder

@@ -1,4 +1,4 @@
-# Octets in memory: what C says better than Cython. All of it reads and writes only what it is told.
+# Byte-level helpers that are easier to write in C than in Cython. None of them checks bounds.
 
 from rrdns.model._shared cimport (
     __ATOMIC_RELAXED, CACHE_LINE, __atomic_store_n, count, counted, hash_of, new_lines,
@@ -43,7 +43,7 @@ cdef extern from *:
         memcpy(at, &value, 8);
     }
 
-    /* Eight octets at once: those from 'A' to 'Z' get the bit that makes them lowercase. */
+    /* Lowercase eight bytes at once, by setting bit 0x20 in those from 'A' to 'Z'. */
     static inline uint64_t rrdns_lower8(uint64_t octets) {
         const uint64_t ones = UINT64_C(0x0101010101010101);
         uint64_t low = octets & 0x7f * ones;
@@ -53,7 +53,7 @@ cdef extern from *:
         return octets | letters >> 2;
     }
 
-    /* A length octet is at most 63, below the letters: a name needs no parsing to be lowered. */
+    /* Length bytes are at most 63, below 'A', so a name can be lowercased without parsing. */
     static inline void rrdns_lower(uint8_t *to, const uint8_t *from, size_t size) {
         uint64_t octets;
         size_t at;
@@ -67,7 +67,7 @@ cdef extern from *:
             octets = rrdns_lower8(octets);
             memcpy(to + at, &octets, 8);
         }
-        /* The last eight once more, so that there is no rest. */
+        /* Cover the remainder with one overlapping pass over the last eight bytes. */
         memcpy(&octets, from + size - 8, 8);
         octets = rrdns_lower8(octets);
         memcpy(to + size - 8, &octets, 8);
@@ -85,7 +85,7 @@ cdef extern from *:
     void store32 "rrdns_store32"(uint8_t *at, uint32_t value) noexcept nogil
     void store64_little "rrdns_store64_little"(uint8_t *at, uint64_t value) noexcept nogil
     void lower "rrdns_lower"(uint8_t *to, const uint8_t *from_, size_t size) noexcept nogil
-    # What one thread publishes is seen whole by one that finds it published.
+    # Release stores and acquire loads: a thread that reads the value also sees all earlier writes.
     void publish_number "rrdns_publish"(uint64_t *place, uint64_t value) noexcept nogil
     uint64_t published_number "rrdns_published"(uint64_t *place) noexcept nogil
     void publish_edition "rrdns_publish"(edition_t **place, edition_t *value) noexcept nogil

@@ -1,7 +1,8 @@
-# The structures for the answers of signed domains; `sealed.pxi` has their functions.
+# The structures for the answers of signed domains; `presigned.pxi` has their functions.
 
 cdef struct step_t:
-    # Octets of a body, and what is written behind them; as `sealed.Step`.
+    # One step in writing a signed answer: literal bytes, then a variable field chosen by `kind`.
+    # Mirrors `presigned_answers.Step`.
     const uint8_t *octets
     uint32_t size
     uint32_t value
@@ -9,16 +10,16 @@ cdef struct step_t:
     uint8_t apexes
 
 cdef struct presigned_t:
-    # The records of an answer that has each domain's signatures, as `sealed.Sealed`.
+    # The template of a signed answer, to be filled with each domain's precomputed signatures.
     uint8_t layout[8]
-    uint32_t presignature_octets     # what a seal of this layout has at least
-    uint32_t size            # of the body, with apexes of no length
+    uint32_t presignature_octets     # minimum size of a domain's signature data
+    uint32_t size            # of the body, not counting the copies of the apex name
     uint32_t apexes
     uint32_t step_count
     const step_t *steps
 
 cdef struct block_t:
-    # The seals of some domains, as `rrdns.model.presignatures` stores them.
+    # One block of precomputed signatures, as `rrdns.model.presignatures` stores it.
     const uint64_t *hashes
     const uint32_t *ends
     const uint8_t *records

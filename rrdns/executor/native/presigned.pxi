@@ -1,8 +1,9 @@
-# The answers of signed domains: steps that all domains of a profile share, and each domain's seal. It
-# follows `rrdns.features.dnssec.presigned_answers.Sealed.at` and `rrdns.model.presignatures.Seals.get`.
+# Builds the answers of signed domains from a template that all domains of a profile share, and from
+# each domain's precomputed signatures. It mirrors `rrdns.features.dnssec.presigned_answers` and
+# `rrdns.model.presignatures`.
 
 cdef enum:
-    # The kinds of `sealed.Kind`.
+    # The values of `presigned_answers.Kind`.
     STEP_APEX = 1
     STEP_PRESIGNATURE = 2
     STEP_LENGTH = 3
@@ -13,9 +14,13 @@ cdef enum:
 
 
 cdef const uint8_t *find_presignature(
-    const presignatures_t *presignatures, const presigned_t *presigned, const asked_t *asked, uint32_t apex_at,
+    const presignatures_t *presignatures, const presigned_t *presigned, const asked_t *asked,
+    uint32_t apex_at,
 ) noexcept nogil:
-    """Return the seal of the domain that begins in the QNAME at `apex_at`; NULL if none fits."""
+    """Return the precomputed signatures of the domain at QNAME offset `apex_at`.
+
+    Returns NULL if there are none, or if their layout does not match the template.
+    """
     cdef const uint8_t *apex = asked.name + apex_at
     cdef uint32_t apex_octets = asked.name_octets - apex_at
     cdef uint64_t hashed = asked.hashed if apex_at == 0 else hash_of(apex, apex_octets)
@@ -39,9 +44,10 @@ cdef const uint8_t *find_presignature(
 
 
 cdef void write_presigned(
-    uint8_t *to, const presigned_t *presigned, const uint8_t *presignature, const asked_t *asked, uint32_t apex_at,
+    uint8_t *to, const presigned_t *presigned, const uint8_t *presignature, const asked_t *asked,
+    uint32_t apex_at,
 ) noexcept nogil:
-    """Write the body of an answer; it has `sealed.size` octets, and more for each apex in it."""
+    """Write a signed answer's body: `presigned.size` bytes plus each copy of the apex name."""
     cdef const uint8_t *apex = asked.name + apex_at
     cdef uint32_t apex_octets = asked.name_octets - apex_at, depth = 0, index, size
     cdef const step_t *step

@@ -1,5 +1,5 @@
-# A packet to a question and what its OPT says, as `rrdns.dns.query.scan` reads it. Whatever that
-# finds wrong with a packet is a miss here: the responder knows what to say to it.
+# Parses a query's question and OPT record, like `rrdns.dns.query.scan`. A malformed query is a miss
+# here, so that the responder chooses the error reply.
 
 cdef enum:
     HEADER = 12
@@ -14,7 +14,7 @@ cdef enum:
 
 
 cdef int32_t read_query(const uint8_t *packet, uint32_t size, asked_t *asked) noexcept nogil:
-    """Read a packet into `asked`: 0 if it is an ordinary query, else why it is none."""
+    """Parse a packet into `asked`; return 0 for an ordinary query, else MISS, SHORT or RESPONSE."""
     asked.has_cookie = 0
     if rare(size < HEADER):
         return SHORT
@@ -32,7 +32,7 @@ cdef int32_t read_query(const uint8_t *packet, uint32_t size, asked_t *asked) no
 
 
 cdef inline bint read_question(const uint8_t *packet, uint32_t size, asked_t *asked) noexcept nogil:
-    # A pointer has nothing to point to in a question, and a name ends within 255 octets.
+    # Compression pointers are invalid in the question, and a name has at most 255 bytes.
     cdef uint32_t count = 0, offset = 0, length
     while True:
         if rare(HEADER + offset >= size):
@@ -57,7 +57,7 @@ cdef inline bint read_question(const uint8_t *packet, uint32_t size, asked_t *as
 
 
 cdef bint read_records(const uint8_t *packet, uint32_t size, asked_t *asked) noexcept nogil:
-    """Read what follows the question: records but a TSIG, one OPT among the additional, no more."""
+    """Parse the records after the question; False for TSIG, a bad OPT or trailing bytes."""
     cdef uint32_t position = asked.end, start, after, section, left
     for section in range(3):
         left = load16(packet + 6 + 2 * section)
@@ -74,7 +74,8 @@ cdef bint read_records(const uint8_t *packet, uint32_t size, asked_t *asked) noe
                 if rare(load16(packet + after) == TYPE_TSIG):
                     return False
                 continue
-            # RFC 6891, section 6.1.1: one OPT, the root's, version 0.
+            # RFC 6891, section 6.1.1: only one OPT, in the additional section, owned by the root,
+            # with version 0.
             if rare(asked.has_opt or section != 2 or packet[start] or packet[after + 5]):
                 return False
             asked.has_opt = 1
@@ -86,7 +87,7 @@ cdef bint read_records(const uint8_t *packet, uint32_t size, asked_t *asked) noe
 
 
 cdef inline uint32_t end_of_name(const uint8_t *packet, uint32_t at, uint32_t size) noexcept nogil:
-    """Return where a record's owner name ends, 0 if it does not."""
+    """Return the offset just after the name at offset `at`, or 0 if the name is malformed."""
     cdef uint32_t length
     while at < size:
         length = packet[at]
@@ -115,7 +116,8 @@ cdef inline bint read_options(const uint8_t *data, uint32_t size, asked_t *asked
         elif code == OPTION_KEEPALIVE:
             asked.wants_keepalive = 1
         elif code == OPTION_COOKIE and not asked.has_cookie:
-            # The first one counts; 8 octets, or 8 and a server cookie of 8 to 32 (RFC 7873, 5.2).
+            # Only the first cookie counts. It has 8 client bytes, optionally followed by 8 to 32
+            # server bytes (RFC 7873, 5.2).
             if rare(length != 8 and (length < 16 or length > MAX_COOKIE)):
                 return False
             asked.has_cookie = 1

@@ -1,8 +1,8 @@
-# The records of a whole zone's answer, written as `rrdns.dns.message` does. Whole zones have them in
-# the form of `rrdns.model.packed_zones`.
+# Encodes the records of a whole zone's answer exactly as `rrdns.dns.message` does. The input is in
+# the format of `rrdns.model.packed_zones`.
 
 cdef struct writer_t:
-    # An answer's records, and where in them the names are that later ones may point to.
+    # An output buffer for records, with the offsets of names that compression may point to.
     uint8_t *octets
     uint32_t size
     uint32_t start      # where the records begin in the message
@@ -14,7 +14,7 @@ cdef bint has_made(
     found_t *found, const asked_t *asked, uint32_t size, uint32_t answers, uint32_t authorities,
     bint is_missing,
 ) noexcept nogil:
-    """Let the octets that were written be the entry that was found."""
+    """Wrap the records written to `found.octets` in an entry, and make it the lookup's result."""
     cdef uint32_t index
     cdef uint8_t *head
     memset(&found.made, 0, sizeof(entry_t))
@@ -42,7 +42,7 @@ cdef bint write_absence(
     writer_t *writer, const whole_t *whole, const asked_t *asked,
 ) noexcept nogil:
     """Write the SOA, with the TTL of a negative answer (RFC 2308, section 5)."""
-    # The apex is the first name, and the SOA its first set.
+    # In a packed zone the apex is the first name, and the SOA is its first RRset.
     cdef const uint8_t *zone = whole.zone
     cdef const uint8_t *soa = zone + load32(zone + ZONE_HEAD) + 4
     cdef uint32_t ttl = load32(soa + 2)
@@ -56,7 +56,7 @@ cdef bint write_set(
     writer_t *writer, const asked_t *asked, const uint8_t *found, const uint8_t *owner,
     uint32_t size, uint32_t ttl,
 ) noexcept nogil:
-    """Write a set's records as `rrdns.dns.message` does; False where there is no room."""
+    """Write an RRset as `rrdns.dns.message` does; return False if it does not fit."""
     cdef uint32_t count = load16(found + 6), octets, length_at, pointer
     cdef uint32_t rrtype = load16(found)
     cdef const uint8_t *rdata = found + SET_HEAD
@@ -111,8 +111,8 @@ cdef inline bint write_rdata(
 
 
 cdef bint write_name(writer_t *writer, const uint8_t *name) noexcept nogil:
-    """Write a name in RDATA, which may point to those in earlier RDATA."""
-    # Not to what this name has written so far: its end is not there yet.
+    """Write a name in RDATA, compressed against the names in earlier RDATA."""
+    # Do not point into this name's own labels: it is not terminated yet.
     cdef uint32_t index, before = writer.known_count
     while name[0]:
         for index in range(before):
@@ -138,7 +138,7 @@ cdef bint write_name(writer_t *writer, const uint8_t *name) noexcept nogil:
 cdef uint32_t pointer_to(
     writer_t *writer, const asked_t *asked, const uint8_t *name, uint32_t size,
 ) noexcept nogil:
-    """Return where an owner name, in lowercase, is in the message; 0 where it is not."""
+    """Return the message offset of a lowercase owner name for compression, or 0 if absent."""
     cdef uint32_t index, at
     for index in range(asked.label_count):
         at = asked.labels[index]
@@ -151,7 +151,7 @@ cdef uint32_t pointer_to(
 
 
 cdef inline bint is_at(const writer_t *writer, uint32_t at, const uint8_t *name) noexcept nogil:
-    """Tell whether a name is written at an offset, in whatever letter case."""
+    """Return whether `name` is written at offset `at`, ignoring case and following pointers."""
     cdef const uint8_t *written = writer.octets + at
     cdef uint32_t index
     while True:

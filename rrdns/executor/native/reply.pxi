@@ -1,5 +1,5 @@
-# An entry to the reply: in place, the question staying where it is. Whether all of it fits is known
-# before the first octet is written, so that a miss leaves the packet as it was.
+# Writes the reply for a table entry over the query, leaving the question in place. The size is
+# checked before the first write, so that a miss leaves the packet unchanged.
 
 cdef enum:
     FLAG_TC = 0x02
@@ -15,15 +15,15 @@ cdef enum:
 
 
 cdef int32_t execute(
-    executor_t *state, uint8_t *buffer, uint32_t size, uint32_t room,
+    executor_t *state, uint8_t *buffer, uint32_t size, uint32_t capacity,
     const uint8_t *client, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
     read_packet(state, &state.own, buffer, size)
-    return execute_read(state, &state.own, buffer, room, client, client_octets, slot)
+    return execute_read(state, &state.own, buffer, capacity, client, client_octets, slot)
 
 
 cdef int32_t execute_read(
-    executor_t *state, const asked_t *asked, uint8_t *buffer, uint32_t room,
+    executor_t *state, const asked_t *asked, uint8_t *buffer, uint32_t capacity,
     const uint8_t *client, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
     state.asked = asked
@@ -34,14 +34,14 @@ cdef int32_t execute_read(
     ):
         return MISS
     if rare(is_of_signing(asked.rrtype)) and state.edition.table.is_signed:
-        # The table has only some of them.
+        # The table has only some DNSSEC records, so its NODATA entry would be wrong for them.
         if state.found.entry.rrtype != asked.rrtype:
             return MISS
-    return write_reply(state, &state.found, buffer, room, client, client_octets, slot)
+    return write_reply(state, &state.found, buffer, capacity, client, client_octets, slot)
 
 
 cdef inline int32_t write_reply(
-    executor_t *state, const found_t *found, uint8_t *buffer, uint32_t room,
+    executor_t *state, const found_t *found, uint8_t *buffer, uint32_t capacity,
     const uint8_t *client, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
     cdef const asked_t *asked = state.asked
@@ -55,16 +55,20 @@ cdef inline int32_t write_reply(
     cdef const uint8_t *presignature = NULL
     cdef bint is_truncated
     if rare(entry.presigned != NULL):
-        presignature = find_presignature(&table.presignatures, entry.presigned, asked, found.apex_at)
+        presignature = find_presignature(
+            &table.presignatures, entry.presigned, asked, found.apex_at
+        )
         if presignature == NULL:
             return MISS
-        body_size = entry.presigned.size + entry.presigned.apexes * (asked.name_octets - found.apex_at)
+        body_size = entry.presigned.size + entry.presigned.apexes * (
+            asked.name_octets - found.apex_at
+        )
     if entry.rotor >= 0:
         body = &entry.bodies[state.edition.rotors[entry.rotor].position]
         body_size = body.size
-    # Whatever the buffer has room for, the client's limit decides whether the reply is whole.
+    # Truncation depends on the client's size limit only; a buffer that is too small is a miss.
     is_truncated = rest + body_size > limit_of(table, asked, client_octets, slot)
-    if rare(rest + (0 if is_truncated else body_size) > room):
+    if rare(rest + (0 if is_truncated else body_size) > capacity):
         return MISS
     if entry.rotor >= 0:
         step(&state.edition.rotors[entry.rotor])
@@ -92,14 +96,14 @@ cdef inline int32_t write_reply(
 
 
 cdef inline uint32_t first_tally(const executor_t *state, uint32_t rrtype) noexcept nogil:
-    # Type 0 has no label of its own, and stands for all that have none.
+    # Types without a metric label of their own share the counters of type 0.
     return state.first_tally[rrtype if rrtype < TYPE_PLACES else 0]
 
 
 cdef inline uint32_t limit_of(
     const table_t *table, const asked_t *asked, uint32_t client_octets, uint32_t slot,
 ) noexcept nogil:
-    """Return the largest reply, as `rrdns.dns.query.limit_octets`."""
+    """Return the maximum reply size for this client, like `rrdns.dns.query.limit_octets`."""
     cdef uint32_t limit
     if slot >= FIRST_TCP_SLOT:
         return TCP_LIMIT
@@ -116,7 +120,7 @@ cdef inline uint32_t limit_of(
 cdef inline void move_pointers(
     const entry_t *entry, const asked_t *asked, uint32_t apex_at, uint8_t *body,
 ) noexcept nogil:
-    """Let a template's pointers point to where this QNAME has put their targets."""
+    """Patch a template's compression pointers for the length of this QNAME and its apex."""
     cdef uint32_t index
     for index in range(entry.own_count):
         store16(body + entry.own[index].at, 0xC000 | (asked.end + entry.own[index].distance))
@@ -145,7 +149,7 @@ cdef inline void write_opt(
     uint8_t *to, uint32_t size, const table_t *table, const executor_t *state,
     const uint8_t *client, uint32_t client_octets, uint32_t slot, bint tells_why,
 ) noexcept nogil:
-    """Write our size, DO repeated, and the options in the order of their codes."""
+    """Write the reply's OPT record: our UDP size, the query's DO bit, options in code order."""
     cdef const asked_t *asked = state.asked
     memset(to, 0, OPT_HEAD)
     to[2] = TYPE_OPT

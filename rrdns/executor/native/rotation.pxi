@@ -1,8 +1,8 @@
-# The steps of rotations, and the change to another table while queries are answered.
+# Advances rotations, and switches to a new table without stopping the executing thread.
 #
-# The control side prepares an edition (a table, room for its rotors, where those start that differ)
-# and appends it to the newest one. The executing thread moves to it when it looks for it next. From
-# then on nothing writes to the edition before, so its turns stay what they were at its end.
+# The control thread prepares an edition (a table, memory for its rotors, and start positions for
+# the changed ones) and links it to the newest edition. The executing thread switches to it in
+# `adopt_offered`. After that the old edition is never written, so its counts are final.
 
 
 cdef inline void step(rotor_t *rotor) noexcept nogil:
@@ -22,7 +22,7 @@ cdef void adopt_offered(executor_t *state) noexcept nogil:
 
 
 cdef void take_over(const edition_t *old, edition_t *edition) noexcept nogil:
-    """Start an edition's rotors: as those of the one before are, but for those that differ."""
+    """Copy the old edition's rotation state to the new one, then reposition changed rotors."""
     cdef uint32_t index, shared = min(old.rotor_count, edition.rotor_count)
     cdef const rotor_t *before
     cdef const move_on_t *move
@@ -46,5 +46,5 @@ cdef void take_over(const edition_t *old, edition_t *edition) noexcept nogil:
 
 cdef void set_clock(executor_t *state, int64_t unix_now) noexcept nogil:
     state.unix_now = unix_now
-    # Of the minute, as `rrdns.dns.options.cookie_time` says.
+    # Round down to the minute, like `rrdns.dns.options.cookie_time`.
     __atomic_store_n(&state.cookie_time, unix_now - unix_now % 60, __ATOMIC_RELAXED)

@@ -1,15 +1,15 @@
-# A Python table as one immutable structure. It shares with the one before it whatever both Python
-# tables share, name by name, and each part is freed when no table refers to it any more.
+# Converts a Python table to immutable C structures. Names that are unchanged since the previous
+# table share its memory, which is freed when the last table that uses it is gone.
 
 from cpython.buffer cimport PyBUF_SIMPLE, PyBuffer_Release, PyObject_GetBuffer
 
 _ASKS = [Edns(0, 0, False, ((option, b""),)) for option in (OPTION_NSID, OPTION_KEEPALIVE)]
-# All that these two options tell of a snapshot.
+# The snapshot fields that the NSID and keepalive options depend on.
 _told = attrgetter("identity", "tcp_idle_timeout_seconds")
 
 
 cdef class _Domains:
-    """The blocks of a domain map, as long as this object lives."""
+    """Pins the buffers of a domain map, so that C code can read them without the GIL."""
 
     cdef object map
     cdef Py_buffer _slots
@@ -33,7 +33,7 @@ cdef class _Domains:
 
 
 cdef class _Block:
-    """The octets of one block of seals, as long as this object lives."""
+    """Pins the buffers of one block of precomputed signatures, for use without the GIL."""
 
     cdef object source
     cdef Py_buffer _hashes
@@ -55,7 +55,7 @@ cdef class _Block:
 
 
 cdef class _Presignatures:
-    """The seals of domains; blocks that are the same objects in `previous` are shared with it."""
+    """The precomputed signatures of all domains; unchanged blocks are shared with `previous`."""
 
     cdef object source
     cdef list blocks
@@ -82,7 +82,7 @@ cdef class _Presignatures:
 
 
 cdef class _Node:
-    """The node of one name, or of the apexes of a profile, and the Python node it is made of."""
+    """Owns the C node of one name or profile; `source` is the Python node it was built from."""
 
     cdef const node_t *raw
     cdef object source
@@ -95,12 +95,12 @@ cdef class _Node:
 
 
 cdef class _Part:
-    """One part of the names, by the names' hashes."""
+    """The C hash table for one shard of the table's names."""
 
     cdef part_t raw
     cdef uint64_t depths[2]
-    cdef dict names          # the Python part; keeps the octets of its names
-    cdef dict nodes          # by name: what owns the memory
+    cdef dict names          # the Python shard; keeps the names' bytes alive
+    cdef dict nodes          # the `_Node` that owns each name's memory
     cdef int read
     cdef Arena arena
 
@@ -138,9 +138,10 @@ cdef class _Part:
 
 
 cdef class _Names:
-    """The names of our zones; parts that are the same objects in `previous` are shared with it.
+    """The C index of the names in our zones; unchanged shards are shared with `previous`.
 
-    `apexes` are the nodes of profiles, by the Python nodes' identity: newer domains stand here too.
+    `apexes` maps the `id` of each profile's Python node to its C node. It is needed because the
+    domains in a domain map's overlay are stored among these names.
     """
 
     cdef names_t raw
@@ -172,13 +173,13 @@ cdef class _Names:
         self.raw.mask = shards.mask
 
     cdef _Node find(self, bytes name):
-        """Return what owns a name's node, None for a name that is not here."""
+        """Return the `_Node` of a name, or None if the name is absent."""
         cdef _Part part = self.parts[hash(name) & self.shards.mask]
         return part.nodes.get(name)
 
 
 cdef int check_bodies(object node, object rotors) except -1:
-    """Raise ValueError for an entry that has not as many bodies as its rotor has leads."""
+    """Raise ValueError unless each rotating entry has one body per step of its rotor."""
     for entry in node.entries.values():
         if entry.rotor >= 0 and len(entry.bodies) != len(rotors[entry.rotor].leads):
             raise ValueError("an entry has as many bodies as its rotor has leads")
@@ -195,7 +196,9 @@ cdef class NativeTable:
         self.raw.refused = (<_Node> self.refused).raw.nodata
         self._fill_domains(previous)
         self.presignatures = None if previous is None else previous.presignatures
-        if self.presignatures is None or (<_Presignatures> self.presignatures).source is not table.snapshot.presignatures:
+        if self.presignatures is None or (
+            (<_Presignatures> self.presignatures).source is not table.snapshot.presignatures
+        ):
             self.presignatures = _Presignatures(table.snapshot.presignatures, self.presignatures)
         self.raw.presignatures = (<_Presignatures> self.presignatures).raw
         if names is None or names.shards is not table.names:
@@ -256,7 +259,7 @@ cdef class NativeTable:
         self.raw.is_signed = bool(snapshot.signed)
         self.raw.secrets = copied(self.arena, secrets)
         self.raw.secret_count = len(snapshot.cookie_secrets)
-        # The options as the responder writes them; whether to send one is decided for each reply.
+        # Let the responder encode the NSID and keepalive options; replies copy them on request.
         if previous is not None and _told(previous.table.snapshot) == _told(snapshot):
             self._options = previous._options
         else:
@@ -268,10 +271,9 @@ cdef class NativeTable:
         memcpy(self.raw.keepalive, <const uint8_t *> <bytes> keepalive, KEEPALIVE_OPTION)
 
     cdef list moves(self, NativeTable before, NativeExecutor executor):
-        """Return where rotors start that differ from those of the table before; see `moves_between`.
+        """Return where the rotors that changed since `before` resume; see `moves_between`.
 
-        All executors go from the one table to the other: what is the same for all of them is worked
-        out once.
+        All executors make the same table change, so the moves that they have in common are cached.
         """
         cdef bint is_known = before is not None and self._before is not None and (
             self._before() is before

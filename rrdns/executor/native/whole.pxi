@@ -1,5 +1,5 @@
-# Whole zones, read where `rrdns.model.packed_zones` has them: a question to the answer's octets. They
-# are those that the responder would say, or the question is a miss.
+# Answers queries from whole zones in the format of `rrdns.model.packed_zones`. The reply is byte
+# for byte the responder's; any case not handled here is a miss.
 
 cdef enum:
     TYPE_NS = 2
@@ -7,17 +7,17 @@ cdef enum:
     TYPE_SOA = 6
     TYPE_PTR = 12
     TYPE_MX = 15
-    # A zone's flags, and where its parts begin.
+    # The flags of a packed zone, and the sizes of its fixed headers.
     HAS_WILDCARDS = 1
     HAS_CUTS = 2
     IS_LEFT = 4
     ZONE_HEAD = 16
     SET_HEAD = 12
     SOA_NUMBERS = 20
-    MAX_ALIASES = 4     # longer chains are the responder's business, and so are circles
+    MAX_ALIASES = 4     # longer CNAME chains and loops are left to the responder
     RECORD_HEAD = 12    # a pointer, type, class, TTL and length
 
-# Where the counters of NXDOMAIN begin, within those of a type.
+# The offset of the NXDOMAIN counters within the counters of one QTYPE.
 cdef uint32_t nxdomain_tally = tally(0, RCODE_NXDOMAIN) - tally(0, RCODE_NOERROR)
 
 cdef enum source_t:
@@ -46,7 +46,7 @@ cdef inline const whole_t *find_whole(
 cdef bint in_whole(
     const table_t *table, const whole_t *whole, const asked_t *asked, found_t *found,
 ) noexcept nogil:
-    """Write what a whole zone says to a question; False is a miss."""
+    """Build the answer to a question from a packed whole zone; return False for a miss."""
     cdef writer_t writer
     cdef const uint8_t *source
     cdef const uint8_t *found_set
@@ -96,7 +96,10 @@ cdef bint in_whole(
 cdef bint leads_to(
     const table_t *table, const whole_t *whole, const uint8_t *name, uint32_t size, source_t *state,
 ) noexcept nogil:
-    """Tell whether an alias leads into the same zone (`IS_THERE`) or out of ours (`IS_MISSING`)."""
+    """Classify a CNAME target: in this zone (`IS_THERE`), or in none of ours (`IS_MISSING`).
+
+    The result goes to `state`. Returns False if the target is in another of our zones.
+    """
     cdef uint32_t at = 0
     cdef uint64_t hashed
     cdef const whole_t *other
@@ -116,12 +119,12 @@ cdef bint leads_to(
         at += 1 + name[at]
 
 
-# --- a zone's octets --------------------------------------------------------------------------
+# --- reading a packed zone --------------------------------------------------------------------
 
 cdef source_t find_source(
     const uint8_t *zone, const uint8_t *name, uint32_t size, const uint8_t **source,
 ) noexcept nogil:
-    """Find the name whose records a name has: itself, or a wildcard (RFC 4592, section 3.3.1)."""
+    """Find the owner whose records answer a name: itself or a wildcard (RFC 4592, 3.3.1)."""
     cdef const uint8_t *each
     cdef uint32_t at = 0, encloser = size
     cdef uint8_t wildcard[MAX_NAME + 3]
@@ -160,14 +163,14 @@ cdef source_t find_source(
 cdef inline bint is_named(
     const uint8_t *owner, const uint8_t *prefix, uint32_t size,
 ) noexcept nogil:
-    """Tell whether a name of a zone is this one, and no wildcard in its place."""
+    """Return whether a packed owner entry is exactly this name, rather than a wildcard."""
     return owner[0] == size and memcmp(owner + 1, prefix, size) == 0
 
 
 cdef inline const uint8_t *find_owner(
     const uint8_t *zone, const uint8_t *prefix, uint32_t size,
 ) noexcept nogil:
-    """Return where a name of a zone is described, NULL where it does not exist."""
+    """Binary-search a packed zone for a relative name; return its entry, or NULL."""
     cdef uint32_t low = 0, high = load32(zone + 4), middle
     cdef const uint8_t *each
     cdef int order
@@ -187,7 +190,7 @@ cdef inline const uint8_t *find_owner(
 
 
 cdef inline const uint8_t *find_set(const uint8_t *owner, uint32_t rrtype) noexcept nogil:
-    """Return a set of a name's records, NULL for none of this type."""
+    """Return the RRset of this type in a packed owner entry, or NULL."""
     cdef const uint8_t *each = owner + owner[0] + 2
     cdef uint32_t count = load16(each)
     each += 2

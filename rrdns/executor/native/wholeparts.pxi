@@ -1,7 +1,7 @@
-# The whole zones of a table, by the parts that tables share. Their octets stay where they are.
+# The sharded C index of a table's whole zones. It points to their packed bytes without copying.
 
 cdef class _WholePart:
-    """One part of the whole zones, by the hashes of their apexes; it keeps their octets."""
+    """The C hash table for one shard of the whole zones; it keeps their bytes alive."""
 
     cdef whole_part_t raw
     cdef uint64_t depths[2]
@@ -32,7 +32,7 @@ cdef class _WholePart:
 
 
 cdef class _Wholes:
-    """The whole zones; parts that are the same objects in `previous` are shared with it."""
+    """The C index of all whole zones; unchanged shards are shared with `previous`."""
 
     cdef wholes_t raw
     cdef object shards
@@ -62,5 +62,5 @@ cdef class _Wholes:
 
 
 cdef bint any_in(object packed, object holders) except *:
-    """Tell whether any of some holders of keys is a packed zone."""
+    """Return whether any of the DNSSEC key holders (zones or profiles) is a packed zone."""
     return bool(packed) and any(holder in packed for holder in holders)

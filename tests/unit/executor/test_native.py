@@ -168,7 +168,7 @@ def test_publishes_leave_nothing_behind() -> None:
 # --- buffers, codes, tables that no compiler makes --------------------------------------------
 
 
-def test_a_reply_that_has_no_room_is_a_miss_that_leaves_all_as_it_was() -> None:
+def test_a_reply_too_large_for_the_buffer_is_a_miss_that_leaves_all_as_it_was() -> None:
     from rrdns.executor._native import MISS
 
     executor = executor_of(TABLE)
@@ -178,8 +178,8 @@ def test_a_reply_that_has_no_room_is_a_miss_that_leaves_all_as_it_was() -> None:
         make_query("customer.test.", "MX"),
     ):
         reply = executor_of(TABLE).execute(packet, UDP4)
-        for room in range(len(packet), len(reply)):
-            assert executor.execute_within(packet, room, UDP4) == (MISS, packet)
+        for capacity in range(len(packet), len(reply)):
+            assert executor.execute_within(packet, capacity, UDP4) == (MISS, packet)
         assert executor.answered() == {}
         assert executor.execute_within(packet, len(reply), UDP4) == (len(reply), reply)
         executor = executor_of(TABLE)

@@ -19,7 +19,7 @@ CONFIG, SNAPSHOT, TABLE = usual()
 
 
 def kept(executor: PythonExecutor, slot: int) -> int:
-    return len(executor._known[slot])
+    return len(executor._reply_cache[slot])
 
 
 @pytest.mark.parametrize("tail", [b"", opt(1232), opt(4096, flags=0x8000)])
@@ -56,7 +56,7 @@ def test_mixed_case_is_not_kept_and_keeps_its_case() -> None:
     assert kept(executor, UDP4) == 0
 
 
-def test_transports_and_families_are_apart() -> None:
+def test_transports_and_families_are_cached_separately() -> None:
     executor = PythonExecutor(TABLE)
     packet = make_query("customer.test.", "MX")
     for _ in range(3):

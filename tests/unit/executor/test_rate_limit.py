@@ -178,7 +178,7 @@ def test_debts_end_with_the_window(kind: str) -> None:
     assert passed(limits, 1, now=100 + 2 * WINDOW_SECONDS + 1) == 1
 
 
-def test_accounts_are_apart_by_client_prefix(kind: str) -> None:
+def test_accounts_are_separate_per_client_prefix(kind: str) -> None:
     limits = limiter(kind, per_second=2)
     assert passed(limits, 9, client=CLIENT, now=1) == 2
     assert passed(limits, 9, client=NEIGHBOUR, now=1) == 0
@@ -188,7 +188,7 @@ def test_accounts_are_apart_by_client_prefix(kind: str) -> None:
     assert passed(limits, 9, client=OTHER_6, now=1) == 2
 
 
-def test_accounts_are_apart_by_what_is_asked(kind: str) -> None:
+def test_accounts_are_separate_per_question(kind: str) -> None:
     limits = limiter(kind, per_second=2)
     assert passed(limits, 9, now=1) == 2
     assert passed(limits, 9, name="customer.test", now=1) == 2

@@ -94,7 +94,7 @@ def test_remembers_a_bounded_number(known: RateLimitKeys, monkeypatch: pytest.Mo
     monkeypatch.setattr(rate_limit_keys, "_MAX_KNOWN", 3)
     for number in range(10):
         known.wildcard_of(from_text(f"n{number}.many.example.com."))
-        assert len(known._known) <= 3
+        assert len(known._wildcard_cache) <= 3
 
 
 def test_domains_of_a_profile_are_one_zone(known: RateLimitKeys) -> None:
