@@ -1,8 +1,8 @@
-"""Many datagrams in one system call: `recvmmsg` and `sendmmsg` over buffers that are made once.
+"""Batched UDP I/O: `recvmmsg` and `sendmmsg` over preallocated buffers.
 
 The kernel writes a query and its client's address, the reply is written over the query, and the
-same headers send it back. Between two receives only what has changed is put right again: a socket
-is of one family, so the sizes of addresses and packet information never change.
+same headers send it back. Between receives only the changed length fields are reset. A socket has
+one address family, so the sizes of addresses and packet information are constant.
 """
 
 from libc.errno cimport EINTR, EMSGSIZE, errno
@@ -43,15 +43,14 @@ cdef extern from "<sys/socket.h>" nogil:
 cdef enum:
     BATCH = 64
     DATAGRAM_OCTETS = 4096
-    # An odd number of cache lines, so that the beginnings of all datagrams do not compete for the
-    # same few places of a cache.
+    # An odd number of cache lines, so that the datagrams do not all start in the same cache sets.
     STRIDE = DATAGRAM_OCTETS + 64
     NAME_OCTETS = 28        # sockaddr_in6; sockaddr_in has 16
     CONTROL_OCTETS = 64
     INTERFACE_AT4 = 0       # in_pktinfo: interface, source, destination
     INTERFACE_AT6 = 16      # in6_pktinfo: address, interface
 
-# Where the kernel writes what it tells of one datagram.
+# The per-datagram buffers in which the kernel stores the source address and packet information.
 cdef struct envelope_t:
     iovec vector
     uint8_t name[NAME_OCTETS]
@@ -64,7 +63,7 @@ cdef struct batch_t:
     envelope_t *envelopes
     uint8_t *data           # BATCH times STRIDE
     uint32_t name_octets
-    uint32_t client_at      # where a packed address stands in a name, and its size
+    uint32_t client_at      # offset of the IP address within the sockaddr
     uint32_t client_octets
     uint32_t control_octets # 0: the socket is bound to one address
     uint8_t is_ipv6
@@ -85,7 +84,7 @@ cdef inline bint open_batch(batch_t *batch, bint is_ipv6, bint is_wildcard) noex
     batch.envelopes = <envelope_t *> new_lines(BATCH * sizeof(envelope_t))
     if batch.headers == NULL or batch.envelopes == NULL:
         return False
-    # Left as it is: what no datagram has been written to takes no memory.
+    # Not zeroed, so that pages that never receive a datagram use no memory.
     if posix_memalign(<void **> &batch.data, CACHE_LINE, BATCH * STRIDE):
         return False
     for index in range(BATCH):
@@ -107,7 +106,7 @@ cdef inline void close_batch(batch_t *batch) noexcept nogil:
 
 
 cdef inline void rearm(batch_t *batch, mmsghdr *header) noexcept nogil:
-    """Put right what a receive or a reply changed."""
+    """Reset a header's length fields for the next `recvmmsg`."""
     header.msg_hdr.msg_namelen = batch.name_octets
     header.msg_hdr.msg_controllen = batch.control_octets
     header.msg_hdr.msg_iov.iov_len = DATAGRAM_OCTETS
@@ -122,9 +121,9 @@ cdef inline const uint8_t *client_of(batch_t *batch, mmsghdr *header) noexcept n
 
 
 cdef inline bint is_to_group(batch_t *batch, msghdr *header) noexcept nogil:
-    """Tell whether a datagram was sent to a broadcast or multicast address: everybody there got it.
+    """Return whether a datagram was sent to a broadcast or multicast address.
 
-    Linux gives the address that it would answer from, and beside it the one that was asked.
+    For IPv4 that is the case if the local address in `in_pktinfo` differs from the destination.
     """
     cdef const uint8_t *info = <const uint8_t *> header.msg_control + CMSG_LEN(0)
     if batch.is_ipv6:
@@ -133,10 +132,10 @@ cdef inline bint is_to_group(batch_t *batch, msghdr *header) noexcept nogil:
 
 
 cdef inline void clear_interface(batch_t *batch, msghdr *header) noexcept nogil:
-    """Prepare packet information for being sent back.
+    """Clear the interface index in the packet information, which is reused for the reply.
 
-    The source address stays, the interface does not: the reply takes the route to the client, which
-    need not be the way that the query came. A link-local address needs its interface.
+    The reply keeps its source address but follows the route to the client, which may use another
+    interface than the query did. A link-local address keeps its interface.
     """
     cdef uint8_t *info = <uint8_t *> header.msg_control + CMSG_LEN(0)
     if not batch.is_ipv6:
@@ -148,8 +147,7 @@ cdef inline void clear_interface(batch_t *batch, msghdr *header) noexcept nogil:
 cdef inline uint32_t send_batch(int descriptor, mmsghdr *headers, uint32_t count) noexcept nogil:
     """Send the first `count` datagrams; return how many could not be sent.
 
-    One client's reply that cannot go out (a port 0, no route, a full buffer) does not keep the
-    others' back.
+    A reply that fails (port 0, no route, full buffer) is skipped, and the rest are still sent.
     """
     cdef uint32_t failed = 0
     cdef int sent

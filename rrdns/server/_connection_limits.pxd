@@ -1,10 +1,11 @@
-"""The connections of the compiled TCP loops: who may come in, and who has to leave.
+"""Connection limits for the compiled TCP loops: admits new connections and evicts idle ones.
 
-They stand in the order of their last activity, and those of one client are found together. One lock
-covers this order and the line of misses; nobody holds it while it waits for anything else.
+Connections are listed in order of last activity, and also hashed by client. One lock protects these
+lists and the queue of misses; it is never held while waiting for anything else.
 
-A connection belongs to the thread that got its event, until that arms it again: only this thread
-closes it and uses its octets. Any thread may shut a listed one down, which gives its owner an event.
+A connection belongs to the thread that received its epoll event, until that thread rearms it. Only
+the owner may close it or use its buffers. Any thread may call shutdown() on a listed connection,
+which generates an event for an owner to handle.
 """
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
@@ -29,11 +30,11 @@ cdef enum:
 
 cdef struct limiter_t:
     pthread_mutex_t lock
-    connection_t ends       # before the oldest and behind the newest
+    connection_t ends       # sentinel of the circular list by activity
     connection_t *clients[CLIENTS]
     connection_t *first_miss
     connection_t *last_miss
-    uint8_t is_awake        # the control side looks at the misses
+    uint8_t is_awake        # the control thread is already processing misses
     const networks_t *exempt
     uint32_t listed
     uint32_t most
@@ -49,9 +50,11 @@ cdef inline void open_limiter(limiter_t *limiter) noexcept nogil:
 
 
 cdef inline bint admit(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
-    """List a new connection, or return False: its client has as many as it may."""
+    """Add a connection, evicting the idlest if full; False if its client is at its limit."""
     cdef uint32_t octets = 4 if connection.client_octets == 4 else IPV6_CLIENT, found = 0
-    cdef connection_t **bucket = &limiter.clients[hash_of(connection.client, octets) & (CLIENTS - 1)]
+    cdef connection_t **bucket = &limiter.clients[
+        hash_of(connection.client, octets) & (CLIENTS - 1)
+    ]
     cdef connection_t *other
     pthread_mutex_lock(&limiter.lock)
     if not has_client(limiter.exempt, connection.client, connection.client_octets):
@@ -80,7 +83,9 @@ cdef inline bint admit(limiter_t *limiter, connection_t *connection, int64_t now
     return True
 
 
-cdef inline void make_newest(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
+cdef inline void make_newest(
+    limiter_t *limiter, connection_t *connection, int64_t now
+) noexcept nogil:
     connection.active_at = now
     connection.newer = &limiter.ends
     connection.older = limiter.ends.older
@@ -88,15 +93,17 @@ cdef inline void make_newest(limiter_t *limiter, connection_t *connection, int64
     limiter.ends.older = connection
 
 
-cdef inline void note_activity(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
-    """Record that a client got an answer, or took a part of one."""
+cdef inline void note_activity(
+    limiter_t *limiter, connection_t *connection, int64_t now
+) noexcept nogil:
+    """Reset a connection's idle time, after reply bytes were sent to its client."""
     pthread_mutex_lock(&limiter.lock)
     renew(limiter, connection, now)
     pthread_mutex_unlock(&limiter.lock)
 
 
 cdef inline void renew(limiter_t *limiter, connection_t *connection, int64_t now) noexcept nogil:
-    """Make a connection the newest, where it is still listed; with the lock."""
+    """Mark a connection as most recently active, if still listed. The caller holds the lock."""
     if connection.newer != NULL:
         connection.newer.older = connection.older
         connection.older.newer = connection.newer
@@ -104,7 +111,7 @@ cdef inline void renew(limiter_t *limiter, connection_t *connection, int64_t now
 
 
 cdef inline void unlist(limiter_t *limiter, connection_t *connection) noexcept nogil:
-    """Take a connection off the list, where it is still there; with the lock."""
+    """Remove a connection from both lists, if still listed. The caller holds the lock."""
     if connection.newer == NULL:
         return
     connection.newer.older = connection.older
@@ -117,13 +124,13 @@ cdef inline void unlist(limiter_t *limiter, connection_t *connection) noexcept n
 
 
 cdef inline void cut(limiter_t *limiter, connection_t *connection) noexcept nogil:
-    """Have a listed connection closed by its owner; with the lock."""
+    """Shut a connection down, so that its owning thread closes it. The caller holds the lock."""
     unlist(limiter, connection)
     shutdown(connection.descriptor, SHUT_RDWR)
 
 
 cdef inline uint32_t cut_oldest(limiter_t *limiter, uint32_t most, int64_t until) noexcept nogil:
-    """Cut at most `most` that have been idle since `until` (milliseconds); return the number."""
+    """Shut down up to `most` connections idle since `until` (ms) or longer; return the count."""
     cdef uint32_t done = 0
     pthread_mutex_lock(&limiter.lock)
     while done < most and limiter.listed and limiter.ends.newer.active_at <= until:
@@ -143,7 +150,7 @@ cdef inline uint32_t listed(limiter_t *limiter) noexcept nogil:
 
 
 cdef inline bint is_listed(limiter_t *limiter, const connection_t *connection) noexcept nogil:
-    """Tell whether a connection is open, and was not cut."""
+    """Return whether a connection is still open, and has not been evicted."""
     cdef bint found
     pthread_mutex_lock(&limiter.lock)
     found = connection.newer != NULL
@@ -162,10 +169,10 @@ cdef inline void end_reading(limiter_t *limiter) noexcept nogil:
     pthread_mutex_unlock(&limiter.lock)
 
 
-# --- the line of misses -----------------------------------------------------------------------
+# --- the queue of misses ----------------------------------------------------------------------
 
 cdef inline bint put_miss(limiter_t *limiter, connection_t *connection) noexcept nogil:
-    """Hand a connection to the control side; return whether that has to be woken."""
+    """Queue a connection with a miss for the control thread; return whether to wake it."""
     cdef bint is_asleep
     connection.later = NULL
     pthread_mutex_lock(&limiter.lock)
@@ -181,7 +188,7 @@ cdef inline bint put_miss(limiter_t *limiter, connection_t *connection) noexcept
 
 
 cdef inline void renew_waiting(limiter_t *limiter, int64_t now) noexcept nogil:
-    """Count those as active that wait for the control side: they are owed an answer."""
+    """Reset the idle time of connections in the miss queue: they are waiting for the server."""
     cdef connection_t *connection
     pthread_mutex_lock(&limiter.lock)
     connection = limiter.first_miss
@@ -192,7 +199,7 @@ cdef inline void renew_waiting(limiter_t *limiter, int64_t now) noexcept nogil:
 
 
 cdef inline connection_t *first_miss(limiter_t *limiter) noexcept nogil:
-    """Return the connection that has waited longest; NULL: there is none."""
+    """Return the first connection in the miss queue without removing it, or NULL."""
     cdef connection_t *connection
     pthread_mutex_lock(&limiter.lock)
     connection = limiter.first_miss
@@ -201,7 +208,7 @@ cdef inline connection_t *first_miss(limiter_t *limiter) noexcept nogil:
 
 
 cdef inline connection_t *take_miss(limiter_t *limiter) noexcept nogil:
-    """Take the first connection out of the line of misses; NULL: there is none."""
+    """Remove and return the first connection in the miss queue, or NULL."""
     cdef connection_t *connection
     pthread_mutex_lock(&limiter.lock)
     connection = limiter.first_miss
@@ -212,7 +219,7 @@ cdef inline connection_t *take_miss(limiter_t *limiter) noexcept nogil:
 
 
 cdef inline bint may_sleep(limiter_t *limiter) noexcept nogil:
-    """Have the next miss wake the control side; False: one waits already."""
+    """Request a wake-up of the control thread at the next miss; False if one is queued."""
     cdef bint is_empty
     pthread_mutex_lock(&limiter.lock)
     is_empty = limiter.first_miss == NULL

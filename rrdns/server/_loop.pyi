@@ -1,4 +1,4 @@
-"""What Python sees of the compiled UDP loop."""
+"""Type stubs for the compiled UDP loop."""
 
 from rrdns.executor._native import NativeExecutor
 from rrdns.model.names import Name
@@ -8,12 +8,11 @@ MAX_WAITING: int
 DATAGRAM_OCTETS: int
 
 class LoopCore:
-    """One socket's loop without its thread: `run` is the thread's work.
+    """The receive-and-answer loop of one UDP socket; the caller provides a thread for `run`.
 
-    Owns `executor` while it runs. Of a held socket, which somebody else serves when we are gone,
-    `run` leaves behind what it has not received.
-    `wake` is an eventfd; it is written to when a miss waits and the control side sleeps.
-    Raises MemoryError.
+    It owns `executor` while it runs. `is_held` means that systemd keeps the socket open, so on stop
+    `run` leaves unread queries to the next server. `wake` is an eventfd, written when a miss is
+    queued while the control thread sleeps. Raises MemoryError.
     """
 
     def __init__(
@@ -28,40 +27,40 @@ class LoopCore:
         is_held: bool = False,
     ) -> None: ...
     def run(self) -> None:
-        """Answer until `stop`, then what has arrived, but under a flood for no longer than 1 s."""
+        """Answer queries until `stop`, then drain the socket for at most one second."""
     def stop(self) -> None:
-        """Let `run` come to its end."""
+        """Ask `run` to return, without waiting for it."""
     def run_once(self, now: int = -1) -> int:
-        """Answer what is there, at most a batch, at a time in unix seconds (below zero: now).
+        """Run one loop iteration without blocking, and return the number of datagrams read.
 
-        Returns how many datagrams came. For tests: `run` is many of it.
+        This is for tests. `now` is the Unix time to use; a negative value means the real clock.
         """
     def take_up(self) -> None:
-        """Have the loop use what was offered to its executor, without waiting for its next turn."""
+        """Switch to the offered table and limits now, not at the loop's next iteration."""
     def miss(self) -> tuple[bytes, bytes] | None:
-        """Return the oldest miss that waits, as packet and packed address."""
+        """Return the oldest queued miss as (packet, packed client address), or None."""
     def forget(self) -> tuple[bytes, bytes]:
-        """Give the oldest miss no reply now, and return the addresses for a later one.
+        """Dequeue the oldest miss unanswered; return its addresses for a later reply.
 
-        They are what `mmsg.Envelope` has. Raises LookupError where none waits.
+        The result has the fields of `mmsg.Envelope`. Raises LookupError if the queue is empty.
         """
     def post(self, reply: bytes) -> None:
-        """Send the reply to the oldest miss, and forget that. Raises LookupError where none waits.
+        """Reply to the oldest miss and dequeue it; raises LookupError if the queue is empty.
 
-        A reply that cannot be sent is counted.
+        A failed send is counted in `dropped`.
         """
     def sleep(self) -> bool:
-        """Ask for a wake-up at the next miss; False where one has come meanwhile."""
+        """Request a wake-up at the next miss; return False if one is already queued."""
     def turn(self, host: Name, rrtype: int) -> int:
         """Return and advance the rotation of a host; see `NativeExecutor.turn`."""
     def limit(self, client: bytes, packet: bytes, reply: bytes) -> bytes | None:
-        """Return what to send in place of a reply to a miss; see `NativeExecutor.limit`."""
+        """Rate-limit the reply to a miss; see `NativeExecutor.limit`."""
     @property
     def waiting(self) -> int:
         """The number of misses that wait."""
     @property
     def progress(self) -> int:
-        """The number of turns since the start; an idle loop makes one each second."""
+        """The number of loop iterations; it grows once a second even when idle."""
     @property
     def dropped(self) -> dict[str, int]:
         """How many packets got no reply, by reason."""

@@ -1,9 +1,10 @@
 """The compiled UDP loop: receives a batch, answers each datagram in place, sends all together.
 
-While it runs it holds nothing of the interpreter. What it has no answer for it copies into a ring,
-from which the control side answers through the same socket. One lock covers what moves in the
-executor (turns, counts, accounts): the loop holds it for as long as it executes a batch, never
-while it waits for the kernel; the control side for as long as one miss takes a turn or is limited.
+It runs without the GIL. Queries that the table cannot answer (misses) are copied to a ring buffer,
+and the control thread answers them through the same socket. One lock protects the executor's
+mutable state: rotations, counters and token buckets. The loop holds it while it executes a batch,
+never during a system call. The control thread holds it briefly to advance a rotation or to
+rate-limit a reply.
 """
 
 from libc.errno cimport EAGAIN, EINTR, errno
@@ -16,7 +17,8 @@ from rrdns.model._shared cimport (
 )
 from rrdns.server._batch cimport (
     BATCH, DATAGRAM_OCTETS, MSG_DONTWAIT, MSG_TRUNC, MSG_WAITFORONE, SHUT_RD, batch_t,
-    clear_interface, client_of, close_batch, data_of, iovec, is_to_group, mmsghdr, msghdr, open_batch, rearm,
+    clear_interface, client_of, close_batch, data_of, iovec, is_to_group, mmsghdr, msghdr,
+    open_batch, rearm,
     recvmmsg, send_batch, sendmsg, shutdown,
 )
 from rrdns.server._posix cimport (
@@ -25,7 +27,8 @@ from rrdns.server._posix cimport (
     pthread_mutex_unlock, seconds_of,
 )
 from rrdns.server._ring cimport (
-    MAX_WAITING, close_ring, envelope_of, first_miss, forget_miss, miss_t, open_ring, put_miss, ring_t,
+    MAX_WAITING, close_ring, envelope_of, first_miss, forget_miss, miss_t, open_ring, put_miss,
+    ring_t,
 )
 from rrdns.executor._native cimport (
     MISS, RESPONSE, SHORT, NativeExecutor, adopt_offered, asked_t, execute_read, executor_t,
@@ -39,15 +42,14 @@ cdef enum:
 
 globals().update(BATCH=BATCH, MAX_WAITING=MAX_WAITING, DATAGRAM_OCTETS=DATAGRAM_OCTETS)
 
-# What gets no reply for a reason of the packet or the socket; each counter has one writer.
+# Counts of packets that got no reply, by reason; each counter has one writer.
 cdef struct drops_t:
     uint64_t oversized, short_packets, responses, multicast, miss_queue
     uint64_t send_errors, receive_errors
 
 
 cdef class LoopCore:
-    # Loops on several cores must not write to the same cache line: what one of them writes stands
-    # between these gaps.
+    # Padding at both ends prevents false sharing between loops on different cores.
     cdef uint8_t _gap_before[CACHE_LINE]
     cdef batch_t _batch
     cdef ring_t _ring
@@ -95,7 +97,7 @@ cdef class LoopCore:
             while not __atomic_load_n(&self._stopping, __ATOMIC_RELAXED):
                 self._turn(MSG_WAITFORONE, -1)
         if self._is_held:
-            # What is still in the socket is for the loop that serves it next.
+            # systemd keeps the socket open: leave unread queries to the next server.
             return
         with nogil:
             deadline = milliseconds_of(CLOCK_MONOTONIC_COARSE) + DRAIN_MILLISECONDS
@@ -107,8 +109,8 @@ cdef class LoopCore:
         __atomic_store_n(&self._stopping, 1, __ATOMIC_SEQ_CST)
         if self._is_held:
             return
-        # Ends a wait for the next datagram at once, although Linux calls it an error on a socket
-        # without a peer; where it does not, the idle time-out does.
+        # shutdown() wakes a blocked receive, although Linux returns an error for an unconnected
+        # socket. Should it not, the receive timeout ends the wait.
         shutdown(self._descriptor, SHUT_RD)
 
     def run_once(self, int64_t now=-1):
@@ -155,18 +157,18 @@ cdef class LoopCore:
         count(&self._drops.receive_errors, 1)
         self._failures += 1
         if self._failures > MAX_FAILURES:
-            # It is of another kind, and trying again at once would only take a whole core.
+            # The error persists, so pause: retrying immediately would spin a whole core.
             poll(NULL, 0, PAUSE_MILLISECONDS)
 
     cdef uint32_t _answer(self, uint32_t found) noexcept nogil:
-        """Turn queries to replies; put those that are to be sent first, and return their number."""
+        """Answer a batch in place, move the replies to its front, and return their number."""
         cdef batch_t *batch = &self._batch
         cdef uint32_t index, replies = 0
         cdef mmsghdr *header
         cdef mmsghdr other
         cdef int32_t size
-        # Step by step for all of them, so that the memory's answers for one come in while the others
-        # are looked at: with many domains that is most of an answer's time.
+        # Run each step for the whole batch, so that one query's prefetch overlaps with work on the
+        # others. With many domains, cache misses are most of the cost of an answer.
         for index in range(found):
             header = &batch.headers[index]
             read_packet(self._state, &self._asked[index], data_of(header), header.msg_len)
@@ -175,7 +177,7 @@ cdef class LoopCore:
         for index in range(found):
             header = &batch.headers[index]
             if header.msg_hdr.msg_namelen != batch.name_octets:
-                # Nobody sent it: it is what a socket reads as that `stop` has shut.
+                # No sender: this is the empty read that follows the shutdown() in `stop`.
                 continue
             if header.msg_hdr.msg_flags & MSG_TRUNC:
                 count(&self._drops.oversized, 1)
@@ -193,7 +195,7 @@ cdef class LoopCore:
                 continue
             header.msg_hdr.msg_iov.iov_len = size
             if replies != index:
-                # A header has all that belongs to its datagram, so two of them can change places.
+                # Each header points to its own buffers, so swapping headers is enough.
                 other = batch.headers[replies]
                 batch.headers[replies] = header[0]
                 header[0] = other
@@ -201,7 +203,7 @@ cdef class LoopCore:
         return replies
 
     cdef int32_t _reply(self, mmsghdr *header, const asked_t *asked) noexcept nogil:
-        """Make a datagram its own reply and return the size; not above 0: there is none."""
+        """Overwrite a query with its reply and return the size; 0 or less means no reply."""
         cdef batch_t *batch = &self._batch
         cdef uint8_t *data = data_of(header)
         cdef const uint8_t *client = client_of(batch, header)
@@ -225,7 +227,7 @@ cdef class LoopCore:
             count(&self._drops.responses, 1)
         return size
 
-    # --- for the control side -----------------------------------------------------------------
+    # --- for the control thread ---------------------------------------------------------------
 
     def take_up(self):
         with nogil:
@@ -276,11 +278,11 @@ cdef class LoopCore:
         __atomic_store_n(&self._awake, 0, __ATOMIC_SEQ_CST)
         if first_miss(&self._ring) == NULL:
             return True
-        # If the loop was quicker, it has written to the eventfd, and the wake-up comes.
+        # A miss just arrived. If the loop set `_awake` first, it also wrote the eventfd.
         return bool(__atomic_exchange_n(&self._awake, 1, __ATOMIC_SEQ_CST))
 
     def turn(self, object host, int rrtype):
-        # The loop never waits for the interpreter, so it can be waited for while holding that.
+        # Locking while holding the GIL cannot deadlock, because the loop never takes the GIL.
         pthread_mutex_lock(&self._lock)
         try:
             return self._executor.turn(host, rrtype)

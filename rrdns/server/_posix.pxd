@@ -1,4 +1,4 @@
-"""What the compiled loop asks of the system besides sockets: clocks, a lock, a way to be woken."""
+"""POSIX declarations for the compiled loops: clocks, mutexes, poll and eventfd."""
 
 from libc.stdint cimport int64_t, uint64_t
 
@@ -27,14 +27,14 @@ cdef extern from "<sys/eventfd.h>" nogil:
 
 
 cdef inline int64_t seconds_of(int clock) noexcept nogil:
-    """Return what a clock says, in whole seconds."""
+    """Read a clock, in whole seconds."""
     cdef timespec now
     clock_gettime(clock, &now)
     return now.tv_sec
 
 
 cdef inline int64_t milliseconds_of(int clock) noexcept nogil:
-    """Return what a clock says, in whole milliseconds."""
+    """Read a clock, in whole milliseconds."""
     cdef timespec now
     clock_gettime(clock, &now)
     return <int64_t> now.tv_sec * 1000 + now.tv_nsec // 1000000

@@ -1,7 +1,7 @@
-"""The misses of one loop on their way to the control side: a ring with one writer and one reader.
+"""A lock-free ring buffer that passes table misses from one UDP loop to the control thread.
 
-The loop writes at `head`, the control side reads at `tail`; neither waits for the other. A miss
-keeps its place until it is answered, because the reply needs its envelope.
+The loop writes at `head`, and the control thread reads at `tail`. A miss stays in its slot until it
+is answered, because the reply needs the addresses stored there.
 """
 
 from libc.stdint cimport uint8_t, uint32_t, uint64_t
@@ -25,15 +25,15 @@ cdef struct miss_t:
 
 cdef struct ring_t:
     uint64_t head
-    uint8_t gap[56]         # the two are written by two cores
+    uint8_t gap[56]         # keeps head and tail in separate cache lines
     uint64_t tail
     miss_t *misses
 
 
 cdef inline bint open_ring(ring_t *ring) noexcept nogil:
-    """Allocate the places; False where there is no memory."""
+    """Allocate the ring's slots; return False if out of memory."""
     ring.head = ring.tail = 0
-    # Untouched pages of it take no memory.
+    # With calloc, pages that are never written use no memory.
     ring.misses = <miss_t *> calloc(MAX_WAITING, sizeof(miss_t))
     return ring.misses != NULL
 
@@ -45,7 +45,7 @@ cdef inline void close_ring(ring_t *ring) noexcept nogil:
 cdef inline bint put_miss(
     ring_t *ring, mmsghdr *header, uint32_t size, uint32_t name_octets, uint32_t control_octets
 ) noexcept nogil:
-    """Copy a datagram and its envelope; False where the ring is full."""
+    """Queue a copy of a datagram with its addresses; return False if the ring is full."""
     cdef uint64_t head = ring.head
     cdef miss_t *miss
     if head - __atomic_load_n(&ring.tail, __ATOMIC_ACQUIRE) == MAX_WAITING:
@@ -77,5 +77,5 @@ cdef inline tuple envelope_of(miss_t *miss, uint32_t name_octets):
 
 
 cdef inline void forget_miss(ring_t *ring) noexcept nogil:
-    """Give the oldest miss's place back."""
+    """Remove the oldest miss from the ring, freeing its slot."""
     __atomic_store_n(&ring.tail, ring.tail + 1, __ATOMIC_RELEASE)

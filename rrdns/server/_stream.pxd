@@ -1,6 +1,6 @@
-"""One connection of the compiled TCP loops, what it keeps between its turns, and the system's calls.
+"""The state of one connection in the compiled TCP loops, and the system calls that they use.
 
-Most connections keep nothing: memory is taken only for the beginning of a message, and for replies
+Most connections have no buffers: memory is allocated only for unanswered input, and for replies
 that the client has not read.
 """
 
@@ -47,28 +47,28 @@ cdef extern from "<sys/socket.h>" nogil:
     ssize_t send(int descriptor, const void *octets, size_t size, int flags)
 
 cdef enum:
-    # No query needs more. What is behind them in a longer message is not looked at.
+    # No real query is longer. The rest of a longer message is discarded.
     QUERY_OCTETS = 4096
 
 cdef struct connection_t:
     connection_t *newer     # NULL: it is not listed any more
     connection_t *older
-    connection_t *next      # another one whose client has the same hash
-    connection_t **place    # what points to this one among those
-    connection_t *later     # the next one in the line of misses
+    connection_t *next      # the next connection in the client's hash bucket
+    connection_t **place    # the pointer to this connection in that bucket
+    connection_t *later     # the next connection in the miss queue
     int64_t active_at       # milliseconds
     int descriptor
     uint8_t is_listener
-    uint8_t is_watched      # an epoll has it
-    uint8_t is_greedy       # it had sent more than is answered in a turn
+    uint8_t is_watched      # registered with an epoll
+    uint8_t is_greedy       # it sent more than one turn can answer
     uint8_t slot
     uint8_t client_octets
     uint8_t client[16]
-    uint32_t skip           # what is still to come of a long message, and is not looked at
+    uint32_t skip           # bytes of an oversized message still to be discarded
     uint32_t unread_size
     uint32_t unsent_size
     uint8_t *unread         # received, and not answered yet
-    uint8_t *unsent         # replies that the client has not taken yet
+    uint8_t *unsent         # replies that could not be sent yet
 
 
 cdef inline uint32_t message_octets(const uint8_t *at) noexcept nogil:
@@ -76,14 +76,14 @@ cdef inline uint32_t message_octets(const uint8_t *at) noexcept nogil:
 
 
 cdef inline bint has_message(const connection_t *connection) noexcept nogil:
-    """Tell whether a whole message waits to be answered, or as much as is looked at of it."""
+    """Return whether a complete query, or its first QUERY_OCTETS bytes, is buffered."""
     return connection.unread_size >= 2 and connection.unread_size >= 2 + min(
         message_octets(connection.unread), <uint32_t> QUERY_OCTETS
     )
 
 
 cdef inline uint32_t taken(uint8_t **octets, uint32_t *size, uint8_t *to) noexcept nogil:
-    """Move what a connection has kept to a loop's buffer; return its size."""
+    """Move a connection's saved bytes to the thread's buffer `to`; return their number."""
     cdef uint32_t found = size[0]
     if found:
         memcpy(to, octets[0], found)
@@ -97,7 +97,7 @@ cdef inline uint32_t taken(uint8_t **octets, uint32_t *size, uint8_t *to) noexce
 cdef inline bint kept(
     uint8_t **octets, uint32_t *size, const uint8_t *found, uint32_t count
 ) noexcept nogil:
-    """Keep octets with a connection, for its next turn; False where there is no memory."""
+    """Save bytes in a new buffer for the connection's next turn; False if out of memory."""
     if count:
         octets[0] = <uint8_t *> malloc(count)
         if octets[0] == NULL:

@@ -1,15 +1,16 @@
-"""What Python sees of the compiled TCP loops."""
+"""Type stubs for the compiled TCP loops."""
 
 from rrdns.executor._native import NativeExecutor, NativeNetworks
 
 class TcpCore(NativeExecutor):
     """Serves TCP connections in as many threads as call `run`, and is their common executor.
 
-    All other methods are for one thread, the control side. `wake` is an eventfd; it is written to
-    when a miss waits and the control side sleeps, and when there is a shortage. Raises MemoryError
-    and OSError.
+    All other methods are for the control thread only. `wake` is an eventfd, written when a miss is
+    queued while the control thread sleeps, and when accept() runs out of resources. Raises
+    MemoryError and OSError.
 
-    `is_alone`, set before `listen`, promises one thread: that spares a system call for each client.
+    Set `is_alone` before `listen` if only one thread calls `run`: that saves a system call for each
+    connection.
     """
 
     wake: int
@@ -22,38 +23,38 @@ class TcpCore(NativeExecutor):
     def listen(self, descriptor: int, slot: int, is_ipv6: bool) -> None:
         """Accept connections on a listening socket, for one slot of `table.SLOTS`."""
     def end_reading(self) -> None:
-        """Accept no more; close each connection once what has arrived on it is answered."""
+        """Stop accepting; close each connection once its received queries are answered."""
     def limit_connections(self, most: int, most_of_client: int, exempt: NativeNetworks) -> None:
-        """Limit the connections in all, and of each client outside of the exempt networks."""
+        """Set the total connection limit, and the limit per client outside `exempt`."""
     def cut(self, count: int) -> int:
         """Close the longest idle connections, at most `count`; return how many."""
     def cut_idle(self, seconds: float) -> int:
-        """Close those that have been idle for so long, and wait for no miss; return how many."""
+        """Close connections idle for `seconds`, except queued misses; return how many."""
     def take_shortage(self) -> int:
-        """Return the error number for which no connection was accepted, 0 for none; forget it.
+        """Return and clear the errno of an accept() that lacked resources; 0 if none did.
 
-        After a shortage there are no new connections until `accept_again`.
+        After such an error, no connections are accepted until `accept_again`.
         """
     def accept_again(self) -> None:
-        """Accept connections after a shortage."""
+        """Resume accepting connections after running out of descriptors or memory."""
     def miss(self) -> tuple[bytes, bytes, int] | None:
-        """Return the packet, the packed address and the slot of the miss that waits longest."""
+        """Return the oldest queued miss as (packet, packed client address, slot), or None."""
     def post(self, reply: bytes | None) -> None:
-        """Give that miss its reply, or none. Raises LookupError where no miss waits."""
+        """Dequeue the oldest miss and send `reply`, if any; LookupError if none is queued."""
     def hand_over(self) -> tuple[int, bytes, bytes]:
-        """Forget the connection with that miss, without closing it.
+        """Detach the connection of the oldest miss from the loops, without closing it.
 
-        Returns its descriptor, which belongs to the caller now, the replies that are still to be
-        sent, and what was received after the miss. Raises LookupError where no miss waits.
+        Returns its descriptor, which the caller now owns, the unsent reply bytes, and the bytes
+        received after the miss. Raises LookupError if no miss is queued.
         """
     def sleep(self) -> bool:
-        """Ask for a wake-up at the next miss; False where one waits."""
+        """Request a wake-up at the next miss; return False if one is already queued."""
     @property
     def connections(self) -> int:
         """The number of open connections."""
     @property
     def progress(self) -> int:
-        """The number of turns of all threads; each idle one makes one a second."""
+        """The loop iterations of all threads; even an idle thread adds one each second."""
     @property
     def dropped(self) -> dict[str, int]:
         """How many connections and packets were refused, by reason."""

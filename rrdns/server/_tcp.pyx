@@ -1,12 +1,12 @@
-"""The compiled TCP loops: threads that share one epoll, and answer what the table has entries for.
+"""The compiled TCP loops: threads that share one epoll and answer queries from the table.
 
-Each event goes to one thread, which reads and answers a little of that connection and arms it again
-(EPOLLONESHOT); the kernel then puts it behind all others that are ready. Clients that send more than
-a turn's queries have an epoll of their own, which takes turns with the others as a whole. The
-threads hold nothing of the interpreter.
+Each event goes to one thread (EPOLLONESHOT), which reads and answers a limited amount and then
+rearms the connection, so that it queues behind all others that are ready. "Greedy" clients, which
+send more than one turn can answer, move to a second epoll that counts as a single connection in the
+first. The threads run without the GIL.
 
-A query without an entry stops its connection, which waits in a line until the control side has its
-reply. `_door.pxd` has that line, and says who owns a connection.
+A table miss pauses its connection, which is queued until the control thread has the reply.
+`_connection_limits.pxd` has that queue and the rules for who owns a connection.
 """
 
 from libc.errno cimport EAGAIN, EINTR, EMFILE, ENFILE, ENOBUFS, ENOMEM, errno
@@ -41,7 +41,7 @@ _RESPONSE = b"\0\0\x80" + bytes(9)
 
 
 cdef class TcpCore(TcpLoops):
-    # --- connections, for the control side ----------------------------------------------------
+    # --- connections, for the control thread --------------------------------------------------
 
     def listen(self, int descriptor, uint8_t slot, bint is_ipv6):
         cdef connection_t *listener = <connection_t *> calloc(1, sizeof(connection_t))
@@ -99,7 +99,7 @@ cdef class TcpCore(TcpLoops):
     def miss(self):
         cdef connection_t *connection = first_miss(&self._limiter)
         while connection != NULL and not is_listed(&self._limiter, connection):
-            # It was cut: nobody waits for its answer, and others need its descriptor.
+            # The connection was evicted while queued: skip its query and free its descriptor.
             self._close(self._take_miss())
             connection = first_miss(&self._limiter)
         if connection == NULL:
@@ -131,7 +131,7 @@ cdef class TcpCore(TcpLoops):
             memcpy(place + 2, <const uint8_t *> reply, len(reply))
             connection.unsent_size += size
         with nogil:
-            # Here and not in a loop: the next one is often a miss too, and needs no other thread.
+            # Serve it in this thread: the next query is often a miss too, which saves a handoff.
             self._serve(connection, self._own)
 
     def hand_over(self):
@@ -140,7 +140,8 @@ cdef class TcpCore(TcpLoops):
         cdef uint32_t at = min(octets, connection.unread_size)
         unread = connection.unread[at:connection.unread_size]
         if at < octets:
-            # The rest of a long message is still to come: it gets a header that nobody answers.
+            # The rest of an oversized message is still to come. Prefix it with a header that has QR
+            # set, so that the new owner reads and discards it.
             unread = (len(_RESPONSE) + octets - at).to_bytes(2, "big") + _RESPONSE
         found = (connection.descriptor, connection.unsent[:connection.unsent_size], unread)
         epoll_ctl(self._line(connection), EPOLL_CTL_DEL, connection.descriptor, NULL)
@@ -157,10 +158,10 @@ cdef class TcpCore(TcpLoops):
     def sleep(self):
         return bool(may_sleep(&self._limiter))
 
-    # --- the executor, which the loops share with the control side ----------------------------
+    # --- the executor, which the loops share with the control thread --------------------------
 
     def execute(self, bytes packet, uint32_t slot, bytes client=bytes(4)):
-        # The loops never wait for the interpreter, so they can be waited for while holding that.
+        # Locking while holding the GIL cannot deadlock, because the loops never take the GIL.
         pthread_mutex_lock(&self._lock)
         try:
             return NativeExecutor.execute(self, packet, slot, client)

@@ -41,9 +41,9 @@ def open_sockets(endpoints: Sequence[Endpoint], udp_sockets: int) -> list[Bound]
 
 
 def has_socket_unit(directories: Sequence[Path] = _UNITS) -> bool:
-    """Return whether systemd could hold the sockets: a masked unit is a link to /dev/null."""
-    found = [path for path in (one / "rrdns.socket" for one in directories) if path.exists()]
-    return bool(found) and found[0].is_file()
+    """Return whether rrdns.socket is installed and not masked (linked to /dev/null)."""
+    units = [path for path in (one / "rrdns.socket" for one in directories) if path.exists()]
+    return bool(units) and units[0].is_file()
 
 
 def passed_sockets(environ: MutableMapping[str, str] = os.environ) -> list[socket.socket]:
@@ -55,25 +55,25 @@ def passed_sockets(environ: MutableMapping[str, str] = os.environ) -> list[socke
     environ.pop("LISTEN_FDNAMES", None)
     if process != str(os.getpid()) or not count.isdecimal():
         return []
-    found = []
+    sockets = []
     for descriptor in range(_FIRST_DESCRIPTOR, _FIRST_DESCRIPTOR + int(count)):
         os.set_inheritable(descriptor, False)
         try:
-            found.append(socket.socket(fileno=descriptor))
+            sockets.append(socket.socket(fileno=descriptor))
         except OSError as error:
             raise StartError(
                 f"descriptor {descriptor}, passed by systemd, is no socket: {error.strerror}"
             ) from error
-    return found
+    return sockets
 
 
 def match_sockets(
     endpoints: Sequence[Endpoint], passed: Sequence[socket.socket], udp_sockets: int = 1
 ) -> list[Bound]:
-    """Return the passed sockets as those of the configured endpoints.
+    """Match the sockets from systemd to the configured endpoints.
 
-    All loops of an endpoint share its one UDP socket. A default endpoint may be missing; any other
-    that is missing, or one that is too many, raises StartError.
+    All loops of an endpoint share its one UDP socket. Raises StartError if a socket matches no
+    endpoint, or if an endpoint other than a default one has no sockets.
     """
     places = {_place(sock): sock for sock in passed}
     bound = []

@@ -1,6 +1,6 @@
-"""The connections over TCP that an event loop serves: who may come in, and who has to leave.
+"""TCP connection limits for the asyncio server: admits new connections and evicts idle ones.
 
-Its compiled twin is `_door.pxd`.
+`_connection_limits.pxd` is the equivalent for the compiled loops.
 """
 
 import asyncio
@@ -17,29 +17,29 @@ class LimitedConnection(Protocol):
     """An open connection."""
 
     def is_busy(self) -> bool:
-        """Return whether it waits for an answer, or its client reads a transfer: it is not idle."""
+        """Return whether the connection awaits an answer or is sending a zone transfer."""
 
     def close(self) -> None:
         """Close when all answers are written."""
 
     def abort(self) -> None:
-        """Close the connection at once, which calls `Door.left`."""
+        """Close the connection immediately; this must call `ConnectionLimiter.left`."""
 
 
 class ConnectionLimiter:
-    """Limits the connections in all and of each client; `cuts` counts by reason those it cut."""
+    """Enforces the total and per-client connection limits; `cuts` counts closes by reason."""
 
     def __init__(self, limits: Limits) -> None:
         self.limits = limits
         self.cuts: Counter[str] = Counter()
-        # In the order of their last activity: the first one is idle for the longest time.
+        # Ordered by last activity, so the first connection has been idle longest.
         self.open: OrderedDict[LimitedConnection, float] = OrderedDict()
         self._clients: Counter[str] = Counter()
         self._all_left = asyncio.Event()
         self._all_left.set()
 
     def admit(self, connection: LimitedConnection, address: str) -> bool:
-        """Admit a connection, or return that it must be closed."""
+        """Add a connection, evicting the idlest if full; False if its client is over limit."""
         client = client_of(address)
         limits = self.limits
         if self._clients[client] >= limits.tcp_connections_per_client and not self._is_exempt(
@@ -89,7 +89,7 @@ class ConnectionLimiter:
             connection.abort()
 
     async def close(self, seconds: float) -> None:
-        """Close all when their answers are written; after `seconds`, those that are left."""
+        """Close all connections once their answers are written; abort them after `seconds`."""
         for connection in list(self.open):
             connection.close()
         try:
@@ -105,7 +105,7 @@ class ConnectionLimiter:
 
 
 def client_of(address: str) -> str:
-    """Return what counts as one client: an IPv4 address, or an IPv6 /56."""
+    """Return the key for per-client limits: the IPv4 address, or the IPv6 /56."""
     if ":" not in address:
         return address
     return str(ipaddress.ip_network((address.partition("%")[0], _IPV6_CLIENT_BITS), strict=False))

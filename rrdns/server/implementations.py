@@ -1,6 +1,6 @@
-"""The two kinds of answering: with the compiled extension, or in Python alone.
+"""Chooses between the two server implementations: the C extension and pure Python.
 
-A kind makes what belongs together: the form of a table, the server for TCP, the loops for UDP.
+Each "kind" is a factory for a matching table format, TCP server and UDP loops.
 """
 
 import importlib
@@ -25,12 +25,12 @@ _EXTENSIONS = ("rrdns.executor._native", "rrdns.server._loop", "rrdns.server._tc
 
 
 class PythonKind:
-    """Everything in Python: one loop for each endpoint, because one runs at a time."""
+    """The pure-Python implementation: one UDP loop per endpoint, as the GIL allows no more."""
 
     name = "python"
 
     def workers(self, wanted: int | None) -> int:
-        """Return the number of loops for each endpoint if `wanted` are asked for (None: auto)."""
+        """Return 1 UDP loop per endpoint, and log a warning if more were configured."""
         if wanted is not None and wanted > 1:
             _log.warning(
                 "event=one_udp_worker udp_workers=%d needs the native executor: each endpoint has"
@@ -40,24 +40,24 @@ class PythonKind:
         return 1
 
     def make_ready(self, table: Table) -> None:
-        """Do nothing: a table is ready as it is."""
+        """Do nothing: Python tables need no conversion."""
 
     def prepare(self, table: Table) -> Table:
-        """Return a table in this kind's form."""
+        """Return the table unchanged, since the Python executor uses it directly."""
         return table
 
     def limits(self, limits: Limits) -> Limits:
-        """Return what all loops are limited by, in this kind's form."""
+        """Return the limits unchanged, since the Python loops use them directly."""
         return limits
 
     def tcp(self, limits: Limits, table: Table, stagger: int, threads: int) -> TcpServer:  # noqa: ARG002
-        """Return a server for TCP that is not started; the event loop serves it all."""
+        """Create an asyncio TCP server, not yet started; `threads` is ignored."""
         return TcpServer(limits, PythonExecutor(table, stagger))
 
     def loop(
         self, udp: socket.socket, bound: Bound, table: Table, limits: Limits, stagger: int
     ) -> Loop:
-        """Return a loop that is not started."""
+        """Create a Python UDP loop, not yet started."""
         from rrdns.server.udp import UdpLoop
 
         return UdpLoop(udp, bound, table, limits, stagger)
@@ -77,17 +77,17 @@ class NativeKind:
         self._ready: Any = None
 
     def workers(self, wanted: int | None) -> int:
-        """Return the number of loops for each endpoint if `wanted` are asked for (None: auto)."""
+        """Return the number of UDP loops per endpoint: `wanted`, or one per core if None."""
         return cores() if wanted is None else wanted
 
     def make_ready(self, table: Table) -> None:
-        """Prepare what tables like this one share, so that `prepare` is fast; for any thread."""
+        """Convert a table in advance, in any thread, so that the next `prepare` is fast."""
         from rrdns.executor._native import NativeTable
 
         self._ready = NativeTable(table, self._previous)
 
     def prepare(self, table: Table) -> Any:
-        """Return a table in this kind's form; it shares unchanged parts with the one before."""
+        """Convert a table to C structures, sharing unchanged data with the previous one."""
         from rrdns.executor._native import NativeTable
 
         self._previous = NativeTable(table, self._ready or self._previous)
@@ -95,7 +95,7 @@ class NativeKind:
         return self._previous
 
     def limits(self, limits: Limits) -> Any:
-        """Return what all loops are limited by, in this kind's form: they share the accounts."""
+        """Convert the rate limits for the compiled loops, which share the token buckets."""
         from rrdns.server.native_udp import native_limits
 
         return native_limits(limits)
@@ -107,7 +107,7 @@ class NativeKind:
         return NativeTcpServer(limits, table, stagger, threads)
 
     def loop(self, udp: socket.socket, bound: Bound, table: Any, limits: Any, stagger: int) -> Loop:
-        """Return a loop that is not started."""
+        """Create a compiled UDP loop, not yet started."""
         from rrdns.server.native_udp import NativeUdpLoop
 
         return NativeUdpLoop(udp, bound, table, limits, stagger)
@@ -121,9 +121,9 @@ Kind = PythonKind | NativeKind
 
 
 def choose(executor: str) -> Kind:
-    """Return the kind for the setting `server.executor`: auto, native or python.
+    """Return the implementation for the setting `server.executor`: auto, native or python.
 
-    Raises StartError where native is wanted and not there.
+    Raises StartError if the setting is native and the extension is not built.
     """
     if executor == "python":
         return PythonKind()

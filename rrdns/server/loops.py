@@ -1,4 +1,4 @@
-"""The common interfaces of compiled and other executors and loops."""
+"""The interfaces that the compiled and the Python executors and UDP loops both implement."""
 
 from collections.abc import Mapping
 from typing import Any, Protocol
@@ -9,9 +9,9 @@ from rrdns.table.table import Table
 
 
 class Executor(Protocol):
-    """The interface of an executor for TCP and for the counts; see `PythonExecutor`.
+    """An executor as the TCP server and the metrics use it; see `PythonExecutor`.
 
-    A table has the form that the executor's kind gives it.
+    `adopt` takes a table converted by `prepare` in `implementations`.
     """
 
     @property
@@ -27,13 +27,13 @@ class Executor(Protocol):
         """The time that goes into cookies, in unix seconds."""
 
     def adopt(self, table: Any) -> None:
-        """Execute `table` from now on."""
+        """Answer from `table` from now on."""
 
     def set_time(self, unix_now: float) -> None:
-        """Make cookies of this time from now on."""
+        """Set the Unix time used for DNS cookies."""
 
     def allow_plans(self, count: int) -> None:
-        """Limit the number of operations that take as long as a miss."""
+        """Allow `count` more queries with uncached EDNS options; each is as slow as a miss."""
 
     def execute(self, packet: bytes, slot: int, client: bytes = ...) -> bytes | None:
         """Return the reply to a packet, None for a miss."""
@@ -45,20 +45,20 @@ class Executor(Protocol):
         """Return the number of hits by (type label, RCODE, slot)."""
 
     def leads(self) -> Mapping[tuple[Name, bytes], int]:
-        """Return how often each address led the answers of each host."""
+        """Return how often each (host, packed address) was listed first."""
 
 
 class Loop(Protocol):
     """The interface of a loop that serves one UDP socket; see `UdpLoop`.
 
-    Tables and limits have the form that the loop's kind gives them.
+    Tables and limits must be converted first, by `prepare` and `limits` in `implementations`.
     """
 
     misses: Misses
 
     @property
     def executor(self) -> Executor:
-        """What executes the table."""
+        """The executor that answers this loop's queries from the table."""
 
     @property
     def progress(self) -> int:

@@ -1,11 +1,12 @@
-"""Answers the misses of compiled loops in the spare time of an event loop.
+"""Answers the table misses of compiled loops in an event loop, within a CPU time budget.
 
-A miss takes as long as a hundred hits. Misses are answered in slices of half a millisecond, and TCP
-has its turns in between. If the UDP loops have to wait for a core for more than a twentieth of the
-time, misses get less time. So a flood of misses hardly delays hits, and on an idle machine most
-misses are answered. Secondaries always get their answers: nobody else can send what they do, and a
-busy server has to tell them of dead nodes, too. And the signatures of a domain have to be made
-anyway, so that the first question for it takes no time from others either.
+A miss takes as long as a hundred hits. Misses are answered in slices of 0.5 ms, with other event
+loop work in between. If a UDP loop waits for a core more than 5% of the time, the budget shrinks.
+So a flood of misses hardly delays hits, and on an idle machine most misses are answered.
+
+Two kinds of misses are not charged to the budget. One is requests from secondaries, which outsiders
+cannot send and which must learn of dead nodes even from a busy server. The other is the first
+signed query for a domain, whose signatures have to be computed anyway.
 """
 
 import asyncio
@@ -25,10 +26,10 @@ _MUCH_WAITING = 0.05
 
 
 class Allowance:
-    """Limits the time for misses: a share that grows slowly and is halved when loops have to wait.
+    """The CPU budget for misses: a share that grows slowly, and halves when loops are starved.
 
-    Times are seconds of one clock, handed in; `waited` has for each loop how long it has waited for
-    a core since it began (None: it cannot tell).
+    The caller passes all times, in seconds of one clock. `waited` has each loop's total time spent
+    waiting for a core, or None if that is unknown.
     """
 
     def __init__(self, now: float, waited: Sequence[float | None]) -> None:
@@ -54,7 +55,7 @@ class Allowance:
             _MUCH_WAITING if now is None or then is None else (now - then) / elapsed
             for now, then in zip(waited, before, strict=True)
         ]
-        # The loop that waits longest may be the only one that shares a core with us.
+        # Use the maximum: perhaps only one of the loops shares a core with this thread.
         if max(shares) >= _MUCH_WAITING:
             self.share = max(self.share / 2, _LEAST_SHARE)
         else:
@@ -65,7 +66,7 @@ class Allowance:
         self._credit -= seconds
 
     def wait(self) -> float:
-        """Return the seconds until there is enough time to continue."""
+        """Return the seconds until the budget allows another slice of work."""
         return max(0.0, (_LEAST_SECONDS - self._credit) / self.share)
 
 
@@ -74,7 +75,7 @@ class Loop(Protocol):
 
     @property
     def wake(self) -> int:
-        """A descriptor that becomes readable when a miss waits and none is being answered."""
+        """A descriptor that becomes readable when a miss is queued after a call of `sleep`."""
 
     @property
     def waited_seconds(self) -> float | None:
@@ -82,7 +83,7 @@ class Loop(Protocol):
 
     @property
     def is_owed(self) -> bool:
-        """Whether the last miss takes nothing from the time for others."""
+        """Whether the miss that was answered last is exempt from the CPU budget."""
 
     def awake(self) -> None:
         """Reset `wake`, so that it is no longer readable."""
@@ -91,7 +92,7 @@ class Loop(Protocol):
         """Answer the oldest miss; return whether there was one."""
 
     def sleep(self) -> bool:
-        """Ask for `wake` at the next miss; return False if one has already arrived."""
+        """Request a `wake` signal at the next miss; return False if one is already queued."""
 
 
 class MissScheduler:
@@ -100,44 +101,44 @@ class MissScheduler:
     def __init__(self, loops: Sequence[Loop]) -> None:
         self._loops = loops
         self._allowance = Allowance(time.monotonic(), self._waited())
-        self._line: deque[Loop] = deque()
+        self._queue: deque[Loop] = deque()
         self._next: asyncio.TimerHandle | None = None
         for loop in loops:
             asyncio.get_running_loop().add_reader(loop.wake, self._woken, loop)
 
     def close(self) -> None:
-        """Answer no more."""
+        """Stop watching the loops, and cancel any scheduled work."""
         for loop in self._loops:
             asyncio.get_running_loop().remove_reader(loop.wake)
-        self._line.clear()
+        self._queue.clear()
         if self._next is not None:
             self._next.cancel()
             self._next = None
 
     def _woken(self, loop: Loop) -> None:
         loop.awake()
-        # TCP also wakes the desk when it has no descriptor left, and may be in the line already.
-        if loop not in self._line:
-            self._line.append(loop)
+        # The loop may be queued already: TCP also signals `wake` when descriptors run out.
+        if loop not in self._queue:
+            self._queue.append(loop)
         if self._next is None:
             self._work()
 
     def _work(self) -> None:
-        """Answer misses of one loop after the other, for the allowed time."""
+        """Answer misses from the loops in round-robin order, for one time slice."""
         self._next = None
         now = time.monotonic()
-        # Time on a core: on a busy machine a miss also waits for one, which costs nobody anything.
+        # Charge CPU time, not wall time: waiting for a core takes nothing from other threads.
         began, spent = time.thread_time(), 0.0
         until = now + min(self._allowance.credit(now, self._waited), _SLICE_SECONDS)
-        while self._line and now < until:
-            loop = self._line.popleft()
+        while self._queue and now < until:
+            loop = self._queue.popleft()
             if loop.answer_miss() or not loop.sleep():
-                self._line.append(loop)
+                self._queue.append(loop)
             now, ended = time.monotonic(), time.thread_time()
             spent += 0.0 if loop.is_owed else ended - began
             began = ended
         self._allowance.spend(spent)
-        if self._line:
+        if self._queue:
             event_loop = asyncio.get_running_loop()
             self._next = event_loop.call_later(self._allowance.wait(), self._work)
 

@@ -1,9 +1,8 @@
-"""Many datagrams in one system call: `recvmmsg` and `sendmmsg` over buffers that are made once.
+"""Batched UDP I/O through ctypes: `recvmmsg` and `sendmmsg` over preallocated buffers.
 
 The kernel writes a query and its client's address, the reply is written over the query, and the
-same headers send it back. So no Python object is made for a socket address, and a wildcard
-socket's reply leaves from the address that was asked, because the kernel's own packet information
-goes back with it.
+same headers send it back. So no Python object is made for a socket address. The packet information
+is reused too, so a wildcard socket replies from the address that was queried.
 """
 
 import ctypes
@@ -42,17 +41,16 @@ class _MMsgHdr(ctypes.Structure):
     _fields_ = [("header", _MsgHdr), ("length", ctypes.c_uint32)]
 
 
-# The places that the kernel writes to, in 4-octet words of the array of headers.
+# Offsets of the header fields that the kernel writes, in 4-byte words.
 HEADER_WORDS = ctypes.sizeof(_MMsgHdr) // 4
 FLAGS_WORD = _MsgHdr.flags.offset // 4
 LENGTH_WORD = _MMsgHdr.length.offset // 4
 _NAME_LENGTH_WORD = _MsgHdr.name_length.offset // 4
 _CONTROL_LENGTH_WORD = _MsgHdr.control_length.offset // 4
 
-# Without argument types: the arguments are ctypes' own objects, made once, which is quicker than
-# having numbers checked and converted at each call.
+# No `argtypes`: passing prebuilt ctypes objects is faster than converting numbers at each call.
 _recvmmsg = ctypes.CDLL(None, use_errno=True).recvmmsg
-# Sending does not wait, so it keeps the interpreter: releasing it would cost more.
+# PyDLL keeps the GIL: sending never blocks, and releasing the GIL would cost more.
 _sendmmsg = ctypes.PyDLL(None, use_errno=True).sendmmsg
 _NULL = ctypes.c_void_p(None)
 _FLAGS = {flags: ctypes.c_int(flags) for flags in (MSG_DONTWAIT, MSG_WAITFORONE)}
@@ -68,17 +66,17 @@ class Envelope(NamedTuple):
 def post_later(
     descriptor: int, family: Family, envelope: Envelope, reply: bytes, *, wildcard: bool
 ) -> None:
-    """Send a reply that took its time, from any thread; one that cannot be sent is lost."""
+    """Send a deferred reply from any thread; a failure to send is ignored."""
     Batch(1, family, wildcard=wildcard).post(descriptor, envelope, reply)
 
 
 class Batch:
-    """Buffers for a number of datagrams, and the calls that fill and empty them.
+    """Buffers for several datagrams, with methods to receive and send them in one system call.
 
-    The loop reads and writes them itself, a function call for each datagram being too dear:
-    datagram `index` begins at `index * DATAGRAM_OCTETS` of `data`, the words that the kernel wrote
-    of it at `index * HEADER_WORDS` of `words`, and its length to send stands in
-    `lengths[2 * index + 1]`. Its client's packed address is `names[clients[index]]`.
+    The UDP loop accesses the buffers directly, because a call per datagram is too slow. Datagram
+    `index` begins at `data[index * DATAGRAM_OCTETS]`, and its header at `words[index *
+    HEADER_WORDS]`. Its length to send is `lengths[2 * index + 1]`, and its client's packed address
+    is `names[clients[index]]`.
     """
 
     def __init__(self, size: int, family: Family, *, wildcard: bool) -> None:
@@ -101,7 +99,7 @@ class Batch:
             if wildcard:
                 header.control = ctypes.addressof(controls) + index * _CONTROL_OCTETS
                 header.control_length = _CONTROL_OCTETS
-        # The buffers live as long as this object; the addresses in them would not keep them.
+        # Keep the buffers alive: the raw addresses in the headers are not references.
         self._keep = (data, names, controls, vectors, headers)
         self._headers_at = tuple(ctypes.c_void_p(ctypes.addressof(header)) for header in headers)
         self.data = memoryview(data).cast("B")
@@ -111,7 +109,8 @@ class Batch:
         self._vectors = memoryview(vectors).cast("B")
         self.words = self._headers.cast("I")
         self.lengths = self._vectors.cast("Q" if ctypes.sizeof(ctypes.c_size_t) == 8 else "I")
-        # What the kernel and the loop overwrote of the first `used` datagrams, to be put back.
+        # `_fresh[n]` has pristine copies of the first n headers and iovecs, to reset them quickly
+        # after `_used` datagrams were received.
         self._used = 0
         self._fresh = tuple(
             (
@@ -129,7 +128,7 @@ class Batch:
         )
 
     def receive(self, descriptor: int, flags: int) -> int:
-        """Fill the buffers; return how many datagrams came, or an errno below zero."""
+        """Receive a batch; return the number of datagrams, or a negated errno."""
         self._refresh()
         count: int = _recvmmsg(descriptor, self._headers_at[0], self._size, _FLAGS[flags], _NULL)
         if count < 0:
@@ -143,10 +142,9 @@ class Batch:
         self._vectors[vectors] = fresh_vectors
 
     def send(self, descriptor: int, first: int, end: int) -> list[str]:
-        """Send datagrams from `first` up to `end`; return what failed, a line each.
+        """Send the datagrams from `first` up to `end`; return an error text per failure.
 
-        One client's reply that cannot go out (a port 0, no route, a full buffer) does not keep
-        the others' back.
+        A reply that fails (port 0, no route, full buffer) is skipped, and the rest are still sent.
         """
         failures: list[str] = []
         while first < end:
@@ -162,13 +160,13 @@ class Batch:
         return failures
 
     def clear_interfaces(self, count: int) -> list[int]:
-        """Prepare the packet information of datagrams for being sent back.
+        """Clear the interface index in the packet information, which is reused for replies.
 
-        Returns the numbers of those that were sent to a group (broadcast, multicast): every loop of
-        every server there has got them, and none may answer.
+        A reply keeps its source address but follows the route to the client, which may use another
+        interface than the query did.
 
-        The source address stays, the interface does not: the reply takes the route to the client,
-        which need not be the way that the query came.
+        Returns the indexes of broadcast and multicast datagrams. They must not be answered, because
+        every loop of every server on the network received them.
         """
         groups: list[int] = []
         if not self._wildcard:
@@ -198,9 +196,9 @@ class Batch:
         )
 
     def post(self, descriptor: int, envelope: Envelope, reply: bytes) -> list[str]:
-        """Send one reply to where an envelope says, and return what failed, a line each.
+        """Send one reply to the envelope's address; return an error text if that fails.
 
-        The contents of the batch are lost.
+        This overwrites the contents of the batch.
         """
         self._used = 1
         self._refresh()

@@ -1,8 +1,8 @@
-"""DNS over TCP where the compiled extension is built: its threads serve what the table can answer.
+"""The TCP server with the C extension: compiled threads answer the queries that hit the table.
 
-Queries without an entry are answered here when there is time (`desk.py`). A connection that begins
-a transfer leaves the compiled loops for good: only a listed secondary can begin one, and
-`TcpServer` has all that transfers need.
+Misses are answered in the event loop, as `miss_scheduler` allows. A connection that starts a zone
+transfer moves permanently from the compiled loops to `TcpServer`, which implements transfers. Only
+a configured secondary can start one.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ _ACCEPT_AGAIN_SECONDS = 0.05
 
 
 class NativeTcpServer(TcpServer):
-    """Serves connections by `threads` compiled loops; misses wait as those of an UDP loop do."""
+    """Serves TCP with `threads` compiled loops; misses are queued for a `MissScheduler`."""
 
     def __init__(self, limits: Limits, table: NativeTable, stagger: int, threads: int) -> None:
         self._core = TcpCore(table, stagger)
@@ -51,7 +51,7 @@ class NativeTcpServer(TcpServer):
         return self._core.progress
 
     def set_limits(self, limits: Limits) -> None:
-        """Take new limits; connections over them are cut when the next ones come."""
+        """Apply new limits; excess connections are closed when the next one is accepted."""
         super().set_limits(limits)
         self._core.limit_connections(
             limits.tcp_connections,
@@ -85,7 +85,7 @@ class NativeTcpServer(TcpServer):
         self._core.stop()
         for thread in self._threads:
             thread.end()
-        # Not before: a thread may still use them.
+        # Close the listeners only now, when no thread can still be using them.
         for listener in self._listeners:
             listener.close()
         await super().close()
@@ -103,23 +103,23 @@ class NativeTcpServer(TcpServer):
             self.limiter.limits.tcp_idle_timeout_seconds
         )
 
-    # --- misses, as `MissScheduler` asks for them --------------------------------------------------
+    # --- the interface for `MissScheduler` ----------------------------------------------------
 
     @property
     def waited_seconds(self) -> float:
-        """No time: only UDP loops that wait for a core take time away from misses."""
+        """Always 0: only starved UDP loops reduce the CPU budget for misses."""
         return 0.0
 
     @property
     def is_owed(self) -> bool:
-        """Whether the last miss takes nothing from the time for others."""
+        """Whether the miss that was answered last is exempt from the CPU budget."""
         return self.misses.is_owed
 
     def awake(self) -> None:
         """Reset `wake`, so that it is no longer readable."""
         os.eventfd_read(self.wake)
         if shortage := self._core.take_shortage():
-            # The event loop's handler knows what to do, as if it had accepted itself.
+            # Report the failed accept() as asyncio would, so that `Spare` frees descriptors.
             loop = asyncio.get_running_loop()
             error = OSError(shortage, os.strerror(shortage))
             loop.call_exception_handler({"message": "no connection accepted", "exception": error})
@@ -135,7 +135,7 @@ class NativeTcpServer(TcpServer):
             reply = self.misses.answer(packet, slot, client, self.executor.cookie_time)
             rest, answer_later = self.misses.take_rest(), self.misses.take_later()
         except Exception:
-            # A bug costs the client this answer, not its connection.
+            # On an unexpected exception, drop this answer but keep the connection.
             self.note_fault(packet)
             reply = rest = answer_later = None
         if answer_later is not None:
@@ -157,5 +157,5 @@ class NativeTcpServer(TcpServer):
         return True
 
     def sleep(self) -> bool:
-        """Ask for `wake` at the next miss; return False if one has already arrived."""
+        """Request a `wake` signal at the next miss; return False if one is already queued."""
         return self._core.sleep()

@@ -1,8 +1,8 @@
-"""The UDP loop where the compiled extension is built: its thread needs nothing of the interpreter.
+"""The UDP loop with the C extension: its thread runs without the GIL.
 
-The thread receives, executes and sends (`_loop.pyx`). What the table has no answer for waits in a
-ring of bounded size for the control side, which has the responder answer it when there is time
-(`desk.py`). So neither a control side that stalls nor a flood of misses holds up a hit.
+The thread receives, answers from the table and sends (`_loop.pyx`). Misses wait in a bounded ring
+buffer until `miss_scheduler` has the responder answer them in the event loop. So neither a stalled
+event loop nor a flood of misses delays a hit.
 """
 
 import os
@@ -28,7 +28,7 @@ _DRAIN_SECONDS = 1.0
 
 
 def native_limits(limits: Limits) -> NativeLimits | None:
-    """Return rate limiting as configured, with new accounts; None if it is off."""
+    """Convert the rate limit settings, with fresh token buckets; None if limiting is off."""
     if not limits.responses_per_second:
         return None
     return NativeLimits(
@@ -39,8 +39,9 @@ def native_limits(limits: Limits) -> NativeLimits | None:
 class NativeUdpLoop:
     """Serves one UDP socket in a thread of its own, independent of the rest of the process.
 
-    Has the interface of `UdpLoop`. `wake` is a descriptor that becomes readable when a miss waits:
-    then `awake` is to be called, and `answer_miss` until there is none and `sleep` is content.
+    Has the interface of `UdpLoop`. `wake` is a descriptor that becomes readable when a miss is
+    queued. Then call `awake`, and repeat `answer_miss` until it returns False and `sleep` returns
+    True.
     """
 
     def __init__(
@@ -85,7 +86,7 @@ class NativeUdpLoop:
         self.misses.adopt(table.table)
 
     def set_limits(self, limits: NativeLimits | None) -> None:
-        """Use these limits from now on; several loops may share the accounts."""
+        """Apply new rate limits; several loops may share one `NativeLimits`."""
         self.executor.limit_to(limits)
         self._take_up()
 
@@ -105,7 +106,7 @@ class NativeUdpLoop:
             self.wake = -1
 
     def _take_up(self) -> None:
-        # At once, so that the old table is freed even if no query comes.
+        # Switch immediately, so that the old table is freed even if no query arrives.
         self._core.take_up()
         self.executor.release()
 
@@ -123,7 +124,7 @@ class NativeUdpLoop:
             if reply is not None and not self.misses.is_signed:
                 reply = self._core.limit(client, packet, reply)
         except Exception:
-            # A bug costs only this query its answer.
+            # On an unexpected exception, drop only this query and keep serving.
             self._faults += 1
             self.misses.complain(packet)
             reply = answer_later = None
@@ -141,7 +142,7 @@ class NativeUdpLoop:
 
     @property
     def is_owed(self) -> bool:
-        """Whether the last miss takes nothing from the time for others."""
+        """Whether the miss that was answered last is exempt from the CPU budget."""
         return self.misses.is_owed
 
     def awake(self) -> None:
@@ -149,7 +150,7 @@ class NativeUdpLoop:
         os.eventfd_read(self.wake)
 
     def sleep(self) -> bool:
-        """Ask for `wake` at the next miss; return False if one has already arrived."""
+        """Request a `wake` signal at the next miss; return False if one is already queued."""
         return self._core.sleep()
 
     # --- counts -------------------------------------------------------------------------------

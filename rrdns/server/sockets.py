@@ -21,8 +21,8 @@ _log = logging.getLogger("rrdns.server")
 
 _BUFFER_OCTETS = 4 * 1024 * 1024
 _BACKLOG = 511
-# Of each connection over TCP; the kernel takes twice as much. Without these it takes megabytes for
-# a client that asks and does not read.
+# Socket buffer sizes per TCP connection, which the kernel doubles. By default it would use
+# megabytes for a client that sends queries and never reads.
 _QUERIES_OCTETS = 16 * 1024
 _REPLIES_OCTETS = 32 * 1024
 _PORT_ATTEMPTS = 20
@@ -60,8 +60,8 @@ class Bound:
 def bind_all(endpoints: Sequence[Endpoint], udp_sockets: int = 1) -> list[Bound]:
     """Bind TCP and `udp_sockets` UDP sockets on each endpoint; port 0 means one free port for all.
 
-    A default endpoint of a family that this machine lacks is left out with a warning. Raises
-    StartError with one line that tells what to do; nothing stays bound then.
+    A default endpoint whose address family this machine lacks is skipped with a warning. Any other
+    failure closes all sockets and raises StartError with a one-line remedy.
     """
     bound: list[Bound] = []
     with contextlib.ExitStack() as undo:
@@ -116,17 +116,17 @@ def _bind(endpoint: Endpoint, udp_sockets: int) -> Bound:
 
 
 def _socket(family: Family, kind: int) -> socket.socket:
-    made = socket.socket(
+    sock = socket.socket(
         socket.AF_INET6 if family is Family.IPV6 else socket.AF_INET,
         kind | socket.SOCK_NONBLOCK | socket.SOCK_CLOEXEC,
     )
     if family is Family.IPV6:
-        made.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
-    return made
+        sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+    return sock
 
 
 def _prepare_tcp(tcp: socket.socket) -> None:
-    """Set what the connections take over from their listening socket."""
+    """Set the options that accepted connections inherit from their listening socket."""
     tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     tcp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _QUERIES_OCTETS)
     tcp.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, _REPLIES_OCTETS)
@@ -135,7 +135,7 @@ def _prepare_tcp(tcp: socket.socket) -> None:
 def _prepare_udp(udp: socket.socket, family: Family, *, wildcard: bool) -> None:
     for forced, asked in (
         (_SO_RCVBUFFORCE, socket.SO_RCVBUF),
-        (_SO_SNDBUFFORCE, socket.SO_SNDBUF),  # a batch of replies leaves at once
+        (_SO_SNDBUFFORCE, socket.SO_SNDBUF),  # a whole batch of replies is sent at once
     ):
         try:
             udp.setsockopt(socket.SOL_SOCKET, forced, _BUFFER_OCTETS)

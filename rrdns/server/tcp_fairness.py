@@ -1,7 +1,7 @@
-"""Shares the event loop's time among TCP connections with misses.
+"""Shares the event loop's time fairly among TCP connections whose queries miss the table.
 
-A miss takes as long as a hundred hits. So in each turn of the event loop, all connections together
-get only a limited number of misses answered. A connection with more of them waits for another turn.
+A miss takes as long as a hundred hits. So each event loop iteration (a "turn") answers a limited
+number of misses across all connections. A connection with more waits for a later turn.
 """
 
 import asyncio
@@ -13,15 +13,15 @@ MISSES_AT_ONCE = 8
 
 
 class Turns:
-    """Counts the misses of a turn, and has the queue of connections that wait for the next one.
+    """Limits the misses per event loop iteration, and queues the connections that must wait.
 
-    `on_next` is called when a turn begins after one with misses.
+    `on_next` is called at the start of an iteration that follows one with misses.
     """
 
     def __init__(self, on_next: Callable[[], None]) -> None:
         self._answered = 0
         self._on_next = on_next
-        self._line: deque[Callable[[], None]] = deque()
+        self._queue: deque[Callable[[], None]] = deque()
 
     @property
     def is_over(self) -> bool:
@@ -35,13 +35,13 @@ class Turns:
         self._answered += 1
 
     def wait(self, go_on: Callable[[], None]) -> None:
-        """Call `go_on` in a later turn; only after a miss was counted in this one."""
-        self._line.append(go_on)
+        """Call `go_on` in a later loop iteration; requires a `note_miss` in the current one."""
+        self._queue.append(go_on)
 
     def _next(self) -> None:
         self._answered = 0
         self._on_next()
-        for _ in range(len(self._line)):
+        for _ in range(len(self._queue)):
             if self.is_over:
                 return
-            self._line.popleft()()
+            self._queue.popleft()()

@@ -12,8 +12,8 @@ from rrdns.server.loops import Loop
 from rrdns.server.tcp import TcpServer
 from rrdns.table.table import SLOTS
 
-# Series that are there from the start: an alert on a rate sees no series that is missing, and
-# misses the first increase of one that begins above 0.
+# These metric series start at 0. Otherwise an alert on their rate would have no data, and would
+# miss the first increase.
 _USUAL_REQUESTS = {
     (proto, family, label): 0 for proto, family in SLOTS for label in ("A", "AAAA", "MX")
 }
@@ -36,7 +36,7 @@ def traffic(loops: Iterable[Loop], tcp: TcpServer) -> TrafficCounts:
         limited.update(dict(loop.limited))
     parts: tuple[Loop | TcpServer, ...] = (*loops, tcp)
     for part in parts:
-        # Copies, because loops continue to count; `dict` makes one in a single step.
+        # Copy the counters, since loop threads keep updating them; `dict()` copies atomically.
         for answered in (part.executor.answered(), dict(part.misses.answered)):
             for (label, rcode, slot), count in answered.items():
                 proto, family = SLOTS[slot]

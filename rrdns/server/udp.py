@@ -1,11 +1,11 @@
-"""The UDP loop: answers up to 64 datagrams in a turn, first the hits, then a few misses.
+"""The Python UDP loop: each iteration answers up to 64 table hits, then one miss.
 
-It is a thread, so that a control side that stalls does not stop the answers. While it waits in the
-kernel it holds nothing of the interpreter.
+It runs in its own thread, so that a stalled event loop does not stop the answers. It releases the
+GIL while it waits for datagrams.
 
-A miss costs as much as a hundred hits. So misses wait in a queue, and one is answered in each turn;
-if the queue is full, further ones are dropped. A new cookie costs half as much: a turn makes eight
-at most, and other queries with new cookies count as misses.
+A miss costs as much as a hundred hits, so misses wait in a queue and are dropped if it is full. A
+new cookie costs half as much as a miss. Each iteration makes at most eight, and further queries
+with new cookies count as misses.
 """
 
 import contextlib
@@ -60,10 +60,10 @@ class _Waiting(NamedTuple):
 class UdpLoop:
     """Serves one UDP socket in a thread of its own, independent of the rest of the process.
 
-    Answers from the newest table that `publish` was given; owns an executor, and thereby a
-    rotation that no other loop steps. `progress` grows at least once a second while the loop
-    lives. `dropped` counts what got no reply for a reason of the socket's, `limited` what rate
-    limiting did, by action. Of a `held` socket a stop leaves behind what has not been received.
+    Answers from the newest table given to `publish`, with its own executor and rotation state.
+    `progress` grows at least once a second while the loop is alive. `dropped` counts unanswered
+    packets by reason, and `limited` counts rate-limited replies by action. If systemd holds the
+    socket, `stop` leaves unread queries to the next server.
     """
 
     def __init__(
@@ -125,10 +125,10 @@ class UdpLoop:
         """Ask the loop to end; `stop` waits for it."""
         self._stopping = True
         if self._held:
-            # Queries that were not received are for the next server on this socket.
+            # systemd keeps the socket open: leave unread queries to the next server.
             return
-        # Ends a wait for the next datagram at once, although Linux calls it an error on a socket
-        # without a peer; where it does not, the idle time-out does.
+        # shutdown() wakes a blocked receive, although Linux returns an error for an unconnected
+        # socket. Should it not, the receive timeout ends the wait.
         with contextlib.suppress(OSError):
             self._socket.shutdown(socket.SHUT_RD)
 
@@ -147,7 +147,7 @@ class UdpLoop:
             while self._waiting:
                 self._answer_waiting()
             return
-        # Under a flood there is always more: what has arrived is answered within a second.
+        # Drain the socket, but for at most a second: under a flood it never becomes empty.
         deadline = time.monotonic() + _DRAIN_SECONDS
         while (self._turn(MSG_DONTWAIT) or self._waiting) and time.monotonic() < deadline:
             pass
@@ -165,7 +165,7 @@ class UdpLoop:
             self.misses.adopt(self._table)
             if self._limiter is not None:
                 self._limiter.adopt(self._table)
-        # An empty datagram is what a closed receive side reads as.
+        # After the shutdown() in `ask_to_stop`, a receive returns an empty datagram: ignore it.
         received = count > 0 and not (self._stopping and not self._batch.words[LENGTH_WORD])
         if received:
             self.executor.allow_plans(_PLANS_A_TURN)
@@ -206,7 +206,7 @@ class UdpLoop:
                 elif limiter is not None:
                     reply = limiter.limit(client, packet, reply, now)
             except Exception:
-                # A bug costs only this query its answer.
+                # On an unexpected exception, drop only this query and keep serving.
                 self._fault(packet)
                 reply = None
             if reply is None:
@@ -249,7 +249,7 @@ class UdpLoop:
     def _post_later(self, envelope: Envelope, reply: bytes) -> None:
         post_later(self._descriptor, self._family, envelope, reply, wildcard=self._wildcard)
 
-    # --- trouble ------------------------------------------------------------------------------
+    # --- cookies and errors -------------------------------------------------------------------
 
     def _is_known(self, query: Query, client: bytes) -> bool:
         given = None if query.edns is None else query.edns.cookie

@@ -4,7 +4,7 @@ cdef enum:
     EVENTS = 8
     ACCEPTED_AT_ONCE = 16
     IDLE_MILLISECONDS = 1000
-    # So little of a client that pipelines is answered in a turn: about a hundred queries.
+    # The most input handled per connection and turn: about a hundred pipelined queries.
     INPUT_OCTETS = 2 + QUERY_OCTETS
     # With more than this unsent, a client has to read before it gets further answers.
     ENOUGH_OCTETS = 64 * 1024
@@ -17,9 +17,9 @@ cdef struct worker_t:
     uint8_t input[INPUT_OCTETS]
     uint8_t output[OUTPUT_OCTETS]
 
-# What one turn has of a connection's octets.
+# Progress through the thread's input and output buffers while serving one connection.
 cdef struct turn_t:
-    uint32_t at              # what of the input is answered
+    uint32_t at              # input bytes already answered
     uint32_t size
     uint32_t written
     uint8_t is_miss

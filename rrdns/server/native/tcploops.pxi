@@ -1,17 +1,17 @@
-# The threads' side: accept, read, answer, send.
+# The worker threads of the TCP server: accept, read, answer, send.
 
 cdef class TcpLoops(NativeExecutor):
-    """What the threads do; `TcpCore` adds the control side."""
+    """The code that the TCP worker threads run; `TcpCore` adds the control thread's methods."""
 
     cdef limiter_t _limiter
-    cdef pthread_mutex_t _lock       # covers what moves in the executor
+    cdef pthread_mutex_t _lock       # protects the executor's mutable state
     cdef NativeNetworks _exempt
     cdef connection_t *_listeners    # linked by `later`
-    cdef worker_t *_own              # the control side's
+    cdef worker_t *_own              # the control thread's buffers
     cdef int _epoll
-    cdef int _greedy                 # a second epoll, which stands in the first like a connection
-    cdef connection_t _crowd         # stands for it there
-    cdef public bint is_alone        # one thread: no other one could take a listener's event
+    cdef int _greedy                 # a second epoll for heavy pipeliners, nested in the first
+    cdef connection_t _crowd         # marks the events of `_greedy` in the first epoll
+    cdef public bint is_alone        # only one thread, so listeners need no EPOLLONESHOT
     cdef int _end
     cdef readonly int wake
     cdef uint64_t _stopping
@@ -35,7 +35,7 @@ cdef class TcpLoops(NativeExecutor):
         self._exempt = NativeNetworks(())
         self._limiter.exempt = &self._exempt.raw
         self._watch(self._greedy, &self._crowd)
-        # It has no connection, and ends the loops.
+        # The stop eventfd is registered with NULL in place of a connection.
         self._watch(self._end, NULL)
 
     def __dealloc__(self):
@@ -52,7 +52,7 @@ cdef class TcpLoops(NativeExecutor):
         pthread_mutex_destroy(&self._lock)
 
     cdef int _watch(self, int descriptor, connection_t *connection) except -1:
-        """Wake the loops for as long as a descriptor is readable."""
+        """Add a descriptor to the main epoll, level-triggered and without EPOLLONESHOT."""
         cdef epoll_event event
         event.events = EPOLLIN
         event.data.ptr = connection
@@ -72,7 +72,7 @@ cdef class TcpLoops(NativeExecutor):
         free(worker)
 
     cdef bint _turn(self, worker_t *worker) noexcept nogil:
-        """Serve the next few connections that are ready; False: the loop has come to its end."""
+        """Wait for epoll events and serve them; return False once the loop should exit."""
         cdef int found = epoll_wait(self._epoll, worker.events, EVENTS, IDLE_MILLISECONDS), index
         cdef connection_t *connection
         cdef bint is_busy = found == EVENTS
@@ -82,7 +82,7 @@ cdef class TcpLoops(NativeExecutor):
         count(&self._progress, 1)
         pthread_mutex_unlock(&self._lock)
         for index in range(found):
-            # All greedy clients are one event.
+            # An event of the greedy epoll may stand for many connections, so it counts as busy.
             is_busy |= worker.events[index].data.ptr == <void *> &self._crowd
         for index in range(found):
             connection = <connection_t *> worker.events[index].data.ptr
@@ -98,7 +98,7 @@ cdef class TcpLoops(NativeExecutor):
         return not is_over
 
     cdef void _serve_greedy(self, worker_t *worker) noexcept nogil:
-        """Give some of the greedy clients their turns; all others wait for no more of them."""
+        """Serve at most EVENTS heavily pipelining clients, so that others are not starved."""
         cdef int found = epoll_wait(self._greedy, worker.greedy, EVENTS, 0), index
         for index in range(found):
             self._serve(<connection_t *> worker.greedy[index].data.ptr, worker)
@@ -106,10 +106,10 @@ cdef class TcpLoops(NativeExecutor):
     cdef void _accept(
         self, connection_t *listener, worker_t *worker, bint is_busy
     ) noexcept nogil:
-        """Accept connections and serve them: most clients have asked by then.
+        """Accept connections and serve them immediately, as most clients have already sent a query.
 
-        To look for another one in vain costs more than to be told of it. But behind many busy
-        clients the next turn is far away.
+        Normally only one is accepted, because a failed accept() costs more than another epoll
+        event. A busy loop accepts several, because its next turn for the listener is far away.
         """
         cdef connection_t *accepted[ACCEPTED_AT_ONCE]
         cdef int most = ACCEPTED_AT_ONCE if is_busy else 1, count = 0, index
@@ -125,7 +125,7 @@ cdef class TcpLoops(NativeExecutor):
     cdef bint _accept_one(
         self, connection_t *listener, connection_t **accepted
     ) noexcept nogil:
-        """Accept a connection, NULL if it may not stay; return whether there was one."""
+        """Accept one connection into `accepted` (NULL if rejected); False if accept() failed."""
         cdef uint8_t name[28]        # sockaddr_in6
         cdef uint32_t octets = sizeof(name)
         cdef connection_t *connection
@@ -135,7 +135,7 @@ cdef class TcpLoops(NativeExecutor):
         )
         if descriptor < 0:
             if errno == EMFILE or errno == ENFILE or errno == ENOBUFS or errno == ENOMEM:
-                # The control side frees some, and then has the listener armed.
+                # Out of resources: the control thread frees some, then rearms the listener.
                 shortage = errno
                 if self.is_alone:
                     self._arm(EPOLL_CTL_MOD, listener, 0)
@@ -171,7 +171,7 @@ cdef class TcpLoops(NativeExecutor):
         turn.size = taken(&connection.unread, &connection.unread_size, worker.input)
         turn.written = taken(&connection.unsent, &connection.unsent_size, worker.output)
         if connection.skip:
-            # The kernel drops it without a copy.
+            # Discard the rest of an oversized message; MSG_TRUNC avoids copying it.
             received = recv(
                 connection.descriptor, NULL, connection.skip, MSG_DONTWAIT | MSG_TRUNC
             )
@@ -192,8 +192,8 @@ cdef class TcpLoops(NativeExecutor):
                     connection.descriptor, worker.output, turn.written, MSG_DONTWAIT | MSG_NOSIGNAL
                 )
                 if sent > 0:
-                    # Only what a client takes counts: one that sends an octet now and then is as
-                    # idle as one that sends none.
+                    # Only sent bytes count as activity, so a client cannot keep a connection open
+                    # by trickling input.
                     note_activity(
                         &self._limiter, connection, milliseconds_of(CLOCK_MONOTONIC_COARSE)
                     )
@@ -217,10 +217,11 @@ cdef class TcpLoops(NativeExecutor):
             if put_miss(&self._limiter, connection):
                 eventfd_write(self.wake, 1)
         elif connection.unsent_size or has_message(connection):
-            # A socket that can be written to is ready at once, and takes its place in the line.
+            # Work remains. EPOLLOUT fires as soon as the socket is writable, which requeues the
+            # connection behind the others.
             self._wait(connection, EPOLLOUT, is_greedy)
         elif received == 0:
-            # The client has said that it asks no more, and has got all its answers.
+            # The client closed its sending side, and all its answers are sent.
             self._close(connection)
         else:
             self._wait(connection, EPOLLIN, is_greedy)
@@ -228,7 +229,7 @@ cdef class TcpLoops(NativeExecutor):
     cdef void _answer(
         self, connection_t *connection, worker_t *worker, turn_t *turn
     ) noexcept nogil:
-        """Answer whole messages, until one is a miss or the client has to read first."""
+        """Answer buffered queries until one is a miss or the output buffer is full."""
         cdef uint8_t *place
         cdef uint32_t length, octets
         cdef int32_t size
@@ -267,14 +268,14 @@ cdef class TcpLoops(NativeExecutor):
     cdef void _wait(
         self, connection_t *connection, uint32_t events, bint is_greedy
     ) noexcept nogil:
-        """Wait for the next event of a connection, in the line of its kind."""
+        """Rearm a connection in the main epoll, or in the greedy one if it pipelines heavily."""
         cdef int operation = EPOLL_CTL_MOD if connection.is_watched else EPOLL_CTL_ADD
         if connection.is_greedy != is_greedy:
             if connection.is_watched:
                 epoll_ctl(self._line(connection), EPOLL_CTL_DEL, connection.descriptor, NULL)
             connection.is_greedy = is_greedy
             operation = EPOLL_CTL_ADD
-        # Once it is armed, it belongs to another thread.
+        # Set this first: once the connection is armed, another thread may own it.
         connection.is_watched = True
         if not self._arm(operation, connection, events):
             self._close(connection)
@@ -282,7 +283,7 @@ cdef class TcpLoops(NativeExecutor):
     cdef bint _arm(
         self, int operation, connection_t *connection, uint32_t events
     ) noexcept nogil:
-        """Have the next event go to one thread; False: the kernel has no memory to add it."""
+        """Arm a connection so that one thread gets its next event; False if epoll_ctl fails."""
         cdef epoll_event event
         cdef bint stays_armed = events and connection.is_listener and self.is_alone
         event.events = events if stays_armed else events | EPOLLONESHOT

@@ -85,7 +85,7 @@ def test_what_was_overspent_is_waited_for() -> None:
     assert allowance.wait() == pytest.approx(0.1002 / allowance.share)
 
 
-# --- the desk ---------------------------------------------------------------------------------
+# --- the scheduler ----------------------------------------------------------------------------
 
 
 class _Loop:
@@ -122,7 +122,7 @@ class _Loop:
 
 
 class _Stage:
-    """Loops a and b, a desk for both, and the order in which their misses were answered."""
+    """Loops a and b, a scheduler for both, and the order in which their misses were answered."""
 
     def __init__(self) -> None:
         self.log: list[str] = []
@@ -166,7 +166,7 @@ async def test_loops_that_wait_together_take_turns(
     assert stage.log in (list("ababab"), list("bababa"))
 
 
-async def test_a_loop_that_wakes_the_desk_again_has_no_more_turns_than_others(
+async def test_a_loop_that_wakes_the_scheduler_again_has_no_more_turns_than_others(
     stage: _Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
@@ -214,7 +214,7 @@ async def test_secondaries_take_nothing_from_the_time_for_others(
     assert any(spent)
 
 
-async def test_a_closed_desk_answers_no_more(stage: _Stage) -> None:
+async def test_a_closed_scheduler_answers_no_more(stage: _Stage) -> None:
     stage.loops["a"].miss(1_000_000_000)
     await stage.answered(1)
     stage.miss_scheduler.close()

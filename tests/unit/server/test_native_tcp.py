@@ -71,7 +71,7 @@ async def test_clients_who_leave_or_are_cut_while_their_miss_waits() -> None:
 async def test_a_client_that_was_cut_keeps_no_place_in_the_line_of_misses() -> None:
     async with serving("native") as stage:
         server, answer_miss = stage.server, stage.server.answer_miss
-        # The desk has no time, as under a flood.
+        # The miss scheduler has no time, as under a flood.
         server.answer_miss, server.sleep = lambda: False, lambda: True
         before = _sockets()
         for _ in range(20):
