@@ -1,4 +1,4 @@
 """Snapshots compiled to wire-format answers.
 
-This room knows no DNS: it asks the responder and keeps the octets.
+This package has no DNS logic of its own: it queries the responder and stores the reply bytes.
 """

@@ -1,8 +1,8 @@
-"""A digest of what is answered, which two servers with the same answers have in common.
+"""A digest of a server's DNS data, equal on any two servers that serve the same data.
 
-Nothing else counts: neither sockets nor names of nodes, neither serials nor what checks say. So it
-shows a reload or an override that one of them did not get. Each zone and domain is a number of its
-own, and their sum does not depend on their order: a change costs what changed.
+Sockets, node names, serials and health states are excluded, so a mismatch reveals a reload or an
+override that one server missed. The digest is a sum of one hash per zone and domain. It is
+therefore independent of their order, and can be updated incrementally.
 """
 
 from collections import Counter
@@ -29,7 +29,7 @@ _OCTETS: Final = 16
 
 
 class AnswersDigest:
-    """Makes the digest of one snapshot after the other."""
+    """Computes the digests of successive snapshots, rehashing only the entries that changed."""
 
     def __init__(self) -> None:
         self._own = _Weights[Zone](lambda apex, zone: _number(apex, *_contents(zone.contents)))
@@ -46,7 +46,7 @@ class AnswersDigest:
 
 
 def _others(snapshot: Snapshot) -> Iterator[tuple[object, ...]]:
-    """Yield what few servers have much of: profiles, overrides, keys."""
+    """Yield the data that is small enough to rehash every time: profiles, overrides, DNSKEYs."""
     for name, profile in snapshot.profiles.items():
         yield name, *_contents(profile.contents)
     if snapshot.overrides:
@@ -65,18 +65,18 @@ def _contents(contents: Contents) -> Iterator[object]:
         for rrtype, rrset in sorted(types.items()):
             yield owner, rrtype, rrset.ttl_seconds, sorted(rrset.rdatas)
     for host in sorted(contents.hosts.values(), key=lambda host: host.name):
-        # The order of nodes decides where a rotation begins, and nothing else.
+        # Sort the members: their order only decides where a rotation begins.
         members = sorted((each.target.address, each.weight, each.tier) for each in host.members)
         yield replace(host, members=(), rank=0), members
 
 
 def _number(*words: object) -> int:
-    """Return a number for plain values."""
+    """Return a 128-bit hash of the `repr` of the arguments."""
     return int.from_bytes(blake2b(repr(words).encode(), digest_size=_OCTETS).digest(), "big")
 
 
 class _Weights(Generic[Value]):
-    """The sum over a mapping of what `weigh` makes of each of its entries."""
+    """Maintains the sum of the hashes of a mapping's entries; `weigh` hashes one entry."""
 
     def __init__(self, weigh: Callable[[Name, Value], int]) -> None:
         self._weigh = weigh
@@ -94,7 +94,7 @@ class _Weights(Generic[Value]):
 
 
 class _Domains:
-    """The same for a million domains: a checksum of each name, by its profile."""
+    """Maintains a digest of the domain map: for each profile, the sum of its domains' CRCs."""
 
     def __init__(self) -> None:
         self._seen = DomainMap.of({})
@@ -113,18 +113,18 @@ class _Domains:
 
 
 def _weight(name: Name) -> int:
-    # The upper half counts the domains.
+    # Adding 2**64 for each domain makes the upper bits of a sum count the domains.
     return 1 << 64 | crc32(name)
 
 
 def _sums(domains: DomainMap) -> Counter[str]:
-    found: Counter[str] = Counter()
+    sums: Counter[str] = Counter()
     start, end = 0, len(domains.blob)
     while start < end:
         names, start = some_names(domains.blob, start, end)
         if len(domains.profiles) == 1:
-            found[domains.profiles[0].name] += (len(names) << 64) + sum(map(crc32, names))
+            sums[domains.profiles[0].name] += (len(names) << 64) + sum(map(crc32, names))
             continue
         for name in names:
-            found[domains[name].name] += _weight(name)
-    return found
+            sums[domains[name].name] += _weight(name)
+    return sums

@@ -1,7 +1,7 @@
-"""Answers that many names share, with the offsets that differ; the responder is asked for samples.
+"""Answer templates: replies that many names share, derived from sample queries to the responder.
 
-A filtered domain's answers, what a wildcard gives, what names get that do not exist: all bytes are
-equal but for pointers that move with the lengths of QNAME and apex.
+They serve filtered domains, wildcard matches and NXDOMAIN. Such replies are identical except for
+compression pointers, whose targets depend on the lengths of QNAME and apex.
 """
 
 import struct
@@ -19,8 +19,8 @@ from rrdns.model.zones import Contents, Profile
 from rrdns.table.table import Branch, Entry, Heads, Node, Template, tally
 
 _TYPES = range(65534, 0, -1)  # those for private use come first (RFC 6895, section 3.1)
-# Names of samples: apexes and prefixes of several lengths. Labels of octets that no configuration
-# is likely to have; a sample that does not fit its zone is left out.
+# Apexes and prefixes of various lengths for sample queries. Their labels use bytes that no
+# configuration is likely to have. A sample whose full name would be too long is skipped.
 SAMPLE_APEXES = (
     b"\x01\xff\x00",
     b"\x03\xfe\xfd\xfc\x05\xfb\xfb\xfb\xfb\xfb\x00",
@@ -31,12 +31,12 @@ _SAMPLE_PREFIXES = (b"\x01\xf0", b"\x02\xf1\xf2\x04\xf3\xf3\xf3\xf3", b"\x28" + 
 _NOBODY = Asker(Transport.TCP)
 _DNSSEC_OK = Edns(0, MAX_MESSAGE_OCTETS, dnssec_ok=True, options=())
 
-# A snapshot and an apex in it to ask below.
+# A snapshot, and the apex in it under which sample queries are made.
 Stage = tuple[Snapshot, Name]
 
 
 def is_cut_off(contents: Contents, prefix: Prefix) -> bool:
-    """Return whether a name is at or below a delegation, or below a redirection."""
+    """Return whether a name is at or below a delegation, or below a DNAME."""
     at_or_above = [prefix[offset:] for offset in suffix_offsets(prefix + ROOT)]
     return not contents.cuts.isdisjoint(at_or_above) or not contents.redirections.isdisjoint(
         at_or_above[1:]
@@ -52,12 +52,12 @@ def types_at(contents: Contents, prefix: Prefix) -> set[int]:
 
 
 def profile_node(profile: Profile) -> Node:
-    """Return what answers at the apexes of a profile's domains, and below them."""
+    """Compile the table node that all domains of a profile share, with the names below the apex."""
     contents = profile.contents
     snapshot = Snapshot({}, {profile.name: profile}, dict.fromkeys(SAMPLE_APEXES, profile), {})
     stages = [(snapshot, apex) for apex in SAMPLE_APEXES]
     nodes = {
-        # DS at a domain's apex is its parent's to answer, and that may be a zone of ours.
+        # DS at a domain's apex belongs to the parent zone, which this server may also serve.
         prefix: _shared_node(contents, prefix, [prefix], stages, set() if prefix else {DS})
         for prefix in contents.prefixes
         if not is_cut_off(contents, prefix)
@@ -66,7 +66,7 @@ def profile_node(profile: Profile) -> Node:
 
 
 def branch_of(contents: Contents, stages: Sequence[Stage], nodes: Mapping[Prefix, Node]) -> Branch:
-    """Return what is below an apex, asked below the apexes of the stages."""
+    """Compile the lookup data for names below an apex: wildcards, zone cuts and NXDOMAIN."""
     wildcards = {
         owner[len(WILDCARD) :]: _wildcard_node(contents, owner, stages)
         for owner in contents.prefixes
@@ -101,7 +101,7 @@ def _wildcard_node(contents: Contents, owner: Prefix, stages: Sequence[Stage]) -
 def _samples(
     prefixes: Sequence[Prefix], stages: Sequence[Stage]
 ) -> list[tuple[Snapshot, Name, Name]]:
-    """Pair prefixes with stages, so that there are several lengths of what there are several of."""
+    """Return (snapshot, QNAME, apex) samples that use each prefix and stage at least once."""
     count = max(len(prefixes), len(stages))
     return [
         (snapshot, prefixes[index % len(prefixes)] + apex, apex)
@@ -124,22 +124,25 @@ def _shared_node(
 
 
 def node_of(types: set[int], ask_for: Callable[[int], Entry | None]) -> Node:
-    """Return what a name with records of these types answers; `ask_for` returns None for a miss."""
-    found = {rrtype: ask_for(rrtype) for rrtype in types}
+    """Build the table node for a name that has records of these types.
+
+    `ask_for` compiles the entry for one type, or returns None to leave it to the responder.
+    """
+    compiled = {rrtype: ask_for(rrtype) for rrtype in types}
     entries = {
-        type_and_class(rrtype): entry for rrtype, entry in found.items() if entry is not None
+        type_and_class(rrtype): entry for rrtype, entry in compiled.items() if entry is not None
     }
     if CNAME in types or len(entries) < len(types):
-        # A CNAME is followed by the responder; and NODATA would be said of the types that are
-        # there but have no entry.
+        # Compile no NODATA entry: the responder must follow a CNAME, and an existing type without
+        # an entry would wrongly get NODATA.
         return Node(entries, None)
     return Node(entries, ask_for(absent_type(types)))
 
 
 def _template_entry(samples: Iterable[tuple[Snapshot, Name, Name]], rrtype: int) -> Entry | None:
-    """Return a templated entry if what the responder says of all samples differs in offsets only.
+    """Return a templated entry if the replies to all samples differ only in pointer offsets.
 
-    Samples are (snapshot, QNAME, apex). None means that such names stay with the responder.
+    Samples are (snapshot, QNAME, apex). None means that the responder must answer such names.
     """
     entry: Entry | None = None
     for snapshot, name, apex in samples:
@@ -149,7 +152,7 @@ def _template_entry(samples: Iterable[tuple[Snapshot, Name, Name]], rrtype: int)
         heads = heads_of(encoded.wire)
         if entry is None:
             template = _template(encoded, len(name), len(apex))
-            if not _reaches_everywhere(template):
+            if not _pointers_fit(template):
                 return None
             entry = Entry(tally(rrtype, encoded.wire[3]), heads, (), -1, template)
         elif entry.template is not None and (
@@ -174,16 +177,16 @@ def _template(encoded: Encoded, name_octets: int, apex_octets: int) -> Template:
     return Template(encoded.wire[body_start:], tuple(own), tuple(apex))
 
 
-def _reaches_everywhere(template: Template) -> bool:
-    """Return whether each pointer can be written also for the longest QNAME (RFC 1035, 4.1.4)."""
+def _pointers_fit(template: Template) -> bool:
+    """Return whether each compression pointer fits 14 bits for any QNAME (RFC 1035, 4.1.4)."""
     body_start = HEADER_OCTETS + MAX_NAME_OCTETS + 4
     return all(body_start + distance <= MAX_POINTER for _, distance in template.own)
 
 
 def proved_absence(alone: Snapshot, name: Name, apex: Name, rrtype: int = A) -> Entry | None:
-    """Return what the names get that a signed zone lacks as it lacks this one.
+    """Compile the signed negative answer for `name`, as a template for names with the same proof.
 
-    The zone is the only one of its snapshot. Returns None for a name that is too long.
+    `alone` is a snapshot that contains only the signed zone. Returns None if `name` is too long.
     """
     if len(name) > MAX_NAME_OCTETS:
         return None
@@ -202,19 +205,19 @@ def refused() -> Entry:
 
 
 def absent_type(types: set[int]) -> int:
-    """Return a type that a name does not have, to ask for NODATA with."""
+    """Return a type that is not in `types`, for a sample query that must get NODATA."""
     return next(rrtype for rrtype in _TYPES if rrtype not in types)
 
 
 def type_and_class(rrtype: int) -> bytes:
-    """Return the octets of a QTYPE and the class IN."""
+    """Return QTYPE and QCLASS IN in wire format."""
     return struct.pack("!2H", rrtype, CLASS_IN)
 
 
 def ask(
     snapshot: Snapshot, name: Name, rrtype: int, index: int, *, dnssec_ok: bool = False
 ) -> Encoded:
-    """Return the records that the responder says, with every rotation at step `index`."""
+    """Query the responder and return its encoded reply, with every rotation at step `index`."""
     edns = _DNSSEC_OK if dnssec_ok else None
     question = name + type_and_class(rrtype)
     query = Query(0, OPCODE_QUERY, False, question, name, rrtype, CLASS_IN, edns)
@@ -222,7 +225,7 @@ def ask(
 
 
 def heads_of(wire: bytes) -> Heads:
-    """Return the headers of a reply, for queries without RD and OPT and with them."""
+    """Return a reply's header without its ID in four variants: plain, RD, OPT, RD and OPT."""
     flags = wire[2:4]
     with_rd = bytes([flags[0] | FLAG_RD >> 8, flags[1]])
     counts = wire[4:12]

@@ -1,8 +1,8 @@
-"""The orders of an answer's addresses: the responder gives a few, the others are made from them.
+"""Encodes every address order of a host's answer from a few sample replies of the responder.
 
-An answer with a host's addresses is a record for each, and the records differ in the address that
-they end in. Where samples show that, any other order is the same octets moved about; where they do
-not, the responder is asked for every order.
+Such an answer has one record per address, and normally the records differ only in the address at
+their end. If the samples confirm this, the other orders are built by rearranging the bytes.
+Otherwise the responder is queried for every order.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -18,52 +18,53 @@ Variant = tuple[bytes, ...]
 def bodies_of(
     variants: Sequence[Variant], say: Callable[[int], bytes], samples: int
 ) -> tuple[bytes, ...]:
-    """Return the octets of each variant's records; equal variants have the same object.
+    """Return the encoded records of each address order; equal orders share one bytes object.
 
-    `say` returns what the responder says at a step; `samples` is how many steps are asked for.
+    `say` returns the responder's encoded records at a rotation step. `samples` is the number of
+    steps to query before deriving the others.
     """
     steps = {variant: step for step, variant in enumerate(variants)}
-    asked: dict[Variant, bytes] = {}
+    sampled: dict[Variant, bytes] = {}
     if len(steps) > samples:
         count = len(variants)
         for step in ((2 * sample + 1) * count // (2 * samples) for sample in range(samples)):
-            asked[variants[step]] = say(step)
-        start = _start_of_each(asked)
+            sampled[variants[step]] = say(step)
+        start = _start_of_each(sampled)
         if start is not None:
-            made = {variant: start + start.join(variant) for variant in steps}
-            return tuple(map(made.__getitem__, variants))
-    made = {variant: asked.get(variant) or say(step) for variant, step in steps.items()}
-    return tuple(map(made.__getitem__, variants))
+            encoded = {variant: start + start.join(variant) for variant in steps}
+            return tuple(map(encoded.__getitem__, variants))
+    encoded = {variant: sampled.get(variant) or say(step) for variant, step in steps.items()}
+    return tuple(map(encoded.__getitem__, variants))
 
 
 def turned_entry(entry: Entry | None, had: HostAnswer | None, has: HostAnswer) -> Entry | None:
-    """Return a host's entry with other addresses than it had; None if only the responder knows it.
+    """Patch a host's table entry from its old addresses (`had`) to its new ones (`has`).
 
-    Only the addresses differ, and how many there are.
+    Returns None if the entry cannot be patched and must be compiled with the responder.
     """
     if entry is None or had is None or not (had.variants and has.variants):
         return None
     start = _start_of_each({had.variants[0]: entry.bodies[0]})
     if start is None or had.selection.host is not has.selection.host:
         return None
-    made = {variant: start + start.join(variant) for variant in has.variants}
+    encoded = {variant: start + start.join(variant) for variant in has.variants}
     head, count = entry.heads[0], len(has.variants[0])
     heads = heads_of(b"\0\0" + head[:4] + count.to_bytes(2, "big") + head[6:])
-    bodies = tuple(map(made.__getitem__, has.variants))
+    bodies = tuple(map(encoded.__getitem__, has.variants))
     return replace(entry, heads=heads, bodies=bodies, answer_counts=answer_counts(has.variants))
 
 
 def answer_counts(variants: Sequence[Variant], signatures: int = 0) -> tuple[int, ...]:
-    """Return the ANCOUNT of each variant, or nothing if it is the same for all."""
+    """Return the ANCOUNT of each variant, or an empty tuple if it is the same for all."""
     counts = tuple(len(variant) + signatures for variant in variants)
     return counts if len(set(counts)) > 1 else ()
 
 
-def _start_of_each(asked: Mapping[Variant, bytes]) -> bytes | None:
-    """Return what is before the address in every record of these bodies, if it is the same."""
-    variant, body = next(iter(asked.items()))
+def _start_of_each(sampled: Mapping[Variant, bytes]) -> bytes | None:
+    """Return the bytes that precede the address in every sampled record; None if they vary."""
+    variant, body = next(iter(sampled.items()))
     start = body[: len(body) // len(variant) - len(variant[0])]
-    alike = all(body == start + start.join(variant) for variant, body in asked.items())
+    alike = all(body == start + start.join(variant) for variant, body in sampled.items())
     return start if alike else None
 
 
@@ -73,26 +74,28 @@ def signed_bodies(
     say: Callable[[int], bytes],
     sign: Callable[[Variant], tuple[bytes, ...]],
 ) -> tuple[bytes, ...]:
-    """Return the octets of each variant's records with the signatures of their set behind them.
+    """Return the encoded records of each address order, followed by their RRSIG records.
 
-    `bodies` are the records alone. `say` returns what the responder says with signatures at a step;
-    `sign` the RDATA of the signatures that cover a set, whatever its order.
+    `bodies` are the records without signatures. `say` returns the responder's signed records at a
+    rotation step. `sign` returns the RRSIG RDATA for a set of addresses, whatever their order.
     """
     steps = {frozenset(variant): step for step, variant in enumerate(variants)}
     first = next(iter(steps.values()))
     start = _start_of_signatures(say(first), bodies[first], sign(variants[first]))
     if start is None:
         return tuple(say(step) for step in range(len(variants)))
-    behind = {found: start + start.join(sign(variants[step])) for found, step in steps.items()}
-    made = {
+    behind = {
+        addresses: start + start.join(sign(variants[step])) for addresses, step in steps.items()
+    }
+    encoded = {
         variant: body + behind[frozenset(variant)]
         for variant, body in zip(variants, bodies, strict=True)
     }
-    return tuple(map(made.__getitem__, variants))
+    return tuple(map(encoded.__getitem__, variants))
 
 
-def _start_of_signatures(said: bytes, records: bytes, rdatas: tuple[bytes, ...]) -> bytes | None:
-    """Return what is before the RDATA of each signature, if it is always the same."""
-    behind = said[len(records) :]
+def _start_of_signatures(signed: bytes, records: bytes, rdatas: tuple[bytes, ...]) -> bytes | None:
+    """Return the bytes that precede the RDATA in every RRSIG record; None if they vary."""
+    behind = signed[len(records) :]
     start = behind[: len(behind) // len(rdatas) - len(rdatas[0])]
-    return start if said == records + start + start.join(rdatas) else None
+    return start if signed == records + start + start.join(rdatas) else None

@@ -36,14 +36,14 @@ TYPES = ("A", "AAAA", "MX", "NS", "SOA", "TXT", "CNAME", "DS", "ANY", "HTTPS", 6
 def name_of(octets: int, apex: bytes = b"") -> bytes:
     """A name of that many octets: labels as long as they may be, then `apex` or the root."""
     apex = apex or b"\0"
-    room = octets - len(apex)
+    remaining = octets - len(apex)
     labels = b""
-    while room:
-        label = min(room - 1, 63)
-        # No room of one octet may be left: a label has at least two.
-        label -= room - 1 - label == 1
+    while remaining:
+        label = min(remaining - 1, 63)
+        # Never leave a single byte: a label needs at least two.
+        label -= remaining - 1 - label == 1
         labels += bytes([label]) + b"q" * label
-        room -= 1 + label
+        remaining -= 1 + label
     return labels + apex
 
 
@@ -189,7 +189,7 @@ def test_no_sample_fits_a_prefix_of_full_length() -> None:
         assert said is None or said == expected(packet, snapshot)
 
 
-def test_a_zone_whose_apex_leaves_no_room_below() -> None:
+def test_a_zone_whose_apex_is_too_long_for_names_below() -> None:
     apex = name_of(255)
     zone = replace(SNAPSHOT.zones[from_text("wild.example.")], apex=apex)
     rrsets = {b"": zone.contents.rrsets[b""]}
