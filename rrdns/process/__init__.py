@@ -1,1 +1,1 @@
-"""The process and its machine: privileges, open files, memory, messages to systemd."""
+"""Operating-system concerns: privileges, open files, memory, threads, signals, logs, systemd."""

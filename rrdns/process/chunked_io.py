@@ -1,22 +1,22 @@
 """Reads and writes large files in pieces.
 
-Many kernels finish a system call before they let another thread have its core. A call for the list
-of a million domains takes milliseconds, for which a thread that answers would have to wait.
+Many kernels do not preempt a thread during a system call. Reading a list of a million domains in
+one call takes milliseconds, which would delay a thread that answers queries on the same core.
 """
 
 from io import BytesIO
 from typing import BinaryIO
 
-# The kernel takes some 20 microseconds for such a piece.
+# Reading or writing one chunk of this size takes the kernel about 20 microseconds.
 PIECE_OCTETS = 1 << 17
 
 
 def read_in_pieces(file: BinaryIO) -> bytes:
     """Return the rest of a file."""
-    found = BytesIO()
+    content = BytesIO()
     while piece := file.read(PIECE_OCTETS):
-        found.write(piece)
-    return found.getvalue()
+        content.write(piece)
+    return content.getvalue()
 
 
 def write_in_pieces(file: BinaryIO, octets: bytes | bytearray) -> None:

@@ -8,9 +8,10 @@ from typing import NamedTuple
 
 _log = logging.getLogger("rrdns.server")
 
-# Beside connections over TCP, probes and UDP loops: HTTP, listening sockets, files, the reserve.
+# Descriptors needed in addition to TCP connections, probes and UDP loops: HTTP, listening sockets,
+# files and the reserve.
 _OTHERS = 256
-_OF_A_LOOP = 3  # its socket, what it wakes the event loop by, what the kernel tells of its thread
+_OF_A_LOOP = 3  # per UDP loop: socket, wake-up descriptor, thread statistics file
 
 
 class Capacity(NamedTuple):
@@ -23,8 +24,8 @@ class Capacity(NamedTuple):
 def share(connections: int, probes: int, loops: int = 0) -> Capacity:
     """Raise the soft limit on open files for these numbers, as far as the hard limit allows.
 
-    If that is too low, there is a warning, and connections and probes both get less: a flood of
-    connections must not prevent probes.
+    If the hard limit is too low, log a warning and reduce both numbers. Each keeps its own share,
+    so that a flood of connections cannot prevent probes.
     """
     others = _OTHERS + _OF_A_LOOP * loops
     wanted = connections + probes + others
@@ -44,7 +45,7 @@ def share(connections: int, probes: int, loops: int = 0) -> Capacity:
 
 
 def allow(wanted: int) -> int:
-    """Raise the soft limit to this, as far as the hard one allows; return the limit."""
+    """Raise the soft limit on open files toward `wanted`; return how many of them are allowed."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY or soft >= wanted:
         return wanted
@@ -62,11 +63,11 @@ class Reserve:
 
     @property
     def is_held(self) -> bool:
-        """Whether all of them are held."""
+        """Whether the full reserve of descriptors is open."""
         return len(self._held) == self._count
 
     def hold(self) -> bool:
-        """Reserve all; return False, and reserve none, if too few are left."""
+        """Open the full reserve; if that fails, close all of it and return False."""
         with suppress(OSError):
             while not self.is_held:
                 self._held.append(os.open(os.devnull, os.O_RDONLY | os.O_CLOEXEC))
@@ -75,6 +76,6 @@ class Reserve:
         return False
 
     def let_go(self) -> None:
-        """Release all."""
+        """Close all reserved descriptors."""
         while self._held:
             os.close(self._held.pop())

@@ -1,7 +1,7 @@
 """Writes the log in a thread, so that no slow reader or disk delays the server.
 
-A pipe that nobody reads is full after 64 KiB, and a write to it blocks for ever. So lines wait in a
-queue of bounded size. What does not fit is dropped and counted, and the log says so afterwards.
+A pipe that is not read fills up after 64 KiB, and a write to it then blocks forever. So lines wait
+in a bounded queue. Lines that do not fit are dropped, and their number is logged later.
 """
 
 import logging
@@ -11,8 +11,8 @@ import threading
 from collections import deque
 
 _MAX_WAITING_OCTETS = 1024 * 1024
-# The time at the end of the process for a slow reader.
-_LAST_SECONDS = 1.0
+# How long `flush` waits for a slow reader when the process exits.
+_FLUSH_SECONDS = 1.0
 
 
 class LogWriter(logging.Handler):
@@ -24,7 +24,7 @@ class LogWriter(logging.Handler):
         self._descriptor = descriptor
         self._waiting: deque[bytes] = deque()
         self._octets = 0
-        self._untold = 0
+        self._unreported = 0
         self._changed = threading.Condition(threading.Lock())
         self._thread: threading.Thread | None = None
 
@@ -38,7 +38,7 @@ class LogWriter(logging.Handler):
         with self._changed:
             if self._octets + len(line) > _MAX_WAITING_OCTETS:
                 self.dropped += 1
-                self._untold += 1
+                self._unreported += 1
                 return
             self._waiting.append(line)
             self._octets += len(line)
@@ -50,7 +50,7 @@ class LogWriter(logging.Handler):
     def flush(self) -> None:
         """Wait until all lines are written, but for a second at most."""
         with self._changed:
-            self._changed.wait_for(lambda: not self._octets, _LAST_SECONDS)
+            self._changed.wait_for(lambda: not self._octets, _FLUSH_SECONDS)
 
     def _line(self, record: logging.LogRecord) -> bytes:
         return self.format(record).encode(errors="backslashreplace") + b"\n"
@@ -65,12 +65,12 @@ class LogWriter(logging.Handler):
                 self._octets -= len(line)
                 if not written:
                     self.dropped += 1
-                    self._untold += 1
-                elif self._untold:
-                    told = self._line(_gap(self._untold))
-                    self._untold = 0
-                    self._waiting.appendleft(told)
-                    self._octets += len(told)
+                    self._unreported += 1
+                elif self._unreported:
+                    notice = self._line(_dropped_record(self._unreported))
+                    self._unreported = 0
+                    self._waiting.appendleft(notice)
+                    self._octets += len(notice)
                 self._changed.notify_all()
 
     def _write(self, line: bytes) -> bool:
@@ -86,6 +86,6 @@ class LogWriter(logging.Handler):
         return True
 
 
-def _gap(lines: int) -> logging.LogRecord:
+def _dropped_record(lines: int) -> logging.LogRecord:
     message = "event=log_dropped lines=%d: nobody read the log, or its disk was full"
     return logging.LogRecord("rrdns", logging.WARNING, __file__, 0, message, (lines,), None)

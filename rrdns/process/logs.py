@@ -30,7 +30,7 @@ def set_up(level: str, form: str, stream: TextIO | None = None) -> None:
 
     `level` is debug, info, warning or error.
     """
-    # The log of a server must never hold it up.
+    # LogWriter writes in a thread, so that a blocked stderr cannot stall the server.
     handler = LogWriter(sys.stderr.fileno()) if stream is None else logging.StreamHandler(stream)
     write = _as_json if form == "json" else _as_text
     handler.setFormatter((_JournalLines if stream is None and _is_journal() else _Lines)(write))
@@ -63,14 +63,14 @@ class _Lines(logging.Formatter):
 
 class _JournalLines(_Lines):
     def format(self, record: logging.LogRecord) -> str:
-        """Return a record as a line with its priority; a text has no time."""
+        """Return a record as a line with a syslog priority prefix; text format omits the time."""
         line = super().format(record)
         priority = _PRIORITIES.get(record.levelname.lower(), _PRIORITIES["info"])
         return f"<{priority}>{re.sub(r'^time=[^ ]+ ', '', line)}"
 
 
 def _is_journal() -> bool:
-    """Whether standard error ends in the journal, as systemd tells it in JOURNAL_STREAM."""
+    """Return whether stderr is connected to the systemd journal, according to JOURNAL_STREAM."""
     try:
         status = os.fstat(sys.stderr.fileno())
     except (OSError, ValueError):

@@ -1,7 +1,7 @@
-"""A lane: an event loop in a thread of its own, for clients that must not delay the main one.
+"""An event loop in its own thread, for network clients that must not delay the main loop.
 
-The main event loop publishes verdicts and obeys operators. What strangers can keep busy runs beside
-it: the interpreter changes between the threads every half a millisecond.
+The main event loop publishes health states and handles operator commands. Work that untrusted
+clients can trigger runs in such a thread instead; the GIL switches threads every 0.5 ms.
 """
 
 import asyncio
@@ -17,9 +17,10 @@ T = TypeVar("T")
 
 
 class EventLoopThread:
-    """An event loop that runs from `start` to `stop`; all methods are for the main one.
+    """An event loop in its own thread; call all methods from the main event loop.
 
-    `shed` is called on the lane when it has no descriptor left; see `Spare`.
+    `shed` is called in that thread to close idle connections when file descriptors run out; see
+    `Spare`.
     """
 
     def __init__(self, name: str, shed: Callable[[int], None]) -> None:
@@ -35,15 +36,15 @@ class EventLoopThread:
         await self.run(_call(self._spare.start))
 
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Run a coroutine on the lane and return its result."""
+        """Run a coroutine on this thread's loop and return its result."""
         assert self._loop is not None  # noqa: S101 - after `start`
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._loop))
 
     def call(self, function: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
-        """Call a function on the lane soon; several calls keep their order.
+        """Schedule a call on this thread's loop; calls run in the order they were scheduled.
 
-        Before the start it is called at once: nobody else uses what belongs to the lane. After the
-        end it is not called: a reload may still be under way then.
+        Before `start` the function is called directly, which is safe as no thread runs yet. After
+        `stop` the call is dropped, because a reload may still be in progress during shutdown.
         """
         if self._loop is None:
             function(*args, **kwargs)

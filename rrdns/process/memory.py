@@ -9,16 +9,16 @@ from contextlib import contextmanager
 _M_MMAP_THRESHOLD = -3  # malloc.h of glibc
 _LARGE_OCTETS = 256 * 1024
 _TIMES_BETWEEN = 32
-# The pause after a look at everything, as a multiple of the time that it took.
+# The minimum pause after a full garbage collection, as a multiple of its duration.
 _REST_FACTOR = 1000
 
 
 def give_back_large_blocks() -> bool:
     """Return large blocks of memory to the system as soon as they are freed.
 
-    A reload of many domains frees a few blocks of many megabytes. glibc would learn from the first
-    of them to keep such blocks in its heaps, where what is allocated meanwhile tears them up.
-    Returns False where the C library has no such setting; musl does it unasked.
+    A reload of many domains frees a few blocks of many megabytes. By default glibc then raises its
+    mmap threshold and keeps such blocks in its heaps, where they get fragmented. Returns False if
+    the C library has no such setting; musl needs none.
     """
     try:
         set_option = ctypes.CDLL(None).mallopt
@@ -30,7 +30,7 @@ def give_back_large_blocks() -> bool:
 def give_back_free_pages() -> bool:
     """Return free memory between used blocks to the system; False without glibc.
 
-    For the end of long work in threads: each has memory of its own, which others cannot use.
+    Call this after long work in a thread: its malloc arena cannot be reused by other threads.
     """
     try:
         ctypes.CDLL(None).malloc_trim(0)
@@ -41,7 +41,7 @@ def give_back_free_pages() -> bool:
 
 @contextmanager
 def uncollected() -> Iterator[None]:
-    """Collect garbage only once while a start loads what stays, and look at no module again.
+    """Disable garbage collection during startup; then collect once and freeze the survivors.
 
     With a hundred thousand zone files, collections would take a tenth of the time.
     """
@@ -65,9 +65,9 @@ class Settling:
     def settle(self) -> None:
         """Collect garbage, and exclude all other objects from later collections.
 
-        What is under way now (the request for this reload) is rarely there to stay, and would be
-        garbage that nobody looks at. So now and then everything is looked at, which takes some
-        40 ms, and more with many zone files.
+        Short-lived objects, such as the request for this reload, get frozen too and would leak. So
+        an occasional call unfreezes everything for a full collection. That takes about 40 ms, and
+        longer with many zone files.
         """
         self._times += 1
         started = time.monotonic()

@@ -1,14 +1,14 @@
-"""Lets threads that answer run as soon as a query wakes them, also where others use their core."""
+"""Scheduler settings that let query threads run as soon as they wake, even on a busy core."""
 
 import ctypes
 import os
 import struct
 from contextlib import suppress
 
-# The numbers of sched_setattr(2), which the C library has only from glibc 2.41 on.
+# System call numbers of sched_setattr(2); glibc has a wrapper only since 2.41.
 _CALLS = {"x86_64": 314, "aarch64": 274}
 _KEEP_POLICY = 8
-# Linux takes none that are shorter, or longer.
+# The shortest and longest time slices that Linux accepts.
 _SHORTEST_NANOSECONDS = 100_000
 _LONGEST_NANOSECONDS = 100_000_000
 
@@ -26,19 +26,19 @@ def be_prompt() -> bool:
 def be_patient() -> bool:
     """Give the calling thread the longest time slices; return whether the kernel agreed.
 
-    A thread that is woken does not interrupt one that is at the very end of its slice, and then
-    waits for the next tick of the clock: up to four milliseconds. Long slices seldom end.
+    This is for background work. A waking thread does not preempt one that is at the very end of its
+    slice, and then waits up to 4 ms for the next clock tick. Long slices make that case rare.
     """
     return _set_slice(_LONGEST_NANOSECONDS)
 
 
 def be_idle() -> None:
-    """Let every other process interrupt the calling one at once.
+    """Switch to SCHED_IDLE, so that any other process preempts the caller immediately.
 
-    Not for a thread that holds the interpreter now and then: others would wait for it.
+    Do not use this in a thread that shares the GIL with others: it could be preempted holding it.
     """
     with suppress(OSError, AttributeError):
-        # Not everywhere there is such a policy.
+        # Some platforms have no SCHED_IDLE.
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
 
 

@@ -1,6 +1,6 @@
 """Changes from root to an ordinary user, permanently.
 
-Without systemd, which starts the server as a user of its own with one capability.
+This is not needed under systemd, which starts the server as its own user with one capability.
 """
 
 import ctypes
@@ -22,7 +22,7 @@ _PR_CAPBSET_READ = 23
 _PR_CAPBSET_DROP = 24
 _PR_SET_NO_NEW_PRIVS = 38
 _MAX_CAPABILITIES = 64
-_OF_OTHERS = stat.S_IWGRP | stat.S_IWOTH
+_WRITABLE_BY_OTHERS = stat.S_IWGRP | stat.S_IWOTH
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -30,10 +30,10 @@ _libc = ctypes.CDLL(None, use_errno=True)
 def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) -> None:
     """Become the user `name` with its groups and without capabilities, permanently.
 
-    `directories` are those that the server writes to: missing ones are made, and given to the
-    user; those that are there stay as they are. `readable` are files that a reload will want to
-    read: one that the user cannot read is told of. To be called before other threads rely on being
-    root. Raises StartError, with what to do.
+    `directories` are those that the server writes to: missing ones are created and given to the
+    user, existing ones are left unchanged. `readable` are files that a reload will need; a warning
+    is logged for each that the user cannot read. Call this before other threads rely on being root.
+    Raises StartError with a message that includes the remedy.
     """
     user = _find(name)
     if os.getuid() != 0:
@@ -49,7 +49,7 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
         renounce()
         os.initgroups(name, user.pw_gid)
         os.setresgid(user.pw_gid, user.pw_gid, user.pw_gid)
-        # With the last uid of 0 the kernel clears all other capability sets (capabilities(7)).
+        # Once no uid is 0, the kernel clears the other capability sets (capabilities(7)).
         os.setresuid(user.pw_uid, user.pw_uid, user.pw_uid)
     except OSError as error:
         raise StartError(
@@ -57,7 +57,7 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
         ) from error
     os.environ["HOME"] = user.pw_dir
     for installed in (os.__file__, rrdns.__file__):
-        # Modules are also imported later.
+        # Some modules are imported lazily, so the installation must stay readable.
         if not os.access(installed, os.R_OK):
             raise StartError(
                 f"the user {name} cannot read {Path(installed).parent}: install Python and rrdns"
@@ -70,9 +70,10 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
 
 
 def renounce() -> None:
-    """Let no program that is started from here gain privileges. Raises OSError without root.
+    """Drop the capability bounding set and set no_new_privs; raises OSError without root.
 
-    This holds for the calling thread and those that it starts, so it comes before all others.
+    This affects only the calling thread and the threads and programs that it starts later, so call
+    it before starting any thread.
     """
     for capability in range(_MAX_CAPABILITIES):
         if _libc.prctl(_PR_CAPBSET_READ, capability, 0, 0, 0) == 1:
@@ -94,10 +95,10 @@ def _find(name: str) -> pwd.struct_passwd:
 
 
 def _give(directory: Path, user: pwd.struct_passwd) -> None:
-    """Make a missing directory for the user.
+    """Create a missing directory, owned by `user`.
 
-    Only root may write to the directory above it: anybody else could put a link in the new one's
-    place, and root would give away what that leads to.
+    The parent must be writable by root only. Otherwise another user could swap the new directory
+    for a symlink, and root would change the owner of the link's target.
     """
     if directory.exists():
         return
@@ -106,7 +107,7 @@ def _give(directory: Path, user: pwd.struct_passwd) -> None:
         above.mkdir(mode=0o755, parents=True, exist_ok=True)
         parent = os.open(above, os.O_RDONLY | os.O_DIRECTORY)
         try:
-            if not os.fstat(parent).st_mode & _OF_OTHERS and _is_safe(above):
+            if not os.fstat(parent).st_mode & _WRITABLE_BY_OTHERS and _is_safe(above):
                 os.mkdir(directory.name, 0o755, dir_fd=parent)
                 place = (user.pw_uid, user.pw_gid)
                 os.chown(directory.name, *place, dir_fd=parent, follow_symlinks=False)
@@ -120,16 +121,16 @@ def _give(directory: Path, user: pwd.struct_passwd) -> None:
 
 
 def _is_safe(path: Path) -> bool:
-    """Return whether nobody but root can lead this path elsewhere, as far as it exists."""
+    """Return whether only root can replace any of the existing components of this path."""
     for place in {path, path.resolve()}:
         for part in (place, *place.parents):
             try:
-                found = part.lstat()
+                status = part.lstat()
             except FileNotFoundError:
                 continue
-            # In a directory like /tmp, others cannot replace what belongs to root.
-            is_open = found.st_mode & _OF_OTHERS and not found.st_mode & stat.S_ISVTX
-            if found.st_uid != 0 or (is_open and not stat.S_ISLNK(found.st_mode)):
+            # With the sticky bit, as on /tmp, other users cannot replace root's entries.
+            is_open = status.st_mode & _WRITABLE_BY_OTHERS and not status.st_mode & stat.S_ISVTX
+            if status.st_uid != 0 or (is_open and not stat.S_ISLNK(status.st_mode)):
                 return False
     return True
 

@@ -1,4 +1,4 @@
-"""Why a program of the operator did not start, and how it ended, in words that help."""
+"""Error messages for operator-configured commands that fail to start or exit abnormally."""
 
 import errno
 import signal
@@ -10,9 +10,10 @@ _FIRST_LINE_OCTETS = 1 << 16
 
 
 def why_not_started(words: Sequence[str], error: Exception) -> str:
-    """Return why a program cannot be started; the system's word may be of another one.
+    """Explain why a command could not be started.
 
-    Reads the program's file, which may take long.
+    The system's error can mislead: ENOENT may refer to the interpreter in the script's first line.
+    This function reads the script to find out, so it may block.
     """
     program = Path(words[0])
     code = getattr(error, "errno", None)
@@ -27,5 +28,5 @@ def why_not_started(words: Sequence[str], error: Exception) -> str:
 
 
 def how_ended(code: int) -> str:
-    """Return how a program ended, by its return code; a negative one is that of a signal."""
+    """Describe a process's return code in words; a negative code means death by a signal."""
     return f"was ended by {signal.Signals(-code).name}" if code < 0 else f"ended with {code}"

@@ -1,6 +1,6 @@
-"""Hears signals in a thread of its own, because the event loop may hang.
+"""Receives signals in a dedicated thread, because the event loop may hang.
 
-asyncio hears them on the event loop, so a server whose loop hangs would ignore SIGTERM.
+asyncio handles signals on the event loop, so a server whose loop hangs would ignore SIGTERM.
 """
 
 import asyncio
@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 
 _READ_OCTETS = 64
-# What ends a server, or has it reload.
+# The signals that stop or reload the server.
 SERVER_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
 def ignore_signals() -> None:
-    """Ignore the signals to end and to reload, which all processes of a service may get."""
+    """Ignore the stop and reload signals in a child process: its whole group may get them."""
     for number in SERVER_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, SERVER_SIGNALS)
@@ -24,7 +24,7 @@ def ignore_signals() -> None:
 
 @contextmanager
 def blocking_signals() -> Iterator[None]:
-    """Block those signals in this thread while it starts a child process.
+    """Block the stop and reload signals in this thread while it starts a child process.
 
     The child inherits the mask, so Ctrl-C cannot interrupt it before it calls `ignore_signals`.
     """
@@ -39,17 +39,16 @@ def blocking_signals() -> Iterator[None]:
 def acting_on_signals(
     actions: Mapping[signal.Signals, Callable[[], object]], hear: Callable[[int], object]
 ) -> Iterator[None]:
-    """Call `hear` with each signal's number in a thread, and then its action on this event loop.
+    """On each signal, call `hear` in a listener thread, then run its action on this event loop.
 
-    A signal for which somebody sets another handler is no longer acted on. To be used in the main
-    thread.
+    A signal is skipped if other code has since replaced its handler. Use this in the main thread.
     """
     loop = asyncio.get_running_loop()
     ours, theirs = socket.socketpair()
     theirs.setblocking(False)
 
     def listen() -> None:
-        # This thread need not be interrupted: it reads what Python's handler writes.
+        # Block signals here: this thread reads their numbers from the wakeup socket.
         signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         with ours:
             while numbers := ours.recv(_READ_OCTETS):
@@ -72,4 +71,4 @@ def acting_on_signals(
 
 
 def _note(_number: int, _frame: object) -> None:
-    """Do nothing: without a handler in Python, the thread would not hear of the signal."""
+    """Do nothing; Python writes a signal to the wakeup socket only if it has a handler."""

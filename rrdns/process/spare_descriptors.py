@@ -1,8 +1,8 @@
 """Spare descriptors for one event loop, so that it can accept connections when none are left.
 
-Each client over TCP, HTTP or the control socket needs a descriptor, and asyncio would only wait for
-one. So some are held in reserve, and let go when there is no other left. If they are not enough,
-idle connections are closed.
+Each TCP, HTTP or control client needs a descriptor, and asyncio would only wait for a free one. So
+some are held in reserve and released on a shortage. If that is not enough, idle connections are
+closed.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ _log = logging.getLogger("rrdns")
 
 _RESERVE = 32
 _LOOK_SECONDS = 1.0
-_TELL_AGAIN_SECONDS = 60.0
+_LOG_AGAIN_SECONDS = 60.0
 _NONE_LEFT = {errno.EMFILE, errno.ENFILE}
 
 
@@ -33,10 +33,10 @@ class Spare:
         self._reserve = Reserve(_RESERVE)
         self._timer: asyncio.TimerHandle | None = None
         self._shed_in_turn = False
-        self._tell_at = float("-inf")
+        self._log_at = float("-inf")
 
     def start(self) -> None:
-        """Reserve descriptors, and handle the loop's reports of errors."""
+        """Reserve descriptors, and install an exception handler that detects a shortage."""
         self._reserve.hold()
         asyncio.get_running_loop().set_exception_handler(self._on_exception)
 
@@ -52,7 +52,7 @@ class Spare:
         if not isinstance(error, OSError) or error.errno not in _NONE_LEFT:
             loop.default_exception_handler(context)
             return
-        # asyncio tries again several times within this turn.
+        # asyncio retries accept() several times per loop iteration: close connections once.
         if self._timer is None:
             self._begin(error)
         elif not self._shed_in_turn:
@@ -65,16 +65,16 @@ class Spare:
 
     def _begin(self, error: OSError) -> None:
         now = time.monotonic()
-        if now >= self._tell_at:
-            self._tell_at = now + _TELL_AGAIN_SECONDS
+        if now >= self._log_at:
+            self._log_at = now + _LOG_AGAIN_SECONDS
             _log.error('event=shortage error="%s"', error.strerror)
         self._reserve.let_go()
         self._wait()
 
     def _wait(self) -> None:
-        self._timer = asyncio.get_running_loop().call_later(_LOOK_SECONDS, self._look)
+        self._timer = asyncio.get_running_loop().call_later(_LOOK_SECONDS, self._retry_reserve)
 
-    def _look(self) -> None:
+    def _retry_reserve(self) -> None:
         if self._reserve.hold():
             self._timer = None
         else:

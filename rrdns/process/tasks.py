@@ -1,4 +1,4 @@
-"""Work that a part begins, and that nobody waits for."""
+"""Background asyncio tasks that are started and never awaited."""
 
 import asyncio
 from collections.abc import Coroutine
@@ -6,15 +6,15 @@ from typing import Any
 
 
 class Tasks(set[asyncio.Task[Any]]):
-    """The tasks of a part that are under way; the event loop keeps no strong reference to them."""
+    """Keeps running background tasks alive: the event loop only references them weakly."""
 
     def start(self, work: Coroutine[Any, Any, Any], name: str | None = None) -> None:
-        """Begin some work, which leaves the set when it ends."""
+        """Start a coroutine as a task, which is removed from the set when it finishes."""
         task = asyncio.create_task(work, name=name)
         self.add(task)
         task.add_done_callback(self.discard)
 
     def cancel(self) -> None:
-        """End all of it."""
+        """Cancel all running tasks."""
         for task in self:
             task.cancel()

@@ -1,7 +1,7 @@
-"""Runs work that may hang for ever, on a dead disk or an unread pipe, without delaying the rest.
+"""Runs work that may hang forever, on a dead disk or an unread pipe, without blocking the caller.
 
-It runs in a thread that can be left behind: nobody joins it, and a process that ends does not wait
-for it. The threads of `asyncio.to_thread` are joined at the end, so they are for work that ends.
+The work runs in a daemon thread that can be abandoned: it is never joined, not even at exit.
+`asyncio.to_thread` joins its threads at exit, so it only suits work that is sure to finish.
 """
 
 import os
@@ -14,8 +14,8 @@ from typing import Any, ParamSpec, TypeVar
 
 from rrdns.process.priority import be_patient
 
-# The work still gets a tenth of a core that is never idle: while it holds the interpreter, the
-# event loop may wait for it.
+# At this niceness, background work still gets a tenth of a busy core. It must not starve, because
+# the event loop waits while it holds the GIL.
 _NICENESS = 10
 
 P = ParamSpec("P")
@@ -39,16 +39,17 @@ def start_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Fut
 
 async def run_in_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     """Run `work` in a thread and return its result; a cancelled call abandons the thread."""
-    # Commands read files with `Patience`, and have no event loop.
+    # Imported late: CLI commands use this module without an event loop.
     import asyncio
 
     return await asyncio.wrap_future(start_thread(work, *args, **kwargs))
 
 
 async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-    """Return what long work returns, which gives way to the threads that answer.
+    """Run long work in a low-priority thread, and return its result.
 
-    With one core, they would wait for its time slices, and a million domains take many.
+    At normal priority on a single core, the threads that answer queries would have to wait for its
+    time slices, and loading a million domains takes many of them.
     """
 
     def run() -> T:
@@ -64,10 +65,10 @@ async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
 
 
 class Patience:
-    """Runs one piece of work after the other in a thread, with a time limit for each.
+    """Runs calls one at a time in a helper thread, with a timeout for each.
 
-    After a piece that took too long the thread is left behind, and the next piece gets a new one.
-    Many quick pieces cost one thread. To be used from one thread.
+    After a timeout the thread is abandoned, and the next call gets a new one. Otherwise the thread
+    is reused. This class is not thread-safe.
     """
 
     def __init__(self) -> None:
@@ -76,7 +77,7 @@ class Patience:
 
     @property
     def hangs(self) -> bool:
-        """Whether the last piece that took too long is still running."""
+        """Whether the last call that timed out is still running."""
         return self._left is not None and not self._left.done()
 
     def run(self, seconds: float, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:

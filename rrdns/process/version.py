@@ -1,6 +1,6 @@
 """The version of this build; between releases it names the commit, as PEP 440 local version.
 
-setup.py writes it into what is built, so that an installed server has it as `rrdns.__version__`.
+setup.py writes it into the built package, where it becomes `rrdns.__version__`.
 """
 
 import subprocess
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from rrdns import __version__
 
-# `git archive` puts the commit here, also in archives that are downloaded.
+# `git archive` substitutes the commit hash here, which also covers downloaded source archives.
 _ARCHIVED = "$Format:%h$"
 _SHORT = 7
 
@@ -16,8 +16,8 @@ _SHORT = 7
 def version(root: Path, release: str = __version__, archived: str = _ARCHIVED) -> str:
     """Return `0.2.0` for a release, and `0.2.0+12.g1a2b3c4` for the twelfth commit after it.
 
-    `root` is the directory of the source. A release is the commit that set `__version__`. Where
-    git or the history is missing, the commit is named without its number.
+    `root` is the source directory. A release is the commit that set `__version__`. If git or the
+    history is missing, the result has the commit hash but no commit count.
     """
     if "+" in release:
         return release
@@ -32,7 +32,7 @@ def _named(commit: str | None) -> str:
 
 
 def _counted(root: Path) -> str | None:
-    """Return the output of git: "" for the release itself, None if git does not know."""
+    """Return the suffix "+COUNT.gHASH": "" for a release commit, None if git cannot tell."""
     try:
         shallow, commit = _git(root, "rev-parse", "--is-shallow-repository", "HEAD").split()
         line = ("-G", "^__version__ = ", "--", "rrdns/__init__.py")
@@ -46,7 +46,7 @@ def _counted(root: Path) -> str | None:
 
 
 def _git(root: Path, *words: str) -> str:
-    # `sudo make install` in a user's clone: git must not mind whose files they are.
+    # safe.directory lets `sudo make install` work in a clone that another user owns.
     command = ["git", "-c", "safe.directory=*", "-C", str(root), *words]
     done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=10)  # noqa: S603
     return done.stdout.strip()

@@ -1,7 +1,7 @@
-"""Runs long work in a process of its own, which takes only the time that nobody else wants.
+"""Runs long work in a child process that gets only idle CPU time.
 
-A thread would share the interpreter with those that answer queries. Work is a function of some
-module with its arguments; these and the result are pickled.
+A thread would compete for the GIL with the threads that answer queries. The work must be a
+module-level function, because it is pickled along with its arguments and result.
 """
 
 import pickle
@@ -23,9 +23,9 @@ T = TypeVar("T")
 
 
 class WorkerProcess:
-    """A process that does one piece of work after the other, from the first `call` until `close`.
+    """A child process that runs calls one at a time, from the first `call` until `close`.
 
-    `used_seconds` is the time on a core that all work took.
+    `used_seconds` is the total CPU time of all calls.
     """
 
     def __init__(self) -> None:
@@ -34,23 +34,23 @@ class WorkerProcess:
         self._working = threading.Lock()
 
     def call(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Return what `work` returns.
+        """Run `work` in the child process and return its result.
 
-        Raises OSError where there is no process for it, or where that dies.
+        Raises OSError if the process cannot be started or dies.
         """
         with self._working:
             if self._process is None:
                 command = [sys.executable, "-P", "-m", __name__]
                 with blocking_signals():
                     self._process = subprocess.Popen(command, stdin=PIPE, stdout=PIPE)  # noqa: S603
-            to, back = self._process.stdin, self._process.stdout
-            assert to is not None  # noqa: S101 - pipes were asked for
-            assert back is not None  # noqa: S101
+            requests, results = self._process.stdin, self._process.stdout
+            assert requests is not None  # noqa: S101 - pipes were asked for
+            assert results is not None  # noqa: S101
             try:
-                pickle.dump((work, args, kwargs), to)
-                to.flush()
+                pickle.dump((work, args, kwargs), requests)
+                requests.flush()
                 result: T
-                result, seconds = pickle.load(back)  # noqa: S301 - our own process wrote it
+                result, seconds = pickle.load(results)  # noqa: S301 - our own process wrote it
             except (OSError, EOFError, pickle.UnpicklingError) as error:
                 self._end()
                 raise ChildProcessError("the process for long work has died") from error
@@ -58,7 +58,7 @@ class WorkerProcess:
             return result
 
     def close(self) -> None:
-        """End the process, and what it does just now; a later call starts another one."""
+        """Kill the process, aborting any running call; a later call starts a new process."""
         if (process := self._process) is not None:
             process.kill()
             with self._working:
@@ -72,19 +72,19 @@ class WorkerProcess:
 
 
 def run() -> None:
-    """Do what is asked for on standard input, until that ends."""
-    # They are for the server, and we end with it.
+    """Run pickled calls from stdin and write their results to stdout, until end of file."""
+    # Stop and reload signals are meant for the server; this process exits when stdin closes.
     ignore_signals()
     # If the server dies during a piece of work, exit without a traceback.
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     be_idle()
-    asked, back = sys.stdin.buffer, sys.stdout.buffer
-    while asked.peek(1):  # type: ignore[union-attr]
-        work, args, kwargs = pickle.load(asked)  # noqa: S301 - the server wrote it
+    requests, results = sys.stdin.buffer, sys.stdout.buffer
+    while requests.peek(1):  # type: ignore[union-attr]
+        work, args, kwargs = pickle.load(requests)  # noqa: S301 - the server wrote it
         started = time.process_time()
         result: Any = work(*args, **kwargs)
-        pickle.dump((result, time.process_time() - started), back)
-        back.flush()
+        pickle.dump((result, time.process_time() - started), results)
+        results.flush()
 
 
 if __name__ == "__main__":

@@ -50,7 +50,7 @@ def test_what_does_not_fit_is_dropped_and_counted(
     pipe: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(logwriter, "_MAX_WAITING_OCTETS", 10_000)
-    monkeypatch.setattr(logwriter, "_LAST_SECONDS", 0.01)
+    monkeypatch.setattr(logwriter, "_FLUSH_SECONDS", 0.01)
     reader, writer = pipe
     log = LogWriter(writer)
     for number in range(2000):

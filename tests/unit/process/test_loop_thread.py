@@ -7,8 +7,8 @@ import time
 from rrdns.process.loop_thread import EventLoopThread
 
 
-async def test_work_runs_on_the_lane_in_the_order_of_the_calls() -> None:
-    loop_thread, done = EventLoopThread("a lane", lambda _: None), list[object]()
+async def test_work_runs_in_the_thread_in_the_order_of_the_calls() -> None:
+    loop_thread, done = EventLoopThread("a thread", lambda _: None), list[object]()
 
     async def where() -> str:
         done.append("work")
@@ -20,7 +20,7 @@ async def test_work_runs_on_the_lane_in_the_order_of_the_calls() -> None:
     await loop_thread.start()
     loop_thread.call(done.append, "one")
     loop_thread.call(done.append, "two")
-    assert await loop_thread.run(where()) == "a lane"
+    assert await loop_thread.run(where()) == "a thread"
     assert done == ["before", "one", "two", "work"]
     await loop_thread.stop()
     # The thread may still close the loop.

@@ -12,48 +12,48 @@ from rrdns.process.worker_process import WorkerProcess
 
 
 @pytest.fixture
-def apart() -> Iterator[WorkerProcess]:
+def worker() -> Iterator[WorkerProcess]:
     found = WorkerProcess()
     yield found
     found.close()
 
 
-def test_work_is_done_elsewhere_and_its_time_is_known(apart: WorkerProcess) -> None:
-    pid = apart.call(os.getpid)
+def test_work_is_done_elsewhere_and_its_time_is_known(worker: WorkerProcess) -> None:
+    pid = worker.call(os.getpid)
     assert pid not in {os.getpid(), os.getppid()}
-    assert apart.call(pow, 2, 10, mod=1000) == 24
-    assert apart.call(os.getpid) == pid
-    apart.call(sum, range(1_000_000))
-    assert apart.used_seconds > 0
+    assert worker.call(pow, 2, 10, mod=1000) == 24
+    assert worker.call(os.getpid) == pid
+    worker.call(sum, range(1_000_000))
+    assert worker.used_seconds > 0
 
 
-def test_it_gives_way_to_all_others(apart: WorkerProcess) -> None:
-    assert apart.call(os.sched_getscheduler, 0) == os.SCHED_IDLE
+def test_it_gives_way_to_all_others(worker: WorkerProcess) -> None:
+    assert worker.call(os.sched_getscheduler, 0) == os.SCHED_IDLE
 
 
-def test_a_process_that_dies_is_an_error_and_replaced(apart: WorkerProcess) -> None:
-    pid = apart.call(os.getpid)
+def test_a_process_that_dies_is_an_error_and_replaced(worker: WorkerProcess) -> None:
+    pid = worker.call(os.getpid)
     os.kill(pid, signal.SIGKILL)
     with pytest.raises(ChildProcessError):
-        apart.call(len, b"x" * 1_000_000)
-    assert apart.call(os.getpid) != pid
+        worker.call(len, b"x" * 1_000_000)
+    assert worker.call(os.getpid) != pid
 
 
 def test_work_that_fails_is_an_error(
-    apart: WorkerProcess, capfd: pytest.CaptureFixture[str]
+    worker: WorkerProcess, capfd: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(ChildProcessError):
-        apart.call(int, "x")
+        worker.call(int, "x")
     assert "ValueError" in capfd.readouterr().err
 
 
-def test_to_close_it_ends_the_work(apart: WorkerProcess, tmp_path: Path) -> None:
+def test_to_close_it_ends_the_work(worker: WorkerProcess, tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     with ThreadPoolExecutor(1) as threads:
-        work = threads.submit(apart.call, Path.read_bytes, pipe)
+        work = threads.submit(worker.call, Path.read_bytes, pipe)
         # This waits until the work reads.
         with pipe.open("wb"):
-            apart.close()
+            worker.close()
             with pytest.raises(ChildProcessError):
                 work.result()
