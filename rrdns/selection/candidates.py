@@ -9,13 +9,13 @@ from rrdns.model.conditions import ORDINARY, Condition, Conditions
 from rrdns.model.hosts import OWN_ADDRESS, Member
 from rrdns.model.targets import Health, Override, TargetKey, Verdict
 
-# By (node, role); the role None is for all roles of the node without an override of their own.
+# Keyed by (node, role). The role None applies to each role that has no override of its own.
 Overrides = Mapping[tuple[str, str | None], Override]
 NO_OVERRIDES: Overrides = MappingProxyType({})
 
 
 class Standing(Enum):
-    """What an address counts as.
+    """How selection treats an address, given its health state and any override.
 
     UNVERIFIED has no verdict and counts as healthy. PENDING was added by a reload and has no
     verdict yet. FULL fails with 421 while its host is under load. DRAINED was taken out by an
@@ -40,7 +40,7 @@ _STANDINGS = {
 
 
 class Candidate(NamedTuple):
-    """One member of a host. `checked` is the result of its checks, without the override."""
+    """A host's member with its state; `checked` is its health before any override applies."""
 
     member: Member
     standing: Standing
@@ -71,7 +71,7 @@ def candidate(
     overrides: Overrides,
     conditions: Conditions,
 ) -> Candidate:
-    """Return the standing of a member by itself; a target that `healths` lacks is unknown.
+    """Classify one member, regardless of the others; a target not in `healths` is unknown.
 
     The override of a role takes precedence over that of its node.
     """
@@ -102,7 +102,7 @@ def nodes_amid_load(candidates: Iterable[Candidate]) -> set[str]:
 
 
 def keep_full(candidates: Sequence[Candidate], amid_load: set[str]) -> list[Candidate]:
-    """Return the candidates, with those that only fail because of the load counted as usable."""
+    """Return the candidates, marking as FULL (usable) those that fail only with 421 under load."""
     return [
         each._replace(standing=Standing.FULL) if each.node in amid_load and _is_full(each) else each
         for each in candidates
@@ -116,9 +116,10 @@ def _is_full(one: Candidate) -> bool:
 def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> set[str]:
     """Return the flapping nodes that damping may remove: a third of all, or one of two.
 
-    A flapping node keeps its place in that quota while it is down. Otherwise a second one would
-    leave and return in its rhythm. Under load the host needs all nodes that work at times, and 421
-    replies from two nodes are a sign of load rather than of a fault.
+    A flapping node keeps its place in that quota while it is down. Otherwise a second node would be
+    removed and restored each time the first one flaps. Overloaded nodes are exempt: under load the
+    host needs every node that works at times, and 421 replies from two nodes indicate load rather
+    than a fault.
     """
     busy = {each.node for each in candidates if each.condition.was_busy}
     needed = amid_load | (busy if len(busy) > 1 else set())

@@ -12,8 +12,8 @@ def most_promising(
 ) -> list[Candidate]:
     """Return the candidates that are most likely to accept mail, although none is healthy.
 
-    First counts how they respond, then whether their node is known to be `dead`, then a weight
-    above 0, and last the tier.
+    Candidates are ranked by how they respond, then by whether their node is in `dead`, then by
+    having a weight above 0, and last by tier. All that share the best rank are returned.
     """
 
     def rank(one: Candidate) -> tuple[Response, bool, bool, int]:
@@ -26,9 +26,9 @@ def most_promising(
 
 
 def dead_nodes(other_family: Sequence[Candidate]) -> set[str]:
-    """Return the nodes that fail in the other address family too, while others pass there.
+    """Return the nodes that are down in the other address family, if any node works there.
 
-    If all checks of one family are blocked, those of the other still tell which nodes are dead.
+    If all health checks of one family are blocked, those of the other still show the dead nodes.
     """
     working = {each.node for each in other_family if each.is_working}
     failing = {each.node for each in other_family if each.checked is Health.DOWN}
@@ -38,5 +38,5 @@ def dead_nodes(other_family: Sequence[Candidate]) -> set[str]:
 def _response(one: Candidate) -> Response:
     if one.checked is Health.DOWN:
         return one.condition.response
-    # Only senders that verify certificates defer their mail at an unfit address.
+    # An UNFIT address has an invalid certificate, so only senders that verify it defer mail.
     return Response.DEFERS if one.checked is Health.UNFIT else Response.ACCEPTS

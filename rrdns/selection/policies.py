@@ -1,9 +1,9 @@
-"""Policies: a host's addresses to the orders of its answers, which rotation steps through.
+"""Load-balancing policies: each turns a host's addresses into the orders that rotation cycles.
 
-Each policy makes one endless sequence of leads from *all* addresses of a host, healthy or not, and
-then leaves out those that are not selected. The mark of a variant is its place in that sequence.
-When the selection changes, the rotation continues at the same place, and the order of the remaining
-addresses does not change.
+A variant is one order of addresses, and its lead is the address listed first. Each policy defines
+an endless sequence of leads from *all* addresses of a host, healthy or not, and then skips those
+that are not selected. A variant's mark is its position in that sequence. When the selection
+changes, the rotation resumes at the same mark, so the remaining addresses keep their order.
 
 All policies cost an executor the same: it steps through at most 256 variants.
 """
@@ -14,20 +14,24 @@ from dataclasses import dataclass
 from hashlib import blake2b
 
 MAX_VARIANTS = 256
-# The lower bits of a mark are a place within a round of the sequence, the upper bits the round.
+# A mark is a position in the rotation: round number * ROUND + position within the round.
 ROUND = 1 << 64
 # The approximate number of shuffled orders; more of them would only make the table larger.
 _SHUFFLED = 64
-# A place within a round is a time (48 bits) and, between equals, the address's number (16 bits).
+# For weighted rotation, a position within a round is a virtual time (48 bits) followed by the
+# address's index (16 bits), which breaks ties.
 _NUMBER_BITS = 16
 _TIME_BITS = 48
-# Postfix tries so many addresses for a message.
+# Postfix tries at most this many addresses for a message.
 _SENDER_ATTEMPTS = 5
 
 
 @dataclass(frozen=True, slots=True)
 class Orders:
-    """The variants of one answer, and their marks; `rotation.continuation` uses the marks."""
+    """The address orders (`variants`) of one answer, and their rotation positions (`marks`).
+
+    `rotation.continuation` uses the marks to resume the rotation after a change.
+    """
 
     variants: tuple[tuple[bytes, ...], ...]
     marks: tuple[int, ...]
@@ -38,19 +42,19 @@ def round_robin(
 ) -> Orders:
     """Return the list rotated by one for each order, with at most `max_answers` addresses each.
 
-    `ring` has the distinct addresses of a host, and those in `selected` are answered. Each of them
-    leads once in a round; if the orders are shortened, each also has the same number of places,
-    and an order is spread evenly over the ring, because neighbours may share a rack.
-    The first order begins with the address number `start` (modulo their number), so that hosts
-    with the same nodes can start at different ones. With more than 256 addresses a step is larger
-    than one, so that 256 orders make a round.
+    `ring` has the distinct addresses of a host; only those in `selected` are returned. Each is
+    listed first once per round. If `max_answers` truncates the orders, each address still appears
+    equally often, and an order is spread evenly over the ring, because neighbours may share a rack.
+    The first order begins at index `start` (modulo the count), so that hosts with the same nodes
+    can start at different ones. With more than 256 addresses each step skips some, so that a round
+    has at most 256 orders.
     """
     places = [place for place, address in enumerate(ring) if address in selected]
     count = len(places)
     stride = _stride(count)
     leads = [(start + turn) % count for turn in range(0, count, stride)]
     size = min(count, max_answers)
-    # Where a step skips addresses, as many neighbours stay together, so that each gets a place.
+    # If each step advances by `stride` addresses, take that many neighbours so none is missed.
     offsets = [(n - n % stride) * count // size + n % stride for n in range(size)]
     twice = [ring[place] for place in places] * 2
     return Orders(
@@ -71,9 +75,9 @@ def shuffled(
 ) -> Orders:
     """Return shuffled orders of the addresses in `selected`, with at most `max_answers` each.
 
-    Each address leads once in a round and has the same number of places in it. A round shuffles
-    the list and rotates it to each of its addresses, in shuffled order. The same `seed` (octets)
-    and `ring` give the same orders.
+    In each round, every address is listed first once and appears equally often. A round shuffles
+    the list and rotates it to each of its addresses, in shuffled order. The same `seed` and `ring`
+    give the same orders.
     """
     variants, marks = [], []
     for turn in range(_SHUFFLED // (len(ring) or 1) or 1):
@@ -98,19 +102,19 @@ def _shuffle(ring: Sequence[bytes], seed: bytes, number: int) -> list[bytes]:
 def weighted(
     weights: Mapping[bytes, int], selected: Collection[bytes], *, start: int, max_answers: int
 ) -> Orders:
-    """Return orders in which each address of `selected` leads in proportion to its weight.
+    """Return orders that list each selected address first in proportion to its weight.
 
-    The keys of `weights` are the distinct addresses of a host. An address with weight 0 leads only
-    if all have weight 0, and then as often as the others. Leads are spread evenly. If the orders
-    are shortened, the other addresses share the places after the lead equally. Weights that would
-    need over 256 orders are approximated.
+    The keys of `weights` are the distinct addresses of a host. An address with weight 0 is listed
+    first only if all weights are 0, which count as equal. An address's turns are spread evenly. If
+    `max_answers` truncates the orders, the other addresses share the remaining positions equally.
+    Weights that would need over 256 orders are approximated.
     """
     ring = tuple(weights)
     around = [address for address in ring if address in selected]
     shares = _shares(weights, around)
     schedule = list(_schedule(ring, shares))
     others, places = len(around) - 1, min(max_answers, len(around)) - 1
-    # The number of rounds in which the places after the lead can be shared equally.
+    # The number of rounds needed to share the positions after the first equally.
     rounds = others // (math.gcd(others, places) or 1) or 1
     rounds = max(1, min(rounds, MAX_VARIANTS // (len(schedule) or 1)))
     turns = [(turn * ROUND + mark, address) for turn in range(rounds) for mark, address in schedule]
@@ -121,18 +125,18 @@ def weighted(
 
 
 def _shares(weights: Mapping[bytes, int], selected: Sequence[bytes]) -> dict[bytes, int]:
-    """Return how often each address leads in a round of at most 256 leads."""
-    # All weights count, selected or not: so the round and its marks are the same for any selection.
+    """Return how often each address is listed first in a round of at most 256 answers."""
+    # Use the divisor of all weights, so that rotation positions do not depend on the selection.
     divisor = math.gcd(*weights.values())
-    found = {address: weights[address] // (divisor or 1) for address in selected}
-    if not any(found.values()):
-        found = dict.fromkeys(selected, 1)
-    found = {address: weight for address, weight in found.items() if weight}
-    if sum(found.values()) <= MAX_VARIANTS:
-        return found
-    divisor = math.gcd(*found.values())
-    found = {address: weight // divisor for address, weight in found.items()}
-    return found if sum(found.values()) <= MAX_VARIANTS else _approximate(found)
+    shares = {address: weights[address] // (divisor or 1) for address in selected}
+    if not any(shares.values()):
+        shares = dict.fromkeys(selected, 1)
+    shares = {address: weight for address, weight in shares.items() if weight}
+    if sum(shares.values()) <= MAX_VARIANTS:
+        return shares
+    divisor = math.gcd(*shares.values())
+    shares = {address: weight // divisor for address, weight in shares.items()}
+    return shares if sum(shares.values()) <= MAX_VARIANTS else _approximate(shares)
 
 
 def _approximate(weights: Mapping[bytes, int]) -> dict[bytes, int]:
@@ -147,7 +151,7 @@ def _approximate(weights: Mapping[bytes, int]) -> dict[bytes, int]:
         ]
         return max(errors), sum(errors)
 
-    # Each smaller total has a multiple in this range with the same proportions.
+    # Totals below 128 need no trial: each has a multiple in this range with equal proportions.
     tried = (
         {address: max(1, round(weight * leads / total)) for address, weight in heaviest.items()}
         for leads in range(MAX_VARIANTS // 2, MAX_VARIANTS + 1)
@@ -157,10 +161,10 @@ def _approximate(weights: Mapping[bytes, int]) -> dict[bytes, int]:
 
 
 def _schedule(ring: Sequence[bytes], shares: Mapping[bytes, int]) -> Iterator[tuple[int, bytes]]:
-    """Yield the leads of a round with their marks; each address leads at equal distances.
+    """Yield (rotation position, first address) for one round, spacing each address evenly.
 
-    The offset of an address's first lead depends on its place in the ring, so that the leads of
-    different addresses do not come in bursts.
+    Each address starts at an offset given by its index in the ring, so that the turns of different
+    addresses do not come in bursts.
     """
     count = len(ring)
     events = [
@@ -177,16 +181,17 @@ def _schedule(ring: Sequence[bytes], shares: Mapping[bytes, int]) -> Iterator[tu
 def _fill(
     around: Sequence[bytes], leads: Sequence[bytes], places: int
 ) -> Iterator[tuple[bytes, ...]]:
-    """Yield an order for each lead: the lead, and then the addresses with the fewest places so far.
+    """Yield an order for each first address in `leads`, filled with the least used addresses.
 
-    An order that could use up all attempts of a sender is spread over the ring, because neighbours
-    may share a rack. That makes the shares of the places a little less equal.
+    `places` is the number of addresses after the first. An order long enough to use up all of a
+    sender's attempts is spread over the ring, because neighbours may share a rack. That makes the
+    distribution slightly less even.
     """
     others = {
         address: (*around[number + 1 :], *around[:number]) for number, address in enumerate(around)
     }
     if places == len(around) - 1:
-        # All addresses are in each answer, so no shares are needed, and equal orders are shared.
+        # Every answer has all addresses: nothing to balance, and equal orders share one tuple.
         whole = {lead: (lead, *rest) for lead, rest in others.items()}
         yield from map(whole.__getitem__, leads)
         return
@@ -205,9 +210,9 @@ def _fill(
 
 
 def _spread(ring: Sequence[bytes], due: Mapping[bytes, int], count: int) -> Iterator[bytes]:
-    """Yield the address that is most due in each of `count` sections of a ring.
+    """Split the ring into `count` sections; yield the address with the highest `due` in each.
 
-    The sections begin at the address that is most due of all, so that none falls far behind.
+    The first section begins at the overall highest, so that no address falls far behind.
     """
     first = max(range(len(ring)), key=lambda number: due[ring[number]])
     ring = (*ring[first:], *ring[:first])

@@ -47,7 +47,7 @@ def proportional(weights: Mapping[bytes, Fraction], *, start: int, max_answers: 
 
 
 def _scattered(count: int) -> list[int]:
-    """Return the numbers below `count` in an order whose every stretch is spread over them all."""
+    """Return a permutation of range(count) in which any run is spread over the whole range."""
     step = max(1, round(count * _GOLDEN_SECTION))
     while math.gcd(step, count) > 1:
         step += 1
@@ -56,7 +56,7 @@ def _scattered(count: int) -> list[int]:
 
 def _with_fair_first(answers: Sequence[_Answer]) -> Iterator[_Answer]:
     """Yield the answers, rotated so that clients that take the first address follow the weights."""
-    # In whole numbers: a multiple of every size of an answer stands for one first place.
+    # Stay in integers: being listed first once is worth `whole`, which all answer sizes divide.
     whole = math.lcm(*map(len, answers))
     due: Counter[bytes] = Counter()
     for answer in answers:

@@ -38,8 +38,9 @@ _HEALTH_TEXT = {
 class _Pool(NamedTuple):
     """The candidates of one host in one family.
 
-    `usable` count as healthy. `enough` is the result of steps 1 and 2: empty if too few are usable.
-    `held_out` are healthy, but removed by flap damping.
+    `usable` are those that count as healthy. `enough` is the result of steps 1 and 2 of `select`:
+    the candidates to return, or empty if too few are usable. `held_out` are healthy, but removed by
+    flap damping.
     """
 
     candidates: Sequence[Candidate] = ()
@@ -134,8 +135,8 @@ def _pool(
     *,
     uses_weights: bool,
 ) -> _Pool:
-    # Pending addresses count only while no other is usable. So a reload that adds dead nodes
-    # changes neither the number that is needed nor a fail-open answer.
+    # Pending addresses (new, not yet checked) count only if no other is usable. So a reload that
+    # adds dead nodes changes neither the required healthy count nor a fail-open answer.
     considered = [each for each in candidates if each.standing is not Standing.PENDING]
     usable = [each for each in considered if each.standing in _USABLE]
     if not usable:
@@ -182,7 +183,7 @@ def _answer(
     enough = pool.enough or spare[family].enough
     if not pool.candidates or not all(map(_cannot_be_checked, enough)):
         return _Answer(enough)
-    # Addresses that cannot be checked are returned, but they displace none that fails its checks.
+    # Addresses that cannot be checked are returned, but may be dead too: add the failing ones.
     failing = pool.of(Standing.FAILED)
     usable = enough or pool.usable
     if not usable and not failing:
@@ -198,7 +199,8 @@ def _answer(
         return _Answer(enough)
     if not has_alternative or len(failing) < 2:
         return _Answer([*usable, *failing], failopen=True)
-    # Postfix tries five addresses of all MX hosts together, and two that get past the greeting.
+    # Return only one failing address, so that senders still reach the healthy MX host: Postfix
+    # tries five addresses across all MX hosts, and only two that get past the greeting.
     if usable:
         return _Answer([*usable, failing[host.rank % len(failing)]], failopen=True)
     return _Answer(failing, failopen=True, one_at_a_time=True)

@@ -40,12 +40,12 @@ def make_snapshot(
 ) -> Snapshot:
     """Return the snapshot of a configuration; a target that `healths` lacks is unknown.
 
-    `made_up_secret` (16 octets) signs cookies if the configuration has no secrets. `overrides` are
-    by (node, role), with the role None for a whole node. `seed` (octets) determines the orders of
-    hosts with the policy random. `previous` is a snapshot with the same seed: its answers are
-    reused for hosts that did not change, nor their targets and fallbacks. `index` is that of the
-    configuration, if the caller has it already. `unfit` has the hosts whose answers a target has
-    left, because its certificate is not valid for them.
+    `made_up_secret` (16 bytes) signs cookies if the configuration has no secrets. `overrides` is
+    keyed by (node, role), with the role None for a whole node. `seed` determines the orders of
+    hosts with the policy random. `previous` is a snapshot with the same seed; a host's answers are
+    reused from it if the host, its targets and its fallback are unchanged. `index` is the
+    configuration's index, if the caller already has it. `unfit` maps each target to the hosts for
+    which its certificate is invalid.
     """
     index = index_of(config) if index is None else index
     before = _answers({} if previous is None else previous.answers)
@@ -55,34 +55,34 @@ def make_snapshot(
     if previous is not None:
         targets = (
             *differing(previous.healths, healths),
-            *_turned(previous.unfit, unfit),
-            *_turned(previous.conditions, conditions),
+            *_changed_keys(previous.unfit, unfit),
+            *_changed_keys(previous.conditions, conditions),
         )
         changed = _changed_hosts(previous, config, index, targets, zones, overrides)
         if healthy_hosts != previous.healthy_hosts and (
             len(healthy_hosts) < 2 or len(previous.healthy_hosts) < 2
         ):
-            changed = chain(changed, _hosts_in_trouble(previous, index))
+            changed = chain(changed, _degraded_hosts(previous, index))
         hosts = {host.name: host for host in changed}.values()
-    found: dict[HostKey, HostAnswer] = {}
+    new_answers: dict[HostKey, HostAnswer] = {}
     for host in hosts:
         fallback = None if host.fallback is None else index.hosts_by_name[host.fallback]
-        known = _healths_for(host, fallback, healths, unfit)
+        host_healths = _healths_for(host, fallback, healths, unfit)
         has_alternative = bool(healthy_hosts - {host.name})
         selections = select(
-            host, known, overrides, fallback, conditions, has_alternative=has_alternative
+            host, host_healths, overrides, fallback, conditions, has_alternative=has_alternative
         )
         for family, selection in selections.items():
             key = host.name, family.rrtype
             old = before.get(key)
-            # No verdict changes the answer of a family without members.
+            # A family without members keeps its old answer, because health cannot affect it.
             if old is None or selection.choices or old.selection.host is not host:
-                found[key] = _host_answer(selection, seed, old)
+                new_answers[key] = _host_answer(selection, seed, old)
     if previous is not None and _same_names(previous, config, zones):
-        answers = before.changed(found)
+        answers = before.changed(new_answers)
     else:
         keys = ((name, family.rrtype) for name in index.hosts_by_name for family in Family)
-        answers = OrderedShards.of({key: found.get(key) or before[key] for key in keys})
+        answers = OrderedShards.of({key: new_answers.get(key) or before[key] for key in keys})
     server = config.server
     secrets = server.cookie_secrets
     if not secrets and made_up_secret is not None:
@@ -100,7 +100,8 @@ def make_snapshot(
         apex_ancestors=_misses(config, index),
         transfers=config.transfers,
         feeds=config.intake.feeds,
-        # Behind a forwarder on this machine every client is loopback: then it is not exempt.
+        # Behind a local forwarder every client looks like loopback. Operators then disable the
+        # loopback exemption, which must also hide health states from those clients.
         tells_states=config.limits.exempts_loopback,
         healths=healths,
         overrides=overrides,
@@ -125,7 +126,7 @@ def _healthy_hosts(
     return frozenset(host.name for host in islice(filter(is_healthy, hosts), 2))
 
 
-def _hosts_in_trouble(previous: Snapshot, index: Index) -> Iterator[Host]:
+def _degraded_hosts(previous: Snapshot, index: Index) -> Iterator[Host]:
     """Yield the hosts whose selection depends on whether another host is healthy."""
     for (name, _), answer in previous.answers.items():
         selection = answer.selection
@@ -134,14 +135,14 @@ def _hosts_in_trouble(previous: Snapshot, index: Index) -> Iterator[Host]:
             yield index.hosts_by_name[name]
 
 
-def _answers(found: Mapping[HostKey, HostAnswer]) -> OrderedShards[HostKey, HostAnswer]:
-    return found if isinstance(found, OrderedShards) else OrderedShards.of(found)
+def _answers(answers: Mapping[HostKey, HostAnswer]) -> OrderedShards[HostKey, HostAnswer]:
+    return answers if isinstance(answers, OrderedShards) else OrderedShards.of(answers)
 
 
 def _healths_for(
     host: Host, fallback: Host | None, healths: Mapping[TargetKey, Health], unfit: Unfit
 ) -> Mapping[TargetKey, Health]:
-    """Return the states of the targets as one host sees them."""
+    """Return the health states for one host: UNFIT where a certificate is invalid for its name."""
     if not unfit:
         return healths
     name = to_text(host.name).removesuffix(".")
@@ -149,7 +150,7 @@ def _healths_for(
         member.target.key: Health.UNFIT
         for member in (*host.members, *(fallback.members if fallback else ()))
         if name in unfit.get(member.target.key, ())
-        # A reload that drops the requirement takes effect before the next probe.
+        # Test the settings too, so a reload that drops the requirement applies immediately.
         and (
             (settings := member.target.settings).verify
             or (host.tlsa and settings.dane is Dane.REQUIRE)
@@ -160,7 +161,7 @@ def _healths_for(
 
 
 def _misses(config: Config, index: Index) -> frozenset[Name]:
-    """Return the names whose answers tables leave to the responder, with all names below them."""
+    """Return the names whose whole subtrees the responder must answer instead of the table."""
     catalog = None if config.transfers is None else config.transfers.catalog
     between = index.ancestors.between
     return between if catalog is None else between | {catalog.name}
@@ -175,7 +176,7 @@ def _changed_hosts(
     overrides: Overrides,
 ) -> Iterator[Host]:
     """Yield the hosts whose selection may have changed, given the targets and zones that did."""
-    overridden = {node for node, _ in _turned(previous.overrides, overrides)}
+    overridden = {node for node, _ in _changed_keys(previous.overrides, overrides)}
     overridden_targets = {
         member.target.key
         for host in (index.hosts_by_name.values() if overridden else ())
@@ -187,15 +188,15 @@ def _changed_hosts(
     changed = set()
     for apex in zones:
         for host in _hosts(config.zones, apex).values():
-            found = previous.answers.get((host.name, A))
-            if found is None or found.selection.host is not host:
+            old_answer = previous.answers.get((host.name, A))
+            if old_answer is None or old_answer.selection.host is not host:
                 changed.add(host.name)
                 yield host
     if changed:
         yield from (host for host in index.hosts_by_name.values() if host.fallback in changed)
 
 
-def _turned(old: Mapping[K, object], new: Mapping[K, object]) -> Collection[K]:
+def _changed_keys(old: Mapping[K, object], new: Mapping[K, object]) -> Collection[K]:
     return () if old is new else {key for key in (*old, *new) if old.get(key) != new.get(key)}
 
 

@@ -186,9 +186,9 @@ def test_only_hosts_with_a_target_that_changed_are_selected_anew() -> None:
 
 
 def test_an_override_has_only_the_hosts_of_its_node_selected_anew() -> None:
-    apart = "hosts:\n      mx5: {role: secondary}"
+    extra_host = "hosts:\n      mx5: {role: secondary}"
     nodes = "nodes:\n  server4: {secondary: 192.0.2.41}\n  server5: {secondary: 192.0.2.51}"
-    config = configure(POLICIES.replace("hosts:", apart).replace("nodes:", nodes))
+    config = configure(POLICIES.replace("hosts:", extra_host).replace("nodes:", nodes))
     first = make_snapshot(config, {}, seed=b"seed")
     overrides: Overrides = {("server4", None): Override(Verdict.DOWN, 0.0)}
     second = make_snapshot(config, {}, None, overrides, seed=b"seed", previous=first)
