@@ -91,7 +91,7 @@ def section(seen: Seen, plan: Plan) -> Section:
     """Return the table and its figures."""
     alone = [one[ALONE] for one in seen.out]
     last = [max(one[name] for name in MEMBERS) for one in seen.out]
-    apart = [max(own := [one[name] for name in MEMBERS]) - min(own) for one in seen.out]
+    spreads = [max(own := [one[name] for name in MEMBERS]) - min(own) for one in seen.out]
     busiest = max(seen.cores[name] for name in MEMBERS)
     p99 = sorted(seen.waits)[len(seen.waits) * 99 // 100]
     lines = [
@@ -102,7 +102,7 @@ def section(seen: Seen, plan: Plan) -> Section:
         "|---|--:|",
         f"| one server alone | {median(alone):.2f} ({max(alone):.2f}) |",
         f"| the last of three members | {median(last):.2f} ({max(last):.2f}) |",
-        f"| from the first member to the last | {median(apart):.2f} ({max(apart):.2f}) |",
+        f"| from the first member to the last | {median(spreads):.2f} ({max(spreads):.2f}) |",
         f"| at rest, of a core: a member (the busiest), the one alone | {busiest:.1%}, "
         f"{seen.cores[ALONE]:.1%} |",
         f"| at rest, writes to etcd for each member and second | {seen.writes:.2f} |",
@@ -113,7 +113,7 @@ def section(seen: Seen, plan: Plan) -> Section:
     ]
     figures = {
         "ratio": median(last) / median(alone),
-        "apart": max(apart),
+        "apart": max(spreads),
         "core": busiest * 100,
         "writes": seen.writes,
         "override": max(seen.overrides),

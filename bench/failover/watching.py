@@ -13,7 +13,7 @@ from bench.loads.messages import message
 _LOOK_SECONDS = 0.05
 _LOST_SECONDS = 0.5
 # So that failures do not keep step with the checks.
-_APART_SECONDS = (1.0, 4.0)
+_PAUSE_SECONDS = (1.0, 4.0)
 _READY_SECONDS = 60.0
 
 
@@ -116,7 +116,7 @@ async def _settled(asker: Asker, seconds: float, source: random.Random) -> None:
     end = time.monotonic() + _READY_SECONDS
     while time.monotonic() < end:
         await asker.took(lambda: None, answered=True, patience=_READY_SECONDS)
-        await asyncio.sleep(seconds + source.uniform(*_APART_SECONDS))
+        await asyncio.sleep(seconds + source.uniform(*_PAUSE_SECONDS))
         if await asker.answers():
             return
     raise RuntimeError(f"{asker.name} is not answered with all of its nodes")

@@ -64,12 +64,12 @@ class Clients:
 
     def read(self) -> list[float]:
         """Return the times at which the answers came that have come, in seconds."""
-        room = socket.CMSG_SPACE(16)
+        control_bytes = socket.CMSG_SPACE(16)
         times = []
         for one in self._sockets:
             try:
                 while True:
-                    _, parts, _, _ = one.recvmsg(2048, room)
+                    _, parts, _, _ = one.recvmsg(2048, control_bytes)
                     seconds, nanoseconds = struct.unpack("@qq", parts[0][2])
                     times.append(seconds + nanoseconds / 1e9)
             except BlockingIOError:

@@ -15,7 +15,7 @@ from bench.measure.running import Running
 _PATIENCE_SECONDS = 60.0
 _LOST_SECONDS = 5.0
 _PAUSE_SECONDS = 0.01
-_OVERRIDES_APART_SECONDS = 0.1
+_OVERRIDE_INTERVAL_SECONDS = 0.1
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +55,7 @@ def notice(server: Running, host: str, address: str, hang: Callable[[], None]) -
                 put = partial(ask, control, "PUT", "/api/v1/nodes/other0", {"state": state})
                 overrides.append(_timed(put))
             statuses.append(_timed(partial(ask, control, "GET", "/api/v1/status")))
-            time.sleep(_OVERRIDES_APART_SECONDS)
+            time.sleep(_OVERRIDE_INTERVAL_SECONDS)
         return overrides, statuses
 
     def connections() -> list[float]:

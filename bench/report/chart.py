@@ -69,20 +69,20 @@ def full_scale(values: Mapping[str, float]) -> float:
 
 def _panel(values: Mapping[str, float], top: float) -> list[str]:
     scale = full_scale(values)
-    room = WIDTH - 2 * _MARGIN - _NAME_WIDTH - _VALUE_WIDTH
+    full_width = WIDTH - 2 * _MARGIN - _NAME_WIDTH - _VALUE_WIDTH
     left = _MARGIN + _NAME_WIDTH
     parts = []
     for row, (name, value) in enumerate(sorted(values.items(), key=lambda pair: pair[1])):
         y = top + row * _ROW
         broken = value > scale
-        width = room * min(value / scale, 1.0)
+        width = full_width * min(value / scale, 1.0)
         kind = "limit" if name == "echo" else "ours" if name.startswith(_OURS) else "other"
         parts.append(_text(left - 10, y + _BAR - 2, name, "", "end"))
         parts.append(
             f'<rect class="{kind}" x="{left}" y="{y}" width="{width:.1f}" height="{_BAR}" rx="2"/>'
         )
         if broken:
-            x = left + room * 0.9
+            x = left + full_width * 0.9
             parts.append(
                 f'<path class="cut" d="M{x:.1f} {y + _BAR + 2} l8 -{_BAR + 4}" fill="none"/>'
             )

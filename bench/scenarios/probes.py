@@ -140,9 +140,9 @@ def _section(
     scrape: float,
     latency: Mapping[str, Sequence[Answered]],
 ) -> Section:
-    apart = intervals(probing.starts)
+    gaps = intervals(probing.starts)
     cost = probing.cpu_seconds / probing.probes
-    late = sum(one > interval * 1.1 for one in apart) / len(apart)
+    late = sum(one > interval * 1.1 for one in gaps) / len(gaps)
     lines = [
         "| figure | |",
         "|---|--:|",
@@ -150,8 +150,8 @@ def _section(
         f"| probes/s | {probing.probes / probing.seconds:,.0f} |",
         f"| CPU us/probe | {cost * 1e6:.0f} |",
         f"| share of one core | {probing.cpu_seconds / probing.seconds:.1%} |",
-        f"| start to start, s: shortest, median, 99th percentile, longest | {apart[0]:.2f}, "
-        f"{median(apart):.2f}, {apart[int(len(apart) * 0.99)]:.2f}, {apart[-1]:.2f} |",
+        f"| start to start, s: shortest, median, 99th percentile, longest | {gaps[0]:.2f}, "
+        f"{median(gaps):.2f}, {gaps[int(len(gaps) * 0.99)]:.2f}, {gaps[-1]:.2f} |",
         f"| over 1.1 times the interval | {late:.2%} |",
         f"| open files at most | {probing.sockets} |",
         f"| resident memory, MB | {probing.resident / 1e6:.0f} |",
@@ -167,7 +167,7 @@ def _section(
     figures = {
         "us": cost * 1e6,
         "late": late,
-        "longest": apart[-1] / interval,
+        "longest": gaps[-1] / interval,
         "scrape_seconds": scrape,
         "core": probing.cpu_seconds / probing.seconds,
     }

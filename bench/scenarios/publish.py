@@ -31,7 +31,7 @@ _POOL = 3  # nodes of the host that is asked
 _WATCHED = "127.3.0.1"
 _INTERVAL_SECONDS = 0.3
 # Changes that come sooner after one another are published together.
-_APART_SECONDS = 0.15
+_PAUSE_SECONDS = 0.15
 _PATIENCE_SECONDS = 10.0
 
 
@@ -135,7 +135,7 @@ def _by_probe(watch: Watch, peer: Peer, changed: Callable[[], None]) -> float:
     changed()
     peer.accept()
     watch.until(answered=True)
-    time.sleep(_APART_SECONDS)
+    time.sleep(_PAUSE_SECONDS)
     return seen - greeted
 
 
@@ -152,7 +152,7 @@ def _by_override(watch: Watch, server: Running, changed: Callable[[], None]) -> 
     changed()
     ask(control, "PUT", path, {"state": "auto"})
     watch.until(answered=True)
-    time.sleep(_APART_SECONDS)
+    time.sleep(_PAUSE_SECONDS)
     return seen - began
 
 

@@ -26,7 +26,7 @@ CATALOG = "catalog.example.com"
 _PATIENCE_SECONDS = 60.0
 _LOOK_SECONDS = 0.01
 _TOLD = "rrdns's NOTIFY"
-_APART_SECONDS = 1.5
+_PAUSE_SECONDS = 1.5
 
 
 def transfers(directory: Path, ports: Mapping[str, int], listener: int | None = None) -> str:
@@ -77,7 +77,7 @@ def of_four_makes(options: Options) -> list[Section]:
             seen_by_all(answered=True)
             for _ in range(options.size(CHANGES, 1)):
                 for state, answered in (("down", False), ("auto", True)):
-                    time.sleep(_APART_SECONDS)
+                    time.sleep(_PAUSE_SECONDS)
                     while _acknowledged(told, _LOOK_SECONDS):
                         pass
                     began = time.monotonic()

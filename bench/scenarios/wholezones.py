@@ -44,7 +44,7 @@ _ASKED = (("", "MX"), ("", "A"), ("www.", "A"), ("www.", "AAAA"), ("ftp.", "A"))
 _MEGABYTE = 1e6
 _FED = "fed.test"
 # A zone is not asked for more often, however often its primary tells of changes.
-_APART_SECONDS = 0.3
+_PAUSE_SECONDS = 0.3
 _PATIENCE_SECONDS = 120.0
 _LOOK_SECONDS = 0.0005
 _SAVED_SECONDS = 1.5
@@ -188,7 +188,7 @@ def _wait_for(file: Path) -> None:
 
 
 def _change(primary: Primary, port: int) -> float:
-    time.sleep(_APART_SECONDS)
+    time.sleep(_PAUSE_SECONDS)
     address, told_at = primary.change(port)
     return (_until_address(port, address) - told_at) * 1000
 

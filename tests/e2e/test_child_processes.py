@@ -20,17 +20,17 @@ main()
 """
 INTERRUPT_A_STARTING_CHECKER = """\
 import os, signal, sys
-from rrdns.prober import spawn as hiring
+from rrdns.prober import spawn
 
 os.register_at_fork(after_in_child=lambda: os.kill(os.getpid(), signal.SIGINT))
-checker = getattr(hiring, sys.argv[1])()
+checker = getattr(spawn, sys.argv[1])()
 os.kill(checker.pid, signal.SIGINT)
 assert checker.channel.recv(1), "the checker ended without a report"
 checker.dismiss()
 """
 DIE_DURING_LONG_WORK = """\
 import os
-from rrdns.process.worker_process import Apart
+from rrdns.process.worker_process import WorkerProcess
 
 kill_and_wait = f'''
 import os, select
@@ -38,7 +38,7 @@ server = os.pidfd_open({os.getpid()})
 os.kill({os.getpid()}, 9)
 select.select([server], [], [])
 '''
-Apart().call(exec, kill_and_wait)
+WorkerProcess().call(exec, kill_and_wait)
 """
 
 
@@ -59,7 +59,7 @@ def test_a_failed_start_prints_only_its_own_message(tmp_path: Path, text: str | 
     assert "Traceback" not in done.stderr
 
 
-@pytest.mark.parametrize("start", ["fork_checker", "hire_checker"])
+@pytest.mark.parametrize("start", ["fork_checker", "spawn_checker"])
 def test_ctrl_c_does_not_interrupt_a_starting_checker(start: str) -> None:
     done = run(INTERRUPT_A_STARTING_CHECKER, start)
     assert (done.returncode, done.stderr) == (0, "")

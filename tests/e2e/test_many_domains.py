@@ -64,7 +64,7 @@ class _Asker(Thread):
 
 @pytest.fixture
 def asked(port: int) -> Iterator[list[_Asker]]:
-    """Room for askers, who are stopped whatever happens."""
+    """A list for query clients, which are stopped even if the test fails."""
     askers: list[_Asker] = []
     yield askers
     for asker in askers:

@@ -1,7 +1,7 @@
 """Under attack a node that hangs leaves the answers, operators are obeyed, and UDP answers.
 
-Before the checks had a process and strangers had lanes of their own, such a node was answered for
-as long as the attack lasted. `test_hostile_nodes.py` and `test_held_up.py` have more attacks.
+This relies on health checks having their own process, and untrusted clients their own threads.
+`test_hostile_nodes.py` and `test_held_up.py` have more attacks.
 """
 
 import os

@@ -18,7 +18,7 @@ _PUBLISHED = 500
 class NativeTarget:
     """One packet to executors of several tables in turn, and now and then to the responder.
 
-    Two executors answer the same queries, one in a buffer with room for anything and one in buffers
+    Two executors answer the same queries, one in a buffer of the maximum size and one in buffers
     of exactly the size that the reply takes: there a sanitizer sees an octet read or written too
     far. A buffer that is too small by one octet has to stay as it was, and the rotation too.
     """
@@ -58,8 +58,8 @@ class NativeTarget:
     ) -> tuple[int, bytes]:
         needed = len(packet) if reply is None else max(len(reply), len(packet))
         if reply is not None and needed > len(packet):
-            for room in {len(packet), needed - 1}:
-                found = self._exact.execute_within(packet, room, slot, client)
+            for capacity in {len(packet), needed - 1}:
+                found = self._exact.execute_within(packet, capacity, slot, client)
                 assert found == (MISS, packet)
         return self._exact.execute_within(packet, needed, slot, client)
 

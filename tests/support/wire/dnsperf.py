@@ -17,6 +17,6 @@ def dnsperf(
     words = [require_program("stdbuf"), "-oL", require_program("dnsperf")]
     words += ["-s", "127.0.0.1", "-p", str(port), "-d", str(queries)]
     # As many queries may be under way as there are in all: a pause of the server does not slow it.
-    # What comes at once after a pause must find room in its sockets.
+    # The burst of replies after a pause must fit in dnsperf's socket buffers.
     words += ["-q", str(min(65_000, rate * seconds)), "-c", str(_SOCKETS)]
     return [*words, "-t", str(timeout_seconds), "-l", str(seconds), "-Q", str(rate)]

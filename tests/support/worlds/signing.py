@@ -55,7 +55,7 @@ def signed(
 
 
 def presigned(snapshot: Snapshot) -> Snapshot:
-    """Return a signed snapshot with a seal for each domain that can have one."""
+    """Return a signed snapshot with precomputed signatures for each eligible domain."""
     presignatures = {}
     for name, profile in snapshot.domains.items():
         signer = snapshot.signed.get(profile.name)
