@@ -26,7 +26,7 @@ os.register_at_fork(after_in_child=lambda: os.kill(os.getpid(), signal.SIGINT))
 checker = getattr(spawn, sys.argv[1])()
 os.kill(checker.pid, signal.SIGINT)
 assert checker.channel.recv(1), "the checker ended without a report"
-checker.dismiss()
+checker.kill()
 """
 DIE_DURING_LONG_WORK = """\
 import os
