@@ -1,10 +1,10 @@
-"""The compiled executor: a packet and a table to a reply, or a miss, without the interpreter.
+"""The compiled executor: answers a packet from a table, or reports a miss, without the GIL.
 
 It does what `rrdns.executor.python` does in Python, with the same tables and the same tests. The
-parts stand in `native/`, each about one thing; `_native.pxd` has the structures that they share, and
-says how a loop uses them.
+code is in `native/`, one file per topic. `_native.pxd` has the shared structures, and explains how
+a server loop uses them.
 
-The pure function from packet and table to reply (query, lookup, reply) knows no socket and no clock.
+The hot path (query, lookup, reply) uses neither sockets nor clocks.
 """
 
 from collections import Counter
@@ -20,7 +20,7 @@ from rrdns.model.zone_map import packed_zones
 from rrdns.executor.rotation import add_leads, continuation, moved_rotors
 from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, Node, tally
 
-# The hot path: a packet to its reply.
+# The hot path: turns a query into its reply.
 include "native/octets.pxi"
 include "native/query.pxi"
 include "native/lookup.pxi"
@@ -32,7 +32,7 @@ include "native/reply.pxi"
 include "native/rotation.pxi"
 include "native/limit.pxi"
 
-# The control side: what is executed, and who executes it.
+# The control thread's side: converting tables and limits, and the executor's Python interface.
 include "native/arena.pxi"
 include "native/compile.pxi"
 include "native/wholeparts.pxi"
@@ -42,7 +42,7 @@ include "native/limits.pxi"
 include "native/executor.pxi"
 
 globals().update(MISS=MISS, SHORT=SHORT, RESPONSE=RESPONSE)
-# Numbers that follow one in Python, for the test that compares them.
+# Constants that are duplicated from the Python code, exported so that a test can compare them.
 NUMBERS = {
     "TYPE_PLACES": TYPE_PLACES,
     "SLOT_COUNT": SLOT_COUNT,
