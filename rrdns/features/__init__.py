@@ -4,7 +4,8 @@ To add a feature, add a package here and a row to `FEATURES`. The core finds the
 by their names:
 
 - `service.py` is imported when a start or a reload first meets the feature's key. Its function
-  `create(context)` returns the feature's `Component` (see `rrdns.service.component`).
+  `create(context)` returns the feature's `Component` (see `rrdns.service.component`). A feature
+  without that function has no component, and the core calls it through hooks only.
 - `model.py` has plain values. The core may import it directly.
 - `web.py` formats the status keys, metrics and routes that exist even if the feature is unused.
 """
@@ -21,13 +22,17 @@ if TYPE_CHECKING:
 class Feature(NamedTuple):
     """An optional feature: `key` turns it on, and `is_used` returns whether a Config has that key.
 
-    A feature without `has_component` has no `service.py`: the core calls it through hooks only.
+    `entry` is the module that a server imports for the feature. With `starts_early` its component
+    starts before the first answers. If `state_file` is in the state directory, a start loads the
+    feature even without its key, so that the file is checked and updated.
     """
 
     key: str
     package: str
     is_used: Callable[["Config"], bool]
-    has_component: bool = True
+    entry: str = "service"
+    starts_early: bool = False
+    state_file: str | None = None
 
     def module(self, name: str) -> ModuleType:
         """Import a module of the feature's package. This reads files, so it can block."""
@@ -42,18 +47,26 @@ def _has_acme_key(config: "Config") -> bool:
     return config.transfers is not None and config.transfers.acme is not None
 
 
+def _has_tlsa(config: "Config") -> bool:
+    return any(host.tlsa for host in config.hosts())
+
+
 # Components start in this order, so a feature comes after the features that it uses.
 FEATURES = (
-    Feature("dnssec", "dnssec", lambda config: bool(config.signed)),
-    Feature("zones.*.hosts.*.tlsa", "dane", lambda config: any(h.tlsa for h in config.hosts())),
-    Feature("cluster", "cluster", lambda config: config.cluster is not None),
+    Feature("dnssec", "dnssec", lambda config: bool(config.signed),
+            entry="component", starts_early=True, state_file="dnssec.json"),
+    Feature("zones.*.hosts.*.tlsa", "dane", _has_tlsa, starts_early=True, state_file="tlsa.json"),
+    Feature("cluster", "cluster", lambda config: config.cluster is not None, starts_early=True),
     Feature("transfers", "secondaries", lambda config: config.transfers is not None),
     Feature("acme", "acme", _has_acme_key),
-    Feature("domains.*.primary", "primaries", lambda config: bool(config.intake.feeds)),
-    Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones())),
+    Feature("domains.*.primaries", "primaries", lambda config: bool(config.intake.feeds)),
+    Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
+            state_file="zone-files.sqlite"),
     Feature("audit", "audit", lambda config: config.audit.resolver is not None),
-    Feature("other_servers", "peers", lambda config: bool(config.other_servers)),
+    Feature("other_servers", "peers", lambda config: bool(config.other_servers),
+            state_file="others.json"),
     Feature("alerts", "alerts", _has_alerts),
-    Feature("domains", "domain_sources", lambda config: bool(config.sources.others), False),
-    Feature("profiles.*.mta_sts", "mta_sts", lambda config: bool(config.mta_sts), False),
-)
+    Feature("domains.*", "domain_sources", lambda config: bool(config.sources.others),
+            entry="polling"),
+    Feature("profiles.*.mta_sts", "mta_sts", lambda config: bool(config.mta_sts), entry="config"),
+)  # fmt: skip

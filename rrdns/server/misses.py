@@ -7,19 +7,22 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from itertools import chain
+from typing import TYPE_CHECKING
 
 from rrdns.dns.lookup import Rotation
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import HEADER_OCTETS, Query, scan
 from rrdns.dns.responder import failure, respond_to
-from rrdns.features.acme.updates import Update
-from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
-from rrdns.features.secondaries.requests import Answer, Report, answer, concerns, updated
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot
 from rrdns.server.refusal_log import Refusals
 from rrdns.table.table import SLOTS, Table
+
+if TYPE_CHECKING:
+    from rrdns.features.acme.updates import Update
+    from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
+    from rrdns.features.secondaries.requests import Answer, Report
 
 # Called with what sends a reply, once that is made.
 Later = Callable[[Callable[[bytes], None]], None]
@@ -62,7 +65,7 @@ class Misses:
     def adopt(self, table: Table) -> None:
         """Answer from this table's snapshot from now on."""
         self.snapshot = table.snapshot
-        self._on_demand = OnDemandSigner(table) if table.snapshot.signed else None
+        self._on_demand = _on_demand_signer(table) if table.snapshot.signed else None
 
     def answer(
         self, packet: bytes, slot: int, client: bytes = bytes(4), cookie_time: int = 0
@@ -82,7 +85,7 @@ class Misses:
         asker = Asker(Transport(SLOTS[slot][0]), client, cookie_time)
         self.is_signed = self.is_owed = False
         try:
-            if concerns(query, self.snapshot):
+            if _is_about_transfers(query, self.snapshot):
                 reply = self._answer_secondary(packet, query, asker)
                 if reply is None:
                     return None
@@ -121,8 +124,10 @@ class Misses:
         return later
 
     def _update(
-        self, found: Answer, query: Query, asker: Asker, send: Callable[[bytes], None]
+        self, found: "Answer", query: Query, asker: Asker, send: Callable[[bytes], None]
     ) -> None:
+        from rrdns.features.secondaries.requests import updated
+
         update, chain, snapshot = found.update, found.chain, self.snapshot
         assert update is not None and chain is not None  # noqa: S101, PT018
 
@@ -137,6 +142,8 @@ class Misses:
             self.on_update(update, reply)
 
     def _answer_secondary(self, packet: bytes, query: Query, asker: Asker) -> bytes | None:
+        from rrdns.features.secondaries.requests import answer
+
         found = answer(
             packet,
             query,
@@ -161,7 +168,7 @@ class Misses:
             self._rest = chain((second,), messages)
         return first
 
-    def _messages(self, found: Answer, client: bytes) -> Iterator[bytes]:
+    def _messages(self, found: "Answer", client: bytes) -> Iterator[bytes]:
         """Yield the messages of an answer, signed where the query was; then note how it ended."""
         report, ended = found.report, False
         try:
@@ -175,7 +182,7 @@ class Misses:
             if report is not None:
                 self._note(report if ended else replace(report, result="cut"), client)
 
-    def _note(self, report: Report, client: bytes) -> None:
+    def _note(self, report: "Report", client: bytes) -> None:
         self.transferred[report.kind, report.result] += 1
         if report.result != "ok":
             self._refusals.tell(report, client)
@@ -189,6 +196,21 @@ class Misses:
         if now - self._complained_at >= _COMPLAINT_SECONDS:
             self._complained_at = now
             _log.exception("event=answer_failed: please report it packet=%s", packet.hex())
+
+
+def _on_demand_signer(table: Table) -> "OnDemandSigner":
+    from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
+
+    return OnDemandSigner(table)
+
+
+def _is_about_transfers(query: Query, snapshot: Snapshot) -> bool:
+    """Return whether a query is for the transfer code: AXFR, IXFR, NOTIFY, or signed with TSIG."""
+    if snapshot.transfers is None and not snapshot.feeds:
+        return False
+    from rrdns.features.secondaries.requests import concerns
+
+    return concerns(query, snapshot)
 
 
 def _rcode(query: Query, reply: bytes) -> int:

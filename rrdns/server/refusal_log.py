@@ -3,9 +3,12 @@
 import ipaddress
 import logging
 import time
+from typing import TYPE_CHECKING
 
-from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import to_text
+
+if TYPE_CHECKING:
+    from rrdns.features.secondaries.requests import Report
 
 _log = logging.getLogger("rrdns.server")
 
@@ -35,7 +38,7 @@ class Refusals:
         self._began_at = float("-inf")
         self._count = 0
 
-    def tell(self, report: Report, client: bytes) -> None:
+    def tell(self, report: "Report", client: bytes) -> None:
         """Write why a client did not get a zone, unless there were too many lines lately."""
         now = time.monotonic()
         if now - self._began_at >= _WINDOW_SECONDS:

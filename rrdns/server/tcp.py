@@ -16,12 +16,12 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from rrdns.features.secondaries.tcp_transfers import Transfers
 from rrdns.model.settings import Limits
 from rrdns.server.connection_limits import ConnectionLimiter
 from rrdns.server.loops import Executor
 from rrdns.server.misses import Later, Misses
 from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
+from rrdns.server.tcp_transfers import Transfers
 
 _log = logging.getLogger("rrdns.server")
 

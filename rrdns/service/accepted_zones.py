@@ -8,7 +8,6 @@ from rrdns.config.files.loader import Loaded, load
 from rrdns.config.files.reading import Reader, Stamp, stamp
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.model import Known
-from rrdns.features.whole_zones.replacing import with_last_good
 from rrdns.model.errors import RrdnsError
 from rrdns.model.texts import in_utf_8
 from rrdns.store.accepted import Accepted, AcceptedFile
@@ -20,6 +19,8 @@ def with_kept_zones(loaded: Loaded) -> Loaded:
 
     The files were other ones then, and their profiles are those of today.
     """
+    from rrdns.features.whole_zones.replacing import with_last_good
+
     path, state = loaded.config.path, loaded.config.server.state_directory
     broken = loaded.broken_zones
     shown = {str(Path(file).absolute()): file for file in broken}

@@ -5,9 +5,8 @@ import contextlib
 import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
-from rrdns.features.acme.updates import Update
-from rrdns.features.secondaries.requests import Report
 from rrdns.model.names import Name
 from rrdns.model.settings import Config, Limits
 from rrdns.model.traffic import TrafficCounts
@@ -15,10 +14,14 @@ from rrdns.process.loop_thread import EventLoopThread
 from rrdns.server.implementations import choose
 from rrdns.server.loops import Loop
 from rrdns.server.traffic import traffic
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.sockets import Sockets
 from rrdns.table.table import SLOTS, Table
+
+if TYPE_CHECKING:
+    from rrdns.features.acme.updates import Update
+    from rrdns.features.secondaries.requests import Report
 
 _log = logging.getLogger("rrdns")
 
@@ -134,7 +137,7 @@ class Answers(Component):
         # Last, because this thread may have to wait for the one that it wakes.
         self._loop_thread.call(self._tcp.publish, self._table)
 
-    def tell_transfers(self, listener: Callable[[Report, bytes], None]) -> None:
+    def tell_transfers(self, listener: Callable[["Report", bytes], None]) -> None:
         """Have `listener` called with how each transfer ended, and the client's packed address."""
         self._tcp.misses.on_transfer = listener
 
@@ -142,16 +145,20 @@ class Answers(Component):
         """Have `listener` called with a zone that has changed, as a client with this address says.
 
         The third argument is the reason if that counts for nothing.
-        To be called before the start. The calls come from other threads.
+        The calls come from other threads.
         """
         self._tcp.misses.on_notify = self._on_notify = listener
+        for loop in self._loops:
+            loop.misses.on_notify = listener
 
-    def tell_updates(self, listener: Callable[[Update, Callable[[int], None]], None]) -> None:
+    def tell_updates(self, listener: Callable[["Update", Callable[[int], None]], None]) -> None:
         """Have `listener` called with each update, and with what answers it.
 
-        To be called before the start. The calls come from other threads.
+        The calls come from other threads.
         """
         self._tcp.misses.on_update = self._on_update = listener
+        for loop in self._loops:
+            loop.misses.on_update = listener
 
     def shed(self, count: int) -> None:
         """Close this many connections over TCP, the longest idle ones first."""

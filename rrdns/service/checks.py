@@ -10,7 +10,7 @@ from rrdns.model.settings import Config
 from rrdns.model.targets import TargetKey
 from rrdns.prober.checks import Checks
 from rrdns.prober.spawn import CheckerProcess
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.store.verdicts import VerdictFile

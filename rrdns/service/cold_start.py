@@ -15,7 +15,6 @@ from pathlib import Path
 from rrdns.config.files.loader import Loaded, load
 from rrdns.config.lists.shrinking import Counts, lost
 from rrdns.features.whole_zones.model import Known
-from rrdns.features.whole_zones.service import kept_zones
 from rrdns.model.errors import Problem, RrdnsError, Severity
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.texts import in_utf_8
@@ -32,6 +31,13 @@ _STATE_DIRECTORY = re.compile(
     r"""(?:"([^"\n]*)"|'([^'\n]*)'|([^\s#"',}](?:[^#,}\n]|(?<=\S)\#)*))""",
     re.MULTILINE,
 )
+
+
+def kept_zones(directory: Path) -> Known:
+    """Return the cached whole zones of a state directory; only `zone_files` leads to a call."""
+    from rrdns.features.whole_zones import service
+
+    return service.kept_zones(directory)
 
 
 def load_or_recall(path: str) -> Loaded:

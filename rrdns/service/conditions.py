@@ -11,7 +11,7 @@ from rrdns.model.conditions import Conditions
 from rrdns.model.settings import Config
 from rrdns.model.targets import ProbeSettings, Reason, Target, TargetKey
 from rrdns.selection.overrides import override_of
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.table.table import Table
 

@@ -7,7 +7,7 @@ from rrdns.model.settings import Config
 from rrdns.process.descriptors import Capacity, share
 from rrdns.process.spare_descriptors import Spare
 from rrdns.server.implementations import cores
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 
 

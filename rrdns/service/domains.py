@@ -6,6 +6,7 @@ Requests that arrive while others are carried out are combined: one write, one p
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
 from weakref import ref
 
 from rrdns.config.lists.claims import Lists
@@ -14,7 +15,6 @@ from rrdns.config.lists.name_validation import ListChange, read_change
 from rrdns.config.lists.reserved_names import taken_by
 from rrdns.features.domain_sources.model import API
 from rrdns.features.primaries.model import WholeState
-from rrdns.features.primaries.service import Primaries
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
@@ -25,6 +25,9 @@ from rrdns.service.lists import DomainLists
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.store.guard import UnreadableFileError
+
+if TYPE_CHECKING:
+    from rrdns.features.primaries.service import Primaries
 
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
 
@@ -49,12 +52,13 @@ class Domains:
         domain_lists: DomainLists,
         reloads: Reloads,
         publisher: Publisher,
-        primaries: Primaries,
+        primaries: "Primaries | None" = None,
     ) -> None:
         self._domain_lists = domain_lists
         self._reloads = reloads
         self._publisher = publisher
-        self._primaries = primaries
+        # Set when the feature `primaries` is loaded.
+        self.primaries = primaries
         self._waiting: list[_Request] = []
         # What `all` returned last, and for which configuration and lists.
         self._all: tuple[ref[Config], Lists, tuple[DomainMap, Lists]] | None = None
@@ -75,7 +79,7 @@ class Domains:
         domains, whole = DomainMap.of(config.domains), dict(config.whole_zones())
         if not whole:
             return domains, lists
-        feeds = self._primaries.zones.feeds(config)
+        feeds = {} if self.primaries is None else self.primaries.zones.feeds(config)
         found: dict[str, dict[Name, Profile]] = {}
         for name, profile in whole.items():
             source = feeds[name].name if name in feeds else ZONE_FILES
@@ -85,7 +89,11 @@ class Domains:
 
     def zone(self, name: Name) -> WholeState | None:
         """Return how the whole zone of a domain is, None if it has none."""
-        state = self._primaries.zones.state(self._publisher.config, name)
+        config = self._publisher.config
+        if self.primaries is None:
+            state = _state_of_zone_file(config, name)
+        else:
+            state = self.primaries.zones.state(config, name)
         if state is None:
             return None
         known = self._reloads.known
@@ -101,7 +109,9 @@ class Domains:
 
         Raises NoListError where none was, or where it cannot be taken.
         """
-        if await self._domain_lists.accept(source) or await self._primaries.accept(source):
+        if await self._domain_lists.accept(source):
+            return
+        if self.primaries is not None and await self.primaries.accept(source):
             return
         if source not in self._domain_lists.held_files:
             known = ", ".join(self._domain_lists.lists)
@@ -195,3 +205,12 @@ class Domains:
         if not kept:
             found = [replace(each, warnings=[*each.warnings, _NOT_KEPT]) for each in found]
         return found, changed
+
+
+def _state_of_zone_file(config: Config, name: Name) -> WholeState | None:
+    zone = config.zones.get(name)
+    if zone is None or zone.whole is None:
+        return None
+    from rrdns.features.whole_zones.mail_warnings import remarks
+
+    return WholeState(zone.whole.file, "current", remarks=tuple(remarks(zone)))

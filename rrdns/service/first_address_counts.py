@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 
 from rrdns.model.traffic import TrafficCounts
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 
 _SECONDS = 60.0
 _SAMPLES = 5

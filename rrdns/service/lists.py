@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from rrdns.config.files.loader import Loaded
 from rrdns.config.lists.claims import Lists, contested, fitted, followed
@@ -19,11 +19,7 @@ from rrdns.config.lists.list_log import change_text, has_many_changes, read_list
 from rrdns.config.lists.name_validation import note_contested, read_texts
 from rrdns.config.lists.reserved_names import taken_by
 from rrdns.config.lists.shrinking import lost, why_held_back
-from rrdns.features.domain_sources.config import ApiDomains, former_lists
-from rrdns.features.domain_sources.fetcher import Texts, fetcher_for
-from rrdns.features.domain_sources.first_fetch import FirstLists
 from rrdns.features.domain_sources.model import API
-from rrdns.features.domain_sources.polling import ListSource
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.errors import ConfigError
@@ -31,10 +27,15 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source, SourceState
 from rrdns.process.threads import in_background
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.first_fetch import FirstLists
 from rrdns.service.publisher import Publisher
 from rrdns.service.saved_lists import KeptLists
 from rrdns.store.lists import ListFiles
+
+if TYPE_CHECKING:
+    from rrdns.features.domain_sources.fetcher import Texts
+    from rrdns.features.domain_sources.polling import ListSource
 
 _log = logging.getLogger("rrdns.sources")
 
@@ -62,9 +63,9 @@ class _Fitted(NamedTuple):
 class DomainLists(Component):
     """Owns the lists of all sources; `lists` has them by name, in the order in which they count.
 
-    `held_files` are the files whose last good list stays in force, each with the reason. `complete`
-    gives a loaded configuration the zones that do not come from files. `files` returns what keeps
-    lists over a restart, None where nothing does.
+    `held_files` are the files whose last good list stays in force, each with the reason. Features
+    append to `completions` to give each loaded configuration the zones and records that do not come
+    from files. `files` returns the files that keep lists over a restart, or None.
     """
 
     def __init__(
@@ -72,7 +73,7 @@ class DomainLists(Component):
     ) -> None:
         self.lists: Lists = loaded.lists
         self.changing = asyncio.Lock()
-        self.complete: Callable[[Config], Config] = lambda config: config
+        self.completions: list[Callable[[Config], Config]] = []
         self._loaded: Loaded | None = loaded
         self.held_files = loaded.held_back
         self._held_since = time.time()
@@ -149,6 +150,11 @@ class DomainLists(Component):
 
     def adopt(self, config: Config) -> None:
         """Fetch the sources of this configuration, and no others."""
+        if not config.sources.others and not self._following:
+            return
+        from rrdns.features.domain_sources.config import ApiDomains
+        from rrdns.features.domain_sources.polling import ListSource
+
         wanted = {
             source.name: source
             for source in config.sources.others
@@ -200,7 +206,8 @@ class DomainLists(Component):
                 if others:
                     domains = fitted(DomainMap.of(before.domains), config.profiles, ())
                     made = replace(config, domains=followed(domains, self.lists, lists))
-                made = self.complete(made)
+                for complete in self.completions:
+                    made = complete(made)
                 if not accept and (problems := lost(before, made)):
                     raise ConfigError(problems)
                 return made
@@ -226,6 +233,10 @@ class DomainLists(Component):
 
     async def _former_lists(self, sources: Sequence[Source]) -> dict[str, str]:
         """Return the names that the lists of these sources have now, or have on the disk."""
+        if not sources:
+            return {}
+        from rrdns.features.domain_sources.config import former_lists
+
         others = self._publisher.config.sources.others
         before = {each.name: each.digest for each in others if each.name in self.lists}
         return former_lists({**await self.kept_lists.digests(sources), **before}, sources)
@@ -250,6 +261,8 @@ class DomainLists(Component):
             return _Fitted(found, left_out, known if is_late else None, text)
         if not self.first.may_take.is_set():
             return _Fitted(NO_DOMAINS)
+        from rrdns.features.domain_sources.fetcher import fetcher_for
+
         # Its ListSource asks again, and tells what is wrong.
         with suppress(Exception):
             fetcher = await in_background(fetcher_for, source)
@@ -276,7 +289,7 @@ class DomainLists(Component):
 
     # --- lists that are fetched ---------------------------------------------------------------
 
-    async def _take(self, source: Source, texts: Texts) -> SourceState:
+    async def _take(self, source: Source, texts: "Texts") -> SourceState:
         await self.first.may_take.wait()
         config, known = self._publisher.config, self.lists[source.name]
         read = partial(read_texts, texts, config.profiles, source.profile, _taken(config), known)
@@ -306,7 +319,7 @@ class DomainLists(Component):
             )
         return SourceState(held_back=why, odd=odd.count, first_odd=first)
 
-    async def _take_some(self, source: Source, texts: Texts) -> bool:
+    async def _take_some(self, source: Source, texts: "Texts") -> bool:
         """Add domains to a list, or give them other profiles; return False where one is odd."""
         async with self.changing:
             config, lists = self._publisher.config, self.lists

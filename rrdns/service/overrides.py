@@ -14,8 +14,11 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
+from rrdns.model.names import to_text
+from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config
 from rrdns.model.targets import Override
+from rrdns.model.zone_map import own_zones
 from rrdns.process.tasks import Tasks
 from rrdns.process.threads import run_in_thread
 from rrdns.selection.overrides import (
@@ -34,7 +37,7 @@ from rrdns.selection.overrides import (
     unexpired,
 )
 from rrdns.selection.select import Overrides
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.guard import guard
 from rrdns.store.overrides import OverrideFile
@@ -254,6 +257,19 @@ class OperatorOverrides(Component):
         except TimeoutError:
             return f"{self._saver.path} was not written within {_SAVE_SECONDS:g} s"
         return None if trouble is None else f"{self._saver.path}: {trouble}"
+
+
+def name_servers(config: Config) -> tuple[str, ...]:
+    """Return the name servers of the zones with hosts, on which an override must be repeated.
+
+    The result is empty if there is only one name server.
+    """
+    servers: dict[str, None] = {}
+    for zone in own_zones(config.zones).values():
+        if zone.contents.hosts:
+            names = zone.contents.rrsets[b""][NS].rdatas
+            servers |= dict.fromkeys(to_text(name).removesuffix(".") for name in names)
+    return tuple(servers) if len(servers) > 1 else ()
 
 
 def _log_trouble(path: Path, trouble: str | None) -> None:

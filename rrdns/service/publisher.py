@@ -118,6 +118,10 @@ class Publisher:
         self.table = compile_table(first, 0)
         self._numbered = self.table.snapshot
 
+    def set_inputs(self, **inputs: Callable[..., object]) -> None:
+        """Replace these fields of `Inputs`; a component calls this once it exists."""
+        self._inputs = replace(self._inputs, **inputs)  # type: ignore[arg-type]
+
     def listen(self, listener: Listener) -> None:
         """Call `listener` after each publish, with the old and the new table.
 

@@ -4,36 +4,38 @@ import asyncio
 import logging
 import signal
 import time
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, closing, suppress
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from rrdns.config.changes import changes
 from rrdns.config.files.loader import Loaded, Recall, load
 from rrdns.config.files.reading import Reader, Stamp, stamp
 from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.shrinking import Counts
-from rrdns.features.dnssec.changes import has_lost_its_key, key_changes
-from rrdns.features.mta_sts.config import lost_names
-from rrdns.features.whole_zones.files import Changed, read_changed
-from rrdns.features.whole_zones.model import Known
-from rrdns.features.whole_zones.profile_reload import MANY_FILES, load_without_files
-from rrdns.features.whole_zones.replacing import with_last_good, with_packed
+from rrdns.features.whole_zones.model import Known, KnownFile
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
+from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.process.tasks import Tasks
 from rrdns.process.threads import in_background, run_in_thread
 from rrdns.selection.overrides import released
 from rrdns.service.accepted_zones import with_kept_zones
+from rrdns.service.component import Component
 from rrdns.service.lists import DomainLists
-from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.web.view import Reloaded, ReloadState
 
+if TYPE_CHECKING:
+    from rrdns.features.whole_zones.files import Changed
+
 _log = logging.getLogger("rrdns")
 
+# With this many zone files, a reload publishes changed profiles before it looks at the files.
+MANY_FILES = 1000
 _LEVELS = {
     Severity.ERROR: logging.ERROR,
     Severity.WARNING: logging.WARNING,
@@ -55,8 +57,9 @@ class Reloads(Component):
 
     `files` has the stamps of the files that the configuration in force was read from, `counts` what
     was in them, `known` what the next reload can go by, but for the zones. `zone_files` and
-    `broken_zones` say how the files of whole zones are. `tell` is what systemd is told with, and
-    `key_troubles` says why zones are not signed.
+    `broken_zones` say how the files of whole zones are. `tell` notifies systemd. `load_features`
+    is awaited with each loaded configuration before it becomes active. DNSSEC sets `key_troubles`,
+    which says why zones are not signed.
     """
 
     def __init__(
@@ -65,7 +68,7 @@ class Reloads(Component):
         publisher: Publisher,
         domain_lists: DomainLists,
         tell: Callable[[str], None],
-        key_troubles: Callable[[], Iterable[str]] = tuple,
+        load_features: Callable[[Config], Awaitable[None]],
     ) -> None:
         self.state = _taken_over(_errors(loaded), time.time(), time.time())
         if loaded.stale is not None:
@@ -83,7 +86,9 @@ class Reloads(Component):
         self._publisher = publisher
         self._domain_lists = domain_lists
         self._tell = tell
-        self._key_troubles = key_troubles
+        self.key_troubles: Callable[[], Iterable[str]] = tuple
+        self._load_features = load_features
+        self._kept_zones = loaded.known.kept
         self._under_way = asyncio.Lock()
         self._tasks = Tasks()
         self._watched: asyncio.Task[bool] | None = None
@@ -98,6 +103,11 @@ class Reloads(Component):
     def adopt(self, config: Config) -> None:
         """Start or stop watching the files."""
         self._watcher.set_watching(config.server.watch)
+
+    def take_kept_zones(self) -> Mapping[str, KnownFile]:
+        """Return the zone files that the start found in the cache, and free them here."""
+        kept, self._kept_zones = self._kept_zones, {}
+        return kept
 
     @property
     def requested(self) -> bool:
@@ -134,7 +144,7 @@ class Reloads(Component):
             errors = _errors(loaded)
             self.state = _taken_over(errors, time.time(), self.state.last_success_at)
             lines = await self._tell_changes(before, answered)
-            lost = list(lost_names(before, self._publisher.config))
+            lost = _lost_mta_sts_names(before, self._publisher.config)
             for line in lost:
                 _log.warning("event=config_problem %s", line)
             return Reloaded(
@@ -160,11 +170,14 @@ class Reloads(Component):
             stamp, path
         ):
             return
+        from rrdns.features.whole_zones.profile_reload import load_without_files
+
         with suppress(RrdnsError):
             # Whatever is wrong, the whole reload tells it.
             recall = self._recall(accept)
             loaded = await in_background(partial(load_without_files, before, recall, known))
             if loaded is not None:
+                await self._load_features(loaded.config)
                 await self._domain_lists.take_over(loaded, accept=bool(accept))
                 self.known = without_zones(loaded.known)
 
@@ -174,7 +187,10 @@ class Reloads(Component):
         loaded = await in_background(partial(load, path, tolerant=True, recall=recall, known=known))
         if loaded.unsigned:
             raise ConfigError(loaded.problems)
+        await self._load_features(loaded.config)
         if loaded.broken_zones:
+            from rrdns.features.whole_zones.replacing import with_last_good
+
             before = self._publisher.config
             config = with_last_good(loaded.config, before, loaded.broken_zones)
             loaded = replace(loaded, config=config)
@@ -203,11 +219,11 @@ class Reloads(Component):
         _log.info("event=reloaded sha256=%s generation=%d", after.sha256[:12], generation)
         # With a million domains it takes a while to compare them.
         snapshot = self._publisher.table.snapshot
-        has_lost = partial(has_lost_its_key, old=answered, new=snapshot)
+        has_lost = partial(_has_lost_its_key, old=answered, new=snapshot)
         lines = await in_background(changes, before, after, has_lost)
         lines += released(snapshot.overrides, before, after)
-        lines += key_changes(answered.signed, snapshot.signed)
-        lines += [f"dnssec: {trouble}" for trouble in self._key_troubles()]
+        lines += _key_changes(answered, snapshot)
+        lines += [f"dnssec: {trouble}" for trouble in self.key_troubles()]
         for line in lines:
             _log.info("event=changed %s", line)
         return lines
@@ -231,6 +247,8 @@ class Reloads(Component):
                 return False
 
             def make(config: Config) -> Config:
+                from rrdns.features.whole_zones.replacing import with_packed
+
                 return replace(with_packed(config, found.zones), sha256=found.sha256)
 
             await self._publisher.revise(make)
@@ -240,10 +258,12 @@ class Reloads(Component):
             await self._tell_changes(before, answered)
             return True
 
-    def _changed_zones(self, changed: Sequence[str]) -> Changed | None:
+    def _changed_zones(self, changed: Sequence[str]) -> "Changed | None":
         """Return what changed zone files have, None if all of the configuration has to be read."""
-        if not self.state.last_successful:
+        if not self.state.last_successful or (changed and not self.known.files):
             return None
+        from rrdns.features.whole_zones.files import read_changed
+
         with closing(Reader()) as reader:
             return read_changed(changed, self._known_with_zones(), reader)
 
@@ -254,6 +274,30 @@ class Reloads(Component):
         for line in lines:
             _log.error("event=config_problem %s", line)
         return Reloaded(lines, refused=True)
+
+
+def _has_lost_its_key(name: Name, old: Snapshot, new: Snapshot) -> bool:
+    if not old.signed:
+        return False
+    from rrdns.features.dnssec.changes import has_lost_its_key
+
+    return has_lost_its_key(name, old, new)
+
+
+def _key_changes(old: Snapshot, new: Snapshot) -> list[str]:
+    if not old.signed and not new.signed:
+        return []
+    from rrdns.features.dnssec.changes import key_changes
+
+    return list(key_changes(old.signed, new.signed))
+
+
+def _lost_mta_sts_names(old: Config, new: Config) -> list[str]:
+    if not old.mta_sts:
+        return []
+    from rrdns.features.mta_sts.config import lost_names
+
+    return list(lost_names(old, new))
 
 
 def without_zones(known: Known) -> Known:

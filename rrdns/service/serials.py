@@ -6,9 +6,8 @@ from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from rrdns.features.secondaries.catalog_changes import first_listing, next_listing
-from rrdns.features.secondaries.journal_service import ZoneJournals
 from rrdns.features.secondaries.model import NO_CHANGES, Listing
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, Name, from_text
@@ -17,7 +16,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import own_zones
 from rrdns.process.threads import in_background
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.serial_saver import SerialSaves, Served
 from rrdns.store.saver import Saver
@@ -29,12 +28,21 @@ from rrdns.table.serials.numbering import Numbered
 from rrdns.table.serials.profile_members import losers, maybe_moved, members
 from rrdns.table.table import Table
 
+if TYPE_CHECKING:
+    from rrdns.features.secondaries.journal_service import ZoneJournals
+
 _QUICK_CHANGES = 32
 
 
 def _file(config: Config) -> SerialFile | None:
     directory = config.server.state_directory
     return None if directory is None else SerialFile(Path(directory))
+
+
+def _open_journals(config: Config) -> "ZoneJournals":
+    from rrdns.features.secondaries.journal_service import ZoneJournals
+
+    return ZoneJournals(config)
 
 
 def resumed(config: Config) -> tuple[Config, Serials]:
@@ -53,17 +61,17 @@ class ZoneSerials(Component):
 
     The publisher asks it for each new configuration (`settled`, in a thread), and on the event loop
     for each snapshot that is to be served (`numbered`). `known` is what `resumed` returned.
-    `left_seconds` is for the snapshots.
+    The feature `primaries` sets `left_seconds`, which returns the time until a zone expires.
     """
 
-    def __init__(
-        self,
-        publisher: Publisher,
-        known: Serials,
-        left_seconds: Callable[[Name], int | None] = lambda _: None,
-    ) -> None:
-        self._left_seconds = left_seconds
-        self.zone_journals = ZoneJournals(publisher.config)
+    def __init__(self, publisher: Publisher, known: Serials) -> None:
+        self.left_seconds: Callable[[Name], int | None] = lambda _: None
+        # None until a configuration has `transfers`.
+        self._journals: ZoneJournals | None = None
+        if publisher.config.transfers is not None:
+            self._journals = _open_journals(publisher.config)
+        # Set from the start until the journals have started on it.
+        self._journal_stack: AsyncExitStack | None = None
         self._publisher = publisher
         self._file = _file(publisher.config)
         self._known = known
@@ -91,7 +99,8 @@ class ZoneSerials(Component):
         """Number the catalog, and write down what is served from now on."""
         self._next = await asyncio.to_thread(self._first_listing, self._publisher.config)
         self._listing = self._next
-        self.zone_journals.start(stack)
+        self._journal_stack = await stack.enter_async_context(AsyncExitStack())
+        self._start_journals()
         if self._file is not None and self._saves is not None:
             self._saver = Saver(
                 self._file.path,
@@ -102,6 +111,11 @@ class ZoneSerials(Component):
             stack.callback(self._end)
         comparing = asyncio.create_task(self._compare_members(), name="profile-members")
         stack.callback(comparing.cancel)
+
+    def _start_journals(self) -> None:
+        if self._journals is not None and self._journal_stack is not None:
+            self._journals.start(self._journal_stack)
+            self._journal_stack = None
 
     async def _compare_members(self) -> None:
         """Find domains that moved to another profile while the server was down."""
@@ -136,10 +150,13 @@ class ZoneSerials(Component):
         wanted = None if config.transfers is None else config.transfers.catalog
         if wanted is None:
             return None
+        from rrdns.features.secondaries.catalog_changes import first_listing
+
         known, now = self._known.catalog, int(time.time())
         if self._listing is not None:
             known = self._listing.serial, self._listing.fingerprint
-        journal = self.zone_journals.current.get(wanted.name, NO_CHANGES)
+        journals = {} if self._journals is None else self._journals.current
+        journal = journals.get(wanted.name, NO_CHANGES)
         return first_listing(
             config, wanted, known, now, journal=journal, in_doubt=self._known.is_copy
         )
@@ -156,11 +173,16 @@ class ZoneSerials(Component):
         change = with_held(change, config, held, stale)
         wanted = None if config.transfers is None else config.transfers.catalog
         if wanted is not None and self._listing is not None and self._listing.catalog == wanted:
+            from rrdns.features.secondaries.catalog_changes import next_listing
+
             self._next = next_listing(self._listing, change, now, held.get(wanted.name))
         else:
             self._next = self._first_listing(config)
         config = renumbered(config, served, change, now)
-        self.zone_journals.prepare(config, served)
+        if self._journals is None and config.transfers is not None:
+            self._journals = _open_journals(self._publisher.config)
+        if self._journals is not None:
+            self._journals.prepare(config, served)
         return config
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002
@@ -169,7 +191,9 @@ class ZoneSerials(Component):
         held, stale = self._heeded
         self._held = dict(self._held.items() - held.items())
         self._stale = dict(self._stale.items() - stale.items())
-        self.zone_journals.adopt()
+        if self._journals is not None:
+            self._journals.adopt()
+            self._start_journals()
 
     def numbered(self, snapshot: Snapshot, served: Snapshot) -> Snapshot:
         """Return a snapshot under serials that are newer where hosts changed their addresses."""
@@ -189,13 +213,13 @@ class ZoneSerials(Component):
             ahead = now if known.is_complete else now + _QUICK_CHANGES
             zones = serials.resumed(snapshot, known.zones, ahead, in_doubt=in_doubt)
             self._stale = _with_other_keys(snapshot, known.profiles)
-        journals = self.zone_journals.current
+        journals = {} if self._journals is None else self._journals.current
         snapshot = replace(
             snapshot,
             zones=zones,
             listing=self._listing,
             journals=journals,
-            left_seconds=self._left_seconds,
+            left_seconds=self.left_seconds,
         )
         if snapshot.signed or served.signed:
             zones = serials.resigned(snapshot, served if self._has_begun else None, now)
@@ -239,7 +263,8 @@ class ZoneSerials(Component):
         ):
             if self._saver is not None:
                 self._saver.note_change()
-            self.zone_journals.note(new)
+            if self._journals is not None:
+                self._journals.note(new)
         if self._stale and (self._renumbering is None or self._renumbering.done()):
             # All domains of a profile get a newer serial, which takes long.
             self._renumbering = asyncio.create_task(self._publisher.revise(replace))

@@ -1,37 +1,23 @@
-"""The composition root: the parts of a server, the order of their start, and what pages see of all.
+"""The composition root: builds the core's components, and starts them in order.
 
-A new part is a module of its own in this room, and a line in the list below.
+Optional features are not listed here. `features.py` creates them by the table in `rrdns.features`.
 """
 
 import asyncio
 import contextlib
 import logging
 import signal
+import socket
 import sys
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from rrdns.config.files.loader import Loaded
-from rrdns.features.acme.service import AcmeTexts
-from rrdns.features.alerts.service import Alerts
-from rrdns.features.alerts.store import AlertFile
-from rrdns.features.audit.service import Audits
-from rrdns.features.audit.store import AuditFile
-from rrdns.features.cluster.service import ClusterMember
-from rrdns.features.cluster.store import SharedOverridesFile
-from rrdns.features.dane.service import TlsaAges
-from rrdns.features.dnssec.presigning_service import PresigningService
-from rrdns.features.dnssec.rollover_service import Rollovers
-from rrdns.features.dnssec.service import Signing
 from rrdns.features.peers.model import OtherServer
-from rrdns.features.peers.service import Others
-from rrdns.features.peers.store import OthersFile
-from rrdns.features.primaries import service as primaries
-from rrdns.features.primaries.service import Primaries
-from rrdns.features.secondaries.service import Secondaries
-from rrdns.features.whole_zones.service import ZoneCache
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
@@ -45,17 +31,17 @@ from rrdns.service import serials
 from rrdns.service.accepted import AcceptedConfiguration
 from rrdns.service.answers import Answers
 from rrdns.service.checks import NodeChecks
+from rrdns.service.component import Component
 from rrdns.service.conditions import TargetConditions
 from rrdns.service.descriptors import Descriptors
 from rrdns.service.digest import SharedDigest
 from rrdns.service.domains import Domains
+from rrdns.service.features import Context, FeatureGroup, RunningFeatures, resume_features
 from rrdns.service.first_address_counts import RecentLeads
 from rrdns.service.lists import DomainLists
-from rrdns.service.moment import view_of
-from rrdns.service.overrides import OperatorOverrides
-from rrdns.service.parts import Component
+from rrdns.service.overrides import OperatorOverrides, name_servers
 from rrdns.service.privileges import Privileges
-from rrdns.service.publisher import Inputs, Publisher
+from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import EVERYTHING, Reloads
 from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
@@ -65,6 +51,9 @@ from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
 from rrdns.web.view import Reloaded, View
+
+if TYPE_CHECKING:
+    from rrdns.features.dnssec.web import SignedZones
 
 _log = logging.getLogger("rrdns")
 
@@ -103,10 +92,9 @@ async def serve(
 
 
 class Service:
-    """One running server, put together from its parts; the backend of the HTTP pages.
+    """One running server: its components, and the backend of the HTTP pages and commands.
 
-    `on_stop` is called in another thread at a signal that ends the server. Its other attributes are
-    the parts, of which `moment.py` makes a view.
+    `on_stop` is called in another thread at a signal that ends the server.
     """
 
     def __init__(
@@ -122,107 +110,89 @@ class Service:
         self.started_at = time.time()
         self._notifier = notifier
         self._unadopted: list[str] = []
-        config, zones = primaries.resumed(loaded.config)
-        config, known = serials.resumed(config)
-        # The parts that it asks are made below: they need the publisher themselves.
-        inputs = Inputs(
-            healths=lambda: self.cluster_member.healths(),
-            conditions=lambda: self.cluster_member.conditions(),
-            unfit=lambda: self.checking.checks.unfit(),
-            overrides=lambda: self.operator_overrides.current,
-            settle=lambda config, served: zone_serials.settled(config, served),
-            number=lambda snapshot, served: zone_serials.numbered(snapshot, served),
-            sign=lambda config, index, snapshot: self.signing.sign(config, index, snapshot),
-            signed=lambda snapshot: self.signing.signed(snapshot),
-        )
-        self.publisher = publisher = Publisher(config, inputs, self._adopt)
-        zone_serials = ZoneSerials(publisher, known, zones.left_seconds)
-        self.primaries = Primaries(publisher, zones)
+        config, feature_states = resume_features(loaded.config)
+        config, known_serials = serials.resumed(config)
+
+        # The core.
+        self.features = features = RunningFeatures()
+        self.publisher = publisher = Publisher(config, adopt=self._adopt)
+        zone_serials = ZoneSerials(publisher, known_serials)
         self._state_directory = state_directory = StateDirectory(publisher)
-        self.domain_lists = DomainLists(loaded, publisher, lambda: state_directory.file(ListFiles))
-        self.domain_lists.complete = lambda config: self.acme_texts.completed(
-            zones.completed(config)
-        )
-        self.reloads = Reloads(
-            loaded, publisher, self.domain_lists, self._tell, lambda: self.signing.troubles()
-        )
-        self.domains = Domains(self.domain_lists, self.reloads, publisher, self.primaries)
-        self.operator_overrides = OperatorOverrides(
-            publisher, lambda: state_directory.file(OverrideFile)
+        self.domain_lists = DomainLists(loaded, publisher, partial(state_directory.file, ListFiles))
+        self.reloads = Reloads(loaded, publisher, self.domain_lists, self._tell, features.load_for)
+        self.domains = Domains(self.domain_lists, self.reloads, publisher)
+        self.operator_overrides = overrides = OperatorOverrides(
+            publisher, partial(state_directory.file, OverrideFile)
         )
         self.checking = NodeChecks(
-            publisher, lambda: state_directory.file(VerdictFile), self.stopping, spawn
+            publisher, partial(state_directory.file, VerdictFile), self.stopping, spawn
         )
-        self.conditions = TargetConditions(publisher)
-        self.checking.checks.observe = self.conditions.observe
-        self.answers = Answers(publisher, on_progress=lambda: self._tell("WATCHDOG=1"))
-        self.secondaries = Secondaries(publisher, zone_serials.note_held)
-        self.answers.tell_transfers(self.secondaries.note_transfer)
-        self.acme_texts = AcmeTexts(publisher, self.secondaries)
-        self.answers.tell_updates(self.acme_texts.take)
-        self.answers.tell_notifies(self.primaries.notice)
-        self.signing = Signing(
-            publisher, state_directory, lambda signed: self.presigning.usable(signed)
-        )
-        self.presigning = PresigningService(publisher, self.signing, state_directory)
-        self.signed_zones = Rollovers(publisher, self.signing)
-        self.tlsa_ages = TlsaAges(publisher, state_directory)
-        self.pages = Pages(publisher, self)
-        self.cluster_member = ClusterMember(
-            publisher,
-            self.checking,
-            self.conditions,
-            self.operator_overrides,
-            lambda: state_directory.file(SharedOverridesFile),
-        )
-        self.audits = Audits(publisher, lambda: state_directory.file(AuditFile))
+        checks = self.checking.checks
+        self.conditions = conditions = TargetConditions(publisher)
+        checks.observe = conditions.observe
+        self.answers = Answers(publisher, on_progress=partial(self._tell, "WATCHDOG=1"))
+        self.pages = Pages(publisher, self, features)
         self.recent_leads = RecentLeads(self.answers.traffic)
-        self.others = Others(
-            publisher, self.secondaries.take_over, lambda: state_directory.file(OthersFile)
-        )
         self.digest = SharedDigest()
-        self.alerts = Alerts(
-            publisher,
-            self.view,
-            lambda: state_directory.file(AlertFile),
-            self.cluster_member.tell,
+        publisher.set_inputs(
+            healths=checks.healths,
+            unfit=checks.unfit,
+            conditions=lambda: conditions.tracker.conditions,
+            overrides=lambda: overrides.current,
+            settle=zone_serials.settled,
+            number=zone_serials.numbered,
         )
-        # They start in this order, adopt a configuration in this order, and end in the reverse one.
-        self._parts: tuple[Component, ...] = (
+
+        # The features of this configuration. A reload may add more.
+        features.begin(
+            Context(
+                publisher=publisher,
+                state_directory=state_directory,
+                serials=zone_serials,
+                domain_lists=self.domain_lists,
+                domains=self.domains,
+                reloads=self.reloads,
+                overrides=overrides,
+                checking=self.checking,
+                conditions=conditions,
+                answers=self.answers,
+                features=features,
+                view=self.view,
+                resumed=feature_states,
+            )
+        )
+
+        # Components start and adopt a configuration in this order, and stop in the reverse order.
+        self._order: tuple[Component, ...] = (
             Descriptors(publisher, self._share, self.answers.shed),
             self.answers.binding,
             self.pages,
-            # All ports are bound before this part, and all files are written after it.
+            # All ports are bound before this point, and all files are written after it.
             Privileges(publisher, self.reloads),
             state_directory,
             self.domain_lists,
             zone_serials,
-            self.operator_overrides,
-            self.signing,
-            self.presigning,
-            self.signed_zones,
-            self.tlsa_ages,
-            ControlSocket(publisher, self),
-            self.conditions,
-            self.cluster_member,
+            overrides,
+            conditions,
+            features.early,
+            ControlSocket(publisher, self, features),
             self.checking,
             self.domain_lists.first,
             self.answers,
-            self.secondaries,
-            self.acme_texts,
-            self.primaries,
+            features.late,
             self.reloads,
             AcceptedConfiguration(publisher, state_directory, self.reloads, self.domain_lists),
-            ZoneCache(loaded.known.kept, publisher, state_directory, self.reloads),
             self.recent_leads,
-            self.audits,
-            self.others,
-            self.alerts,
             StateWatcher(state_directory),
         )
 
+    def _components(self) -> Iterator[Component]:
+        """Yield the components of the core and of the loaded features, in start order."""
+        for component in self._order:
+            yield from component.components if isinstance(component, FeatureGroup) else [component]
+
     async def start(self, stack: contextlib.AsyncExitStack) -> str:
-        """Start all parts; `stack` ends them.
+        """Start all components; `stack` ends them.
 
         Returns the line that tells the listening addresses. Raises StartError.
         """
@@ -234,8 +204,8 @@ class Service:
         stack.enter_context(acting_on_signals(actions, self._hear))
         if self._notifier is not None:
             stack.callback(self._notifier.close)
-        for part in self._parts:
-            await part.start(stack)
+        for component in self._order:
+            await component.start(stack)
         stack.callback(self._tell, "STOPPING=1")
         self.is_answering = True
         binding, control = self.answers.binding, self.publisher.config.server.control
@@ -254,13 +224,13 @@ class Service:
 
     def _adopt(self, config: Config) -> None:
         self._unadopted = []
-        for part in self._parts:
+        for component in self._components():
             try:
-                part.adopt(config)
+                component.adopt(config)
             except Exception:
-                # The other parts, and the answers, follow all the same.
-                _log.exception("event=adopt_failed part=%s", type(part).__name__)
-                self._unadopted.append(type(part).__name__)
+                # The other components, and the answers, still switch to the new configuration.
+                _log.exception("event=adopt_failed part=%s", type(component).__name__)
+                self._unadopted.append(type(component).__name__)
 
     def _share(self, capacity: Capacity) -> None:
         self.checking.concurrency = capacity.probes
@@ -290,26 +260,40 @@ class Service:
         done = await self.operator_overrides.override(request)
         if not done.changes:
             return done
-        is_shared = self.cluster_member.cluster is not None and done.not_shared is None
+        member, peers = self.features.get("cluster"), self.features.get("peers")
+        is_shared = member is not None and member.cluster is not None and done.not_shared is None
         if is_shared:
-            done = replace(done, warnings=(*done.warnings, *await self.cluster_member.missing()))
-        return await self.others.after(done, is_shared=is_shared)
+            done = replace(done, warnings=(*done.warnings, *await member.missing()))
+        if peers is not None:
+            done = await peers.after(done, is_shared=is_shared)
+        elif not is_shared:
+            done = replace(done, name_servers=name_servers(self.publisher.config))
+        return done
 
     async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
         """Ask other name servers what they answer: these, or those of the configuration."""
-        return await self.others.compare(servers)
+        peers = await self.features.require("peers")
+        return list(await peers.compare(servers))
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
         """Answer ACME challenges for a host; return who lacks the texts. Raises RrdnsError."""
-        return await self.acme_texts.set_texts(host, texts, seconds)
+        acme = await self.features.require("acme")
+        return list(await acme.set_texts(host, texts, seconds))
 
     async def try_alerts(self) -> Mapping[str, str | None]:
         """Send a message about nothing to those who are told of alerts."""
-        return await self.alerts.test()
+        alerts = self.features.get("alerts")
+        return {} if alerts is None else await alerts.test()
+
+    @property
+    def signed_zones(self) -> "SignedZones | None":
+        """The backend of the DNSSEC routes; None if the feature is not loaded."""
+        dnssec = self.features.get("dnssec")
+        return None if dnssec is None else dnssec.rollovers
 
     def troubles(self) -> tuple[str, ...]:
         """Describe what is stuck in the server itself. Nodes that are down do not count."""
-        found = [trouble for part in self._parts for trouble in part.troubles()]
+        found = [trouble for each in self._components() for trouble in each.troubles()]
         found += [f"{name} goes by an older configuration: see the log" for name in self._unadopted]
         return (*found, *self.publisher.troubles())
 
@@ -320,8 +304,45 @@ class Service:
 
     def state_files(self) -> tuple[StateFileProblem, ...]:
         """Return the problems with state files; any thread may call this."""
-        return (*self._state_directory.problems(), *self.signing.current.unreadable_keys)
+        dnssec = self.features.get("dnssec")
+        keys = () if dnssec is None else dnssec.signing.current.unreadable_keys
+        return (*self._state_directory.problems(), *keys)
 
     def view(self) -> View:
         """Return a view of the present state."""
-        return view_of(self)
+        publisher, checks, features = self.publisher, self.checking.checks, self.features.components
+        fields: dict[str, Any] = {}
+        for feature in features:
+            fields |= feature.view_fields()
+        sources = fields.pop("sources", {})
+        return View(
+            config=publisher.config,
+            snapshot=publisher.table.snapshot,
+            states=checks.states.copy(),
+            flaps=self.conditions.tracker.flaps,
+            generation=publisher.table.generation,
+            ready=self.is_answering,
+            troubles=self.troubles(),
+            reload=self.reloads.state,
+            traffic=self.answers.traffic(),
+            probe_failures=checks.failures.copy(),
+            probes_void=checks.voided,
+            publish_seconds=publisher.seconds,
+            started_at=self.started_at,
+            executor=self.answers.executor,
+            overrides=self.operator_overrides.current,
+            saved_overrides=self.operator_overrides.saved,
+            history=publisher.history,
+            sources={**self.domain_lists.states(), **self.reloads.zone_files, **sources},
+            monotonic_now=time.monotonic(),
+            unix_now=time.time(),
+            name=publisher.config.server.identity or socket.gethostname(),
+            leads_before=self.recent_leads.before,
+            blind=checks.blind is not None,
+            state_files=self.state_files(),
+            digest=partial(self.digest.of, publisher.table.snapshot),
+            feature_status=dict(item for each in features for item in each.status().items()),
+            feature_concerns=tuple(concern for each in features for concern in each.concerns()),
+            feature_metrics=tuple(family for each in features for family in each.metrics()),
+            **fields,
+        )

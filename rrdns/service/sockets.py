@@ -4,7 +4,7 @@ from contextlib import AsyncExitStack
 
 from rrdns.server.activation import open_sockets
 from rrdns.server.sockets import Bound
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from rrdns.model.state_files import StateFileProblem
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.guard import problems_in, release
 from rrdns.store.state_directory import held, open_directory

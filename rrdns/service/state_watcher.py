@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from rrdns.process.threads import run_in_thread
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import Guard, guards_in
 

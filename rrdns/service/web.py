@@ -9,6 +9,7 @@ import logging
 import socket
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator
 from contextlib import AsyncExitStack
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -21,7 +22,8 @@ from rrdns.prober.hostname import HostName
 from rrdns.process.descriptors import Reserve
 from rrdns.process.loop_thread import EventLoopThread
 from rrdns.process.threads import run_in_thread
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import RunningFeatures
 from rrdns.service.publisher import Publisher
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
 
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
     from rrdns.web.app import Backend
     from rrdns.web.connections import Connections
     from rrdns.web.control_api import Control
+    from rrdns.web.routes import Route
 
 _log = logging.getLogger("rrdns")
 T = TypeVar("T")
@@ -138,10 +141,18 @@ def _load() -> None:
         importlib.import_module(f"rrdns.{module}")
 
 
+def _feature_routes(
+    features: RunningFeatures, backend: "Backend", *, control: bool
+) -> Iterator["Route"]:
+    for component in features.components:
+        yield from component.routes(backend.view, control=control).items()
+
+
 class Pages(Component):
     """Serves the read-only pages on `server.http`."""
 
-    def __init__(self, publisher: Publisher, backend: "Backend") -> None:
+    def __init__(self, publisher: Publisher, backend: "Backend", features: RunningFeatures) -> None:
+        self._features = features
         self._publisher = publisher
         self._backend = backend
         # The main event loop may hang, and must not be needed to say so.
@@ -180,7 +191,9 @@ class Pages(Component):
         from rrdns.web.connections import Bounds, serve
         from rrdns.web.host_header import known_hosts
 
-        app = make_app(PageBackend(self._backend, self._main))
+        backend = PageBackend(self._backend, self._main)
+        app = make_app(backend)
+        app.more = partial(_feature_routes, self._features, backend, control=False)
         return await serve(sock, known_hosts(self._names, app), Bounds())
 
     def _names(self) -> Collection[str]:
@@ -209,7 +222,8 @@ def _names_of(config: Config) -> Iterator[str]:
 class ControlSocket(Component):
     """Serves all verbs on the Unix socket `server.control`."""
 
-    def __init__(self, publisher: Publisher, backend: "Control") -> None:
+    def __init__(self, publisher: Publisher, backend: "Control", features: RunningFeatures) -> None:
+        self._features = features
         self._publisher = publisher
         self._backend = backend
 
@@ -229,4 +243,5 @@ class ControlSocket(Component):
 
         app = make_app(self._backend, control=True)
         add_verbs(app, self._backend)
+        app.more = partial(_feature_routes, self._features, self._backend, control=True)
         return await serve(sock, app)

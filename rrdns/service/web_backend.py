@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
-from rrdns.features.dnssec.routes import SignedZones
+from rrdns.features.dnssec.web import SignedZones
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web.app import Backend
 from rrdns.web.domains import DomainBackend
@@ -55,7 +55,7 @@ class PageBackend(Backend):
         return self._backend.domains
 
     @property
-    def signed_zones(self) -> SignedZones:
+    def signed_zones(self) -> SignedZones | None:
         """The signed zones; what is told of them is made anew for each request."""
         return self._backend.signed_zones
 

@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from rrdns.features.audit import web as audit_module
-from rrdns.features.dnssec.routes import SignedZones, add_routes
+from rrdns.features.dnssec.web import SignedZones, add_routes
 from rrdns.features.mta_sts.web import add_mta_sts_routes
 from rrdns.model.state_files import StateFileProblem
 from rrdns.web import status_page as page
@@ -57,8 +57,8 @@ class Backend(Protocol):
         ...
 
     @property
-    def signed_zones(self) -> SignedZones:
-        """The signed zones, and what changes their keys."""
+    def signed_zones(self) -> SignedZones | None:
+        """The signed zones, and the commands for their keys; None if DNSSEC is not loaded."""
         ...
 
 
@@ -76,7 +76,7 @@ def make_app(backend: Backend, *, control: bool = False) -> Routes:
     routes["GET", "/audit"] = pages.audit
     routes["GET", "/api/v1/audit"] = pages.audit_document
     add_domain_routes(routes, backend.domains, control=control)
-    add_routes(routes, backend.signed_zones, control=control)
+    add_routes(routes, lambda: backend.signed_zones, control=control)
     add_mta_sts_routes(routes, lambda: backend.view().config)
     return routes
 

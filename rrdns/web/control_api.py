@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from rrdns.config.scalars import duration
-from rrdns.features.acme.updates import LONGEST_SECONDS
+from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.features.peers import web as others
 from rrdns.features.peers.model import OtherServer
 from rrdns.model.errors import RrdnsError

@@ -56,7 +56,7 @@ class Exposition:
         # in OpenMetrics) and the family's header.
         trailer = encode(_Metrics())
         scrape = Scrape(view, uses(view.config), in_rotation(view))
-        for family in FAMILIES:
+        for family in (*FAMILIES, *view.feature_metrics):
             header = encode(_Metrics(family.metric(()))).removesuffix(trailer)
             yield header
             rows = iter(family.rows(scrape))

@@ -93,6 +93,8 @@ def others(document: Document) -> Iterator[Concern]:
             names = abridged(list(dict.fromkeys(d["name"] for d in one["differences"])), SHOWN)
             text = f"the name server {one['address']} answers otherwise: {names}"
             yield Concern(Level.WARNING, text)
+    for concern in document.get("concerns", ()):
+        yield Concern(Level[concern["level"].upper()], concern["text"])
     for hook in document.get("alerts", {}).get("hooks", ()):
         if hook["trouble"]:
             text = f"notification by {hook['hook']} failed: {hook['trouble']}"

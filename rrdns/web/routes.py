@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from itertools import chain
 from urllib.parse import parse_qs, unquote
 
 from rrdns.web.replies import Reply, error_reply, with_headers
@@ -54,15 +55,21 @@ class Request:
 
 
 Handler = Callable[[Request], Awaitable[Reply]]
+Route = tuple[tuple[str, str], Handler]
 
 
 class Routes(dict[tuple[str, str], Handler]):
-    """Handlers by method and path; `{name}` in a path stands for any one segment."""
+    """Handlers by method and path; `{name}` in a path stands for any one segment.
+
+    `more` is called for each request, and returns the routes of features, which a reload can add.
+    """
+
+    more: Callable[[], Iterable[Route]] = tuple
 
     async def __call__(self, request: Request) -> Reply:
         """Return the reply of a request's handler; that for GET serves HEAD, too."""
         allowed = set()
-        for (method, path), handler in self.items():
+        for (method, path), handler in chain(self.items(), self.more()):
             if (parts := _parts(path.split("/"), request.segments)) is None:
                 continue
             allowed |= {"GET", "HEAD"} if method == "GET" else {method}

@@ -67,7 +67,11 @@ def summary(view: View) -> dict[str, Any]:
         found["alerts"] = _told(view.told)
     if view.sources:
         found["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
-    return found
+    if view.feature_concerns:
+        found["concerns"] = [
+            {"level": level.name.lower(), "text": text} for level, text in view.feature_concerns
+        ]
+    return {**found, **view.feature_status}
 
 
 def _told(told: Told) -> dict[str, Any]:

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.peers.model import OtherServer
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.health.damping import Flaps
@@ -25,9 +24,12 @@ from rrdns.model.targets import Family, Health, Override, Quorum, Reason, Target
 from rrdns.model.traffic import TrafficCounts
 from rrdns.selection.overrides import Place, override_of
 from rrdns.selection.select import Overrides
+from rrdns.web.concerns import Concern
 
 if TYPE_CHECKING:
+    from rrdns.features.alerts.lifecycle import Alert
     from rrdns.features.audit.report import Report
+    from rrdns.web import metric_family
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +150,7 @@ class HookState(NamedTuple):
 class Told(NamedTuple):
     """The alerts of which somebody was told, and the ways on which they are."""
 
-    alerts: tuple[Alert, ...]
+    alerts: tuple["Alert", ...]
     hooks: tuple[HookState, ...]
 
 
@@ -223,6 +225,10 @@ class View:
     others: tuple[OtherServer, ...] = ()
     digest: Callable[[], str] = str
     state_files: tuple[StateFileProblem, ...] = ()
+    # The results of `Component.status`, `concerns` and `metrics` of all loaded features.
+    feature_status: Mapping[str, Any] = field(default_factory=dict)
+    feature_concerns: tuple[Concern, ...] = ()
+    feature_metrics: tuple["metric_family.Family", ...] = ()
 
     @property
     def healthy(self) -> bool:

@@ -12,6 +12,7 @@ from functools import partial
 from rrdns.dns.client.exchange import exchange_over_tcp
 from rrdns.dns.tsig import Chain
 from rrdns.features.acme import updates as acme
+from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.errors import RrdnsError
@@ -20,7 +21,8 @@ from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, REFUSED, SERVFAIL
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.zone_map import own_zones
 from rrdns.process.tasks import Tasks
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
@@ -29,6 +31,14 @@ _log = logging.getLogger("rrdns")
 _MOST_TEXTS = 100
 # Clients wait for ten seconds or more.
 _TELL_SECONDS = 5.0
+
+
+def create(context: Context) -> "AcmeTexts":
+    """Return the feature's component, which gets dynamic updates and adds its records to zones."""
+    texts = AcmeTexts(context.publisher, context.features.create("secondaries"))
+    context.answers.tell_updates(texts.take)
+    context.domain_lists.completions.append(texts.completed)
+    return texts
 
 
 class AcmeTexts(Component):
@@ -61,7 +71,7 @@ class AcmeTexts(Component):
     async def _carry_out(self, update: acme.Update, reply: Callable[[int], None]) -> None:
         rcode = SERVFAIL
         try:
-            seconds = min(update.seconds or acme.LONGEST_SECONDS, acme.LONGEST_SECONDS)
+            seconds = min(update.seconds or LONGEST_SECONDS, LONGEST_SECONDS)
             rcode = SERVFAIL if await self._change(update, seconds) else NOERROR
         except RrdnsError as error:
             rcode = REFUSED

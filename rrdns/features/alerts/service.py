@@ -11,21 +11,22 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from itertools import groupby
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from rrdns.features.alerts import channels
 from rrdns.features.alerts.lifecycle import Alert, Change, is_worth_keeping, look
+from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import AlertSettings, Key
+from rrdns.features.alerts.queue import AlertQueue
+from rrdns.features.alerts.rules import TEST
 from rrdns.features.alerts.sharing import Sharing, told_here
 from rrdns.features.alerts.store import AlertFile, KeptAlerts
 from rrdns.model.settings import Config
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.web.view import Told, View
-
-if TYPE_CHECKING:
-    from rrdns.features.alerts.messages import Conditions
-    from rrdns.features.alerts.queue import AlertQueue
 
 _log = logging.getLogger("rrdns.alerts")
 
@@ -35,6 +36,18 @@ _LAST_SECONDS = 1.0
 _RETURN_SECONDS = 20.0
 
 Message = dict[str, Any]
+
+
+def create(context: Context) -> "Alerts":
+    """Return the feature's component."""
+
+    def share(alerts: frozenset[str]) -> None:
+        if (cluster := context.features.get("cluster")) is not None:
+            cluster.tell(alerts)
+
+    return Alerts(
+        context.publisher, context.view, lambda: context.state_directory.file(AlertFile), share
+    )
 
 
 class Alerts(Component):
@@ -74,6 +87,10 @@ class Alerts(Component):
         stack.push_async_callback(self._stop)
         self.adopt(self._publisher.config)
 
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the active alerts, and the state of each notification channel."""
+        return {"told": self.told}
+
     def adopt(self, config: Config) -> None:
         """Tell those whom this configuration names."""
         # A list of domains is adopted before this part has started and opened its file.
@@ -86,10 +103,6 @@ class Alerts(Component):
         if config.alerts == AlertSettings():
             self._alerts, self._queues = {}, {}
             return
-        # Those who are told of nothing need not load it.
-        from rrdns.features.alerts.channels import hooks
-        from rrdns.features.alerts.messages import Conditions
-        from rrdns.features.alerts.queue import AlertQueue
 
         kept = self._kept()
         if not self._queues and self._file is not None:
@@ -98,7 +111,7 @@ class Alerts(Component):
         self._alerts = kept.alerts
         self._queues = {
             name: AlertQueue(name, hook, kept.waiting.get(name, ()))
-            for name, hook in hooks(config.alerts)
+            for name, hook in channels.hooks(config.alerts)
         }
         self._tasks = [
             asyncio.create_task(self._keep_looking(Conditions()), name="alerts"),
@@ -134,14 +147,10 @@ class Alerts(Component):
         settings = self._publisher.config.alerts
         if settings == AlertSettings():
             return {}
-        from rrdns.features.alerts.channels import hooks
-        from rrdns.features.alerts.messages import Conditions
-        from rrdns.features.alerts.queue import AlertQueue
-        from rrdns.features.alerts.rules import TEST
 
         # A server that is starting has no queues yet.
         queues = self._queues or {
-            name: AlertQueue(name, hook, ()) for name, hook in hooks(settings)
+            name: AlertQueue(name, hook, ()) for name, hook in channels.hooks(settings)
         }
         view = self._view()
         nothing = Alert(("RrdnsTest", frozenset({("instance", view.name)})), 1.0, view.unix_now)
@@ -151,7 +160,7 @@ class Alerts(Component):
 
     # --- looking ------------------------------------------------------------------------------
 
-    async def _keep_looking(self, conditions: "Conditions") -> None:
+    async def _keep_looking(self, conditions: Conditions) -> None:
         looked_at, stood_still = time.monotonic(), False
         self._returned_at = looked_at
         while True:
@@ -170,7 +179,7 @@ class Alerts(Component):
             except Exception:
                 _log.exception("event=alerts_failed: please report it")
 
-    async def _look(self, conditions: "Conditions", passed_seconds: float) -> None:
+    async def _look(self, conditions: Conditions, passed_seconds: float) -> None:
         view, before = self._view(), self._alerts
         now = time.monotonic()
         if view.cluster is not None and view.cluster.alone_since is not None:
@@ -203,7 +212,7 @@ class Alerts(Component):
 
 
 def _judge(
-    conditions: "Conditions",
+    conditions: Conditions,
     view: View,
     before: Mapping[Key, Alert],
     passed_seconds: float,

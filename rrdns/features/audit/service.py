@@ -15,13 +15,14 @@ from asyncio.subprocess import PIPE
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from rrdns.features.audit.store import AuditFile
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 from rrdns.model.settings import AuditSettings, Config, Endpoint
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.web.view import Audit
@@ -40,6 +41,11 @@ _FIRST_SECONDS = 60.0
 _RETRY_SECONDS = 600.0
 _DOMAINS_AT_ONCE = 1000
 _LINE_OCTETS = 1 << 20
+
+
+def create(context: Context) -> "Audits":
+    """Return the feature's component."""
+    return Audits(context.publisher, lambda: context.state_directory.file(AuditFile))
 
 
 class Audits(Component):
@@ -76,6 +82,10 @@ class Audits(Component):
                 await running
 
         stack.push_async_callback(stop)
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the last audit, and the progress of a running one."""
+        return {"audit": self.audit}
 
     def adopt(self, config: Config) -> None:
         """Use new settings; a running audit ends with the old ones."""

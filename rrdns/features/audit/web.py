@@ -4,7 +4,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from typing import Any, Final
 
-from rrdns.features.audit.codes import Code
 from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.status_page import CSS, age, digest
 from rrdns.web.view import Audit
@@ -69,6 +68,8 @@ def _state(audit: Audit, now: float) -> str:
 
 
 def _counts(counts: Mapping[str, int]) -> Iterator[str]:
+    from rrdns.features.audit.codes import Code
+
     yield '<dl class="facts">'
     for code, count in counts.items():
         severity = Code(code).severity
@@ -103,6 +104,8 @@ def _entries(entries: Sequence[Document]) -> Iterator[str]:
 def _audit_domains(scrape: Scrape) -> Rows:
     report = scrape.view.audit.report
     if report is not None:
+        from rrdns.features.audit.codes import Code
+
         for code in Code:
             yield (str(code),), report.counts.get(code, 0)
 

@@ -9,7 +9,7 @@ import logging
 import socket
 import time
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rrdns import __version__
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
@@ -23,9 +23,10 @@ from rrdns.model.settings import ClusterSettings, Config
 from rrdns.model.targets import Health, Quorum, TargetKey
 from rrdns.selection.overrides import Change, Place
 from rrdns.service.checks import NodeChecks
+from rrdns.service.component import Component
 from rrdns.service.conditions import TargetConditions
+from rrdns.service.features import Context
 from rrdns.service.overrides import OperatorOverrides
-from rrdns.service.parts import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.web.view import Cluster, utc
@@ -42,6 +43,19 @@ _REFRESH_SECONDS = 30.0
 # A server that left is missed after the first of these times, until the second.
 _RESTART_SECONDS = 60.0
 _MISSED_SECONDS = 86400.0
+
+
+def create(context: Context) -> "ClusterMember":
+    """Return the feature's component, and have the publisher use the cluster's verdicts."""
+    member = ClusterMember(
+        context.publisher,
+        context.checking,
+        context.conditions,
+        context.overrides,
+        lambda: context.state_directory.file(SharedOverridesFile),
+    )
+    context.publisher.set_inputs(healths=member.healths, conditions=member.conditions)
+    return member
 
 
 class ClusterMember(Component):
@@ -85,6 +99,10 @@ class ClusterMember(Component):
             self._saver.start(stack)
         self._join(self._publisher.config.cluster)
         stack.push_async_callback(self._leave)
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the state of the cluster."""
+        return {"cluster": self.cluster}
 
     def adopt(self, config: Config) -> None:
         """Leave a cluster, or join another one, where the settings changed."""

@@ -3,7 +3,6 @@
 from collections.abc import Callable
 from typing import Any
 
-from rrdns.features.cluster.quorum import disagreement
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import Cluster
 
@@ -47,6 +46,8 @@ def _cluster_votes(scrape: Scrape) -> Rows:
 
 def _cluster_disagreement(scrape: Scrape) -> Rows:
     if scrape.view.cluster is not None:
+        from rrdns.features.cluster.quorum import disagreement
+
         ballots = scrape.view.cluster.votes.values()
         for use in scrape.uses:
             yield use.labels, disagreement(use.target.key, ballots)

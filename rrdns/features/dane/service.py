@@ -2,15 +2,23 @@
 
 import asyncio
 import time
+from collections.abc import Mapping
 from contextlib import AsyncExitStack
+from typing import Any
 
 from rrdns.features.dane.store import Times, TlsaFile
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import Saver
+
+
+def create(context: Context) -> "TlsaAges":
+    """Return the feature's component."""
+    return TlsaAges(context.publisher, context.state_directory)
 
 
 class TlsaAges(Component):
@@ -34,6 +42,10 @@ class TlsaAges(Component):
             self._saver = Saver(file.path, lambda: self.since, file.save)
             self._saver.start(stack)
         self._note(records, dict.fromkeys(records, 0.0) if known is None else known)
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return when each TLSA record was first published."""
+        return {"tlsa_since": self.since}
 
     def adopt(self, config: Config) -> None:
         """Note the records that are new."""

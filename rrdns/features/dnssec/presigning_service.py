@@ -23,7 +23,7 @@ from rrdns.model.shards import differing
 from rrdns.process.memory import give_back_free_pages
 from rrdns.process.threads import in_background
 from rrdns.process.worker_process import WorkerProcess
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.saver import BackgroundSaver

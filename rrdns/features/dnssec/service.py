@@ -35,7 +35,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.state_files import StateFileProblem
 from rrdns.process.threads import Patience, run_in_thread
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
@@ -96,8 +96,8 @@ def _profiles_first(holder: Holder) -> tuple[bool, str]:
 class Signing(Component):
     """Owns the keys, and what is signed with them.
 
-    `failures` counts how often keys could not be used, for the metrics. `presignatures` returns what was
-    signed ahead for a snapshot that is signed like its argument.
+    `failures` counts how often keys could not be used, for the metrics. `presignatures` returns the
+    precomputed signatures that are usable for a snapshot with the given signers.
     """
 
     def __init__(

@@ -1,11 +1,15 @@
-"""What the pages say of signed zones: a table of the status page, and metrics."""
+"""DNSSEC over HTTP: a table of the status page, metrics, and the routes under /api/v1/dnssec."""
 
-from collections.abc import Iterator
+import json
+from collections.abc import Callable, Iterator
 from html import escape
-from typing import Any
+from typing import Any, Protocol
 
-from rrdns.features.dnssec.rollover import ParentState
+from rrdns.model.errors import RrdnsError
+from rrdns.model.names import from_text
 from rrdns.web.metric_family import Family, Rows, Scrape
+from rrdns.web.replies import Reply, error_reply, json_reply
+from rrdns.web.routes import Request, Routes
 from rrdns.web.view import View
 from rrdns.web.words import age_text
 
@@ -14,6 +18,8 @@ def table(view: View) -> Iterator[str]:
     """Yield the table of the status page; nothing without signed zones."""
     if not view.signed.zones:
         return
+    from rrdns.features.dnssec.rollover import ParentState
+
     yield """<h2>Signed zones</h2>
 <table>
 <thead><tr><th>zone</th><th>keys</th><th>signatures end in</th><th>DS at the parent</th>
@@ -53,6 +59,10 @@ def _expiry(scrape: Scrape) -> Rows:
 
 
 def _parent_ds(scrape: Scrape) -> Rows:
+    if not scrape.view.signed.zones:
+        return
+    from rrdns.features.dnssec.rollover import ParentState
+
     for zone in scrape.view.signed.zones:
         for state in ParentState:
             yield (zone["zone"], str(state)), zone["parent"]["state"] == state
@@ -74,3 +84,102 @@ SIGNED_FAMILIES = (
            "How often a key could not be used, or a zone not be signed.",
            (), lambda scrape: [((), scrape.view.signed.failures)]),
 )  # fmt: skip
+
+
+# --- routes ---------------------------------------------------------------------------------------
+
+
+class SignedZones(Protocol):
+    """What these pages need of the server."""
+
+    def describe(self) -> list[dict[str, Any]]:
+        """Return all signed zones and profiles."""
+        ...
+
+    def unusable(self) -> list[str]:
+        """Describe the keys that cannot be used."""
+        ...
+
+    def describe_one(self, name: str) -> dict[str, Any]:
+        """Return one; raises RrdnsError where it is not signed."""
+        ...
+
+    async def other_keys(self, name: str | None) -> list[str]:
+        """Ask the other name servers of a zone, or of all, and describe keys that are not ours."""
+        ...
+
+    async def roll(self, name: str, *, ds_seen: bool = False) -> dict[str, Any]:
+        """Replace the key of a zone or profile; raises RrdnsError for an unsafe step."""
+        ...
+
+    async def withdraw(self, name: str, *, ds_gone: bool = False) -> dict[str, Any]:
+        """Make a zone or profile unsigned; raises RrdnsError for an unsafe step."""
+        ...
+
+
+class _NoSignedZones(SignedZones):
+    """Gives the replies of a server that has never loaded DNSSEC."""
+
+    def describe(self) -> list[dict[str, Any]]:
+        return []
+
+    def unusable(self) -> list[str]:
+        return []
+
+    def describe_one(self, name: str) -> dict[str, Any]:
+        try:
+            if not name.startswith("profile:"):
+                from_text(name)
+        except ValueError as error:
+            raise RrdnsError(str(error)) from None
+        raise RrdnsError(f"{name} is not signed here: see rrdns dnssec status")
+
+    async def other_keys(self, name: str | None) -> list[str]:  # noqa: ARG002
+        return []
+
+    async def roll(self, name: str, *, ds_seen: bool = False) -> dict[str, Any]:  # noqa: ARG002
+        return self.describe_one(name)
+
+    async def withdraw(self, name: str, *, ds_gone: bool = False) -> dict[str, Any]:  # noqa: ARG002
+        return self.describe_one(name)
+
+
+def add_routes(routes: Routes, backend: Callable[[], SignedZones | None], *, control: bool) -> None:
+    """Add `/api/v1/dnssec`; with `control`, also what changes keys."""
+
+    def zones() -> SignedZones:
+        return backend() or _NoSignedZones()
+
+    async def others(name: str | None) -> dict[str, Any]:
+        # Only those who may change something can make the server ask others.
+        return {"others": await zones().other_keys(name)} if control else {}
+
+    async def all_zones(_: Request) -> Reply:
+        found = {"zones": zones().describe(), "troubles": zones().unusable()}
+        return json_reply(found | await others(None))
+
+    async def one_zone(request: Request) -> Reply:
+        name = request.parts["name"]
+        try:
+            return json_reply(zones().describe_one(name) | await others(name))
+        except RrdnsError as error:
+            return error_reply(404, error)
+
+    async def change(request: Request) -> Reply:
+        name, verb = request.parts["name"], request.segments[-1]
+        try:
+            body = json.loads(await request.read() or b"{}")
+            confirmed = isinstance(body, dict) and body.get("confirmed") is True
+            if verb == "roll":
+                return json_reply(await zones().roll(name, ds_seen=confirmed))
+            return json_reply(await zones().withdraw(name, ds_gone=confirmed))
+        except ValueError:
+            return error_reply(400, "the body is not JSON")
+        except RrdnsError as error:
+            return error_reply(409, error)
+
+    routes["GET", "/api/v1/dnssec"] = all_zones
+    routes["GET", "/api/v1/dnssec/{name}"] = one_zone
+    if control:
+        routes["POST", "/api/v1/dnssec/{name}/roll"] = change
+        routes["POST", "/api/v1/dnssec/{name}/withdraw"] = change

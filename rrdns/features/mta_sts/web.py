@@ -5,7 +5,6 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from rrdns.features.audit.input_files import read_domains
 from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
@@ -53,6 +52,8 @@ class _Policies:
 
     def _read(self, config: Config) -> None:
         """Read the list of customers if it has changed."""
+        from rrdns.features.audit.input_files import read_domains
+
         file = Path(config.audit.domains_file or "")
         with suppress(OSError):
             about = file.stat()

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
+from typing import Any
 
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.peers.comparison import (
@@ -21,12 +22,11 @@ from rrdns.features.peers.model import Kind, OtherServer, OtherState
 from rrdns.features.peers.store import Opened, OthersFile
 from rrdns.features.peers.watch import Open, OtherWatch
 from rrdns.health.combined import noticing_seconds
-from rrdns.model.names import to_text
-from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config, Endpoint
-from rrdns.model.zone_map import own_zones
 from rrdns.selection.overrides import OverrideResult
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
+from rrdns.service.overrides import name_servers
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
 from rrdns.table.table import Table
@@ -53,6 +53,16 @@ _FOLLOW_SECONDS = 0.2
 _SAMPLES = 10
 _MOST_HOSTS = 20
 _SHOWN = 3
+
+
+def create(context: Context) -> "Others":
+    """Return the feature's component."""
+
+    def take_over() -> None:
+        if (secondaries := context.features.get("secondaries")) is not None:
+            secondaries.take_over()
+
+    return Others(context.publisher, take_over, lambda: context.state_directory.file(OthersFile))
 
 
 class Others(Component):
@@ -93,6 +103,10 @@ class Others(Component):
         self._publisher.listen(self._on_publish)
         stack.callback(self._end)
         self.adopt(self._publisher.config)
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the state of each peer."""
+        return {"others": self.states}
 
     def adopt(self, config: Config) -> None:
         """Ask the servers that this configuration names."""
@@ -252,7 +266,7 @@ class Others(Component):
         if not self._watches and is_shared:
             return done
         if not self._watches:
-            return replace(done, name_servers=self._name_servers())
+            return replace(done, name_servers=name_servers(self._publisher.config))
         nodes = {change.place[0] for change in done.changes}
         asked: dict[Question, frozenset[str]] = {}
         for (name, rrtype), answer in self._publisher.table.snapshot.answers.items():
@@ -267,14 +281,6 @@ class Others(Component):
             if not unlike or time.monotonic() >= until:
                 return replace(done, unlike=unlike)
             await asyncio.sleep(_FOLLOW_SECONDS)
-
-    def _name_servers(self) -> tuple[str, ...]:
-        found: dict[str, None] = {}
-        for zone in own_zones(self._publisher.config.zones).values():
-            if zone.contents.hosts:
-                names = zone.contents.rrsets[b""][NS].rdatas
-                found |= dict.fromkeys(to_text(name).removesuffix(".") for name in names)
-        return tuple(found) if len(found) > 1 else ()
 
     async def _is_unlike(
         self, server: Endpoint, asked: Mapping[Question, frozenset[str]]

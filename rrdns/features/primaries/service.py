@@ -12,7 +12,10 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
+# Imported now, so that the first NOTIFY does not make `server.misses` wait for the import.
+import rrdns.features.secondaries.requests  # noqa: F401
 from rrdns.features.primaries.client import Fetched
 from rrdns.features.primaries.counts import PrimaryCounts
 from rrdns.features.primaries.fetching import AwayError, PrimaryFetches
@@ -28,7 +31,8 @@ from rrdns.health.schedule import Agenda
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns.sources")
@@ -52,6 +56,16 @@ def resumed(config: Config) -> tuple[Config, PrimaryZones]:
     if file is not None and config.intake.feeds:
         zones.held = restored(file)
     return zones.completed(config), zones
+
+
+def create(context: Context) -> "Primaries":
+    """Return the feature's component, which gets NOTIFY messages and supplies whole zones."""
+    zones = context.resumed.get("primaries") or PrimaryZones()
+    primaries = context.domains.primaries = Primaries(context.publisher, zones)
+    context.serials.left_seconds = zones.left_seconds
+    context.domain_lists.completions.append(zones.completed)
+    context.answers.tell_notifies(primaries.notice)
+    return primaries
 
 
 class Primaries(Component):
@@ -91,6 +105,10 @@ class Primaries(Component):
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
         await self._fetches.stop()
         await self._saves.save()
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the state of each source of zones."""
+        return {"sources": self.states()}
 
     def adopt(self, config: Config) -> None:
         """Ask for the zones of this configuration, and for no others."""

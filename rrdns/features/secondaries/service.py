@@ -4,10 +4,11 @@ import asyncio
 import ipaddress
 import logging
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from rrdns.features.secondaries import catalog
 from rrdns.features.secondaries.contents import soa_of, zone_at
@@ -27,7 +28,8 @@ from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Profile, RRset, Zone
 from rrdns.process.tasks import Tasks
 from rrdns.process.threads import in_background
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.table.table import Table
 
@@ -48,6 +50,13 @@ class _Known:
         self.last: Transferred | None = None
         # Of the catalog and of zones with names of our own; there may be a million domains.
         self.serials: dict[Name, int] = {}
+
+
+def create(context: Context) -> "Secondaries":
+    """Return the feature's component, which gets the result of each transfer."""
+    secondaries = Secondaries(context.publisher, context.serials.note_held)
+    context.answers.tell_transfers(secondaries.note_transfer)
+    return secondaries
 
 
 class Secondaries(Component):
@@ -86,6 +95,10 @@ class Secondaries(Component):
             if known.notifier is not None:
                 known.notifier.close()
         self._known.clear()
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the state of each secondary."""
+        return {"secondaries": self.states()}
 
     def adopt(self, config: Config) -> None:
         """Tell the secondaries of this configuration; new ones of everything."""

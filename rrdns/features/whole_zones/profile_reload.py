@@ -9,9 +9,6 @@ from rrdns.features.whole_zones.model import Known
 from rrdns.features.whole_zones.profile_update import with_known_zones
 from rrdns.model.settings import Config
 
-# To look at fewer files takes no time that anybody would notice.
-MANY_FILES = 1000
-
 
 class _WithoutZones(Reader):
     """Finds no files of whole zones."""

@@ -18,7 +18,8 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.shards import Shards, differing
 from rrdns.model.zone_map import ZoneMap, packed_zones
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.service.reloads import Reloads
 from rrdns.service.state_directory import StateDirectory
@@ -27,6 +28,12 @@ from rrdns.store.saver import BackgroundSaver
 
 # For the device of a file, whose number does not count.
 _NO_DEVICE = 0
+
+
+def create(context: Context) -> "ZoneCache":
+    """Return the feature's component."""
+    kept = context.reloads.take_kept_zones()
+    return ZoneCache(kept, context.publisher, context.state_directory, context.reloads)
 
 
 class ZoneCache(Component):

@@ -10,11 +10,11 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
 
-from rrdns.features.domain_sources import first_fetch as firstlists
 from rrdns.features.domain_sources.fetcher import OnChange, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher
 from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
 from rrdns.model.names import from_text
+from rrdns.service import first_fetch as firstlists
 from rrdns.service import lists
 from rrdns.service.service import Service
 from rrdns.store.lists import ListFiles

@@ -39,15 +39,17 @@ async def test_a_drain_and_a_forgotten_reload_are_told(
     async with answering(make_snapshot(load(stage.path).config, {})) as other:
         _name(stage.path, other.endpoint)
         async with stage.running() as service:
-            await until(lambda: service.others.states, "the other server is asked")
-            assert service.others.states[0].state is OtherState.SAME
+            await until(lambda: service.features.get("peers").states, "the other server is asked")
+            assert service.features.get("peers").states[0].state is OtherState.SAME
 
             done = await service.override(OverrideRequest("server2", Verdict.DOWN))
             assert [(each.endpoint, each.state) for each in done.unlike] == [
                 (other.endpoint, OtherState.DIFFERS)
             ]
-            await until(lambda: service.others.states[0].differences, "it is asked at once")
-            (found,) = service.others.states[0].differences
+            await until(
+                lambda: service.features.get("peers").states[0].differences, "it is asked at once"
+            )
+            (found,) = service.features.get("peers").states[0].differences
             assert (found.name, found.here, found.there) == (
                 "mx1.example.com",
                 ONE,
@@ -55,13 +57,19 @@ async def test_a_drain_and_a_forgotten_reload_are_told(
             )
             done = await service.override(OverrideRequest("server2", None))
             assert done.unlike == ()
-            await until(lambda: service.others.states[0].state is OtherState.SAME, "it is over")
+            await until(
+                lambda: service.features.get("peers").states[0].state is OtherState.SAME,
+                "it is over",
+            )
 
             stage.write(ONE, THREE, check="none", domains="new.test")
             _name(stage.path, other.endpoint)
             assert not (await service.reload()).refused
             # The other one still has the domain that is gone here.
-            await until(lambda: len(service.others.states[0].differences) == 3, "after a reload")
+            await until(
+                lambda: len(service.features.get("peers").states[0].differences) == 3,
+                "after a reload",
+            )
             (asked,) = await service.compare([other.endpoint])
             assert {(each.kind, each.name) for each in asked.differences} == {
                 (Kind.HOST, "mx1.example.com"),
@@ -71,7 +79,7 @@ async def test_a_drain_and_a_forgotten_reload_are_told(
             # Without the key, nobody is asked.
             stage.write(ONE, check="none")
             await service.reload()
-            assert service.others.states == ()
+            assert service.features.get("peers").states == ()
 
 
 def test_who_did_not_get_a_change_tells_within_two_minutes() -> None:
@@ -139,13 +147,15 @@ async def test_an_override_of_a_cluster_gets_time_to_arrive(
         async with stage.running() as service:
             done = await service.override(OverrideRequest("server2", Verdict.DOWN))
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 0.1)
-            late = await service.others.after(done, is_shared=True)
+            late = await service.features.get("peers").after(done, is_shared=True)
             # On a busy machine, the other one gives no answer in this time.
             assert len(late.unlike) == 1
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 60.0)
-            waiting = asyncio.create_task(service.others.after(done, is_shared=True))
+            waiting = asyncio.create_task(service.features.get("peers").after(done, is_shared=True))
             await asyncio.sleep(0.05)
             other.snapshot = service.publisher.table.snapshot
             assert (await waiting).unlike == ()
-            monkeypatch.setattr(service.others, "_watches", {})
-            assert (await service.others.after(done, is_shared=True)).name_servers == ()
+            monkeypatch.setattr(service.features.get("peers"), "_watches", {})
+            assert (
+                await service.features.get("peers").after(done, is_shared=True)
+            ).name_servers == ()

@@ -75,9 +75,9 @@ async def test_a_zone_follows_its_primary(stage: Stage) -> None:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.8")
             # The next one would come in an hour, but the primary tells of it.
             primary.answers = plainly(*_zone(9))
-            service.primaries.notice(SHOP, b"\x7f\0\0\1")
+            service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
             await _answers(stage, "www.shop.test.", "A", "192.0.2.9")
-            service.primaries.notice(from_text("nobody.test"), b"\x7f\0\0\1")
+            service.features.get("primaries").notice(from_text("nobody.test"), b"\x7f\0\0\1")
         # A restart has the zone, and asks for what is new.
         primary.answers = plainly()
         async with _running(stage):
@@ -120,11 +120,11 @@ async def test_a_primary_that_lies_changes_nothing_and_is_told(
             await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
             for why, answers in lies.items():
                 primary.answers = answers
-                service.primaries.notice(SHOP, b"\x7f\0\0\1")
+                service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
 
                 def is_told(why: str = why) -> bool:
                     """What `rrdns status` shows of the source."""
-                    (state,) = service.primaries.states().values()
+                    (state,) = service.features.get("primaries").states().values()
                     return why in (state.trouble or "")
 
                 await until(is_told, why)
@@ -176,32 +176,35 @@ async def test_the_members_of_a_catalog_come_and_go(stage: Stage) -> None:
             assert await _ask(stage, "mx1.example.com.", "A") == ("NOERROR", ["127.0.28.1"])
             assert await _ask(stage, "catalog.test.", "SOA") == ("REFUSED", [])
             listed[:] = [soa(2, zone=catalog), *head[1:], members[1], soa(2, zone=catalog)]
-            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await _answers(stage, "www.shop.test.", "A", "REFUSED")
             assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.7"])
             # Under another label it is another zone (RFC 9432, section 5.4), which may begin anew.
             serials["bank.test."] = 3
             other = members[1].replace("1.zones", "other.zones")
             listed[:] = [soa(3, zone=catalog), *head[1:], other, soa(3, zone=catalog)]
-            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await _answers(stage, "www.bank.test.", "A", "192.0.2.3")
             # One that is empty probably should not be, and waits for an operator.
             listed[:] = [soa(4, zone=catalog), *head[1:], soa(4, zone=catalog)]
-            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await until(
-                lambda: service.primaries.states()["catalog.test"].held_back is not None, "the hold"
+                lambda: (
+                    service.features.get("primaries").states()["catalog.test"].held_back is not None
+                ),
+                "the hold",
             )
             assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.3"])
             await service.domains.accept("catalog.test")
             assert await _ask(stage, "www.bank.test.", "A") == ("REFUSED", [])
-            assert service.primaries.states()["catalog.test"].held_back is None
+            assert service.features.get("primaries").states()["catalog.test"].held_back is None
             listed[:] = [soa(5, zone=catalog), *head[1:], other, soa(5, zone=catalog)]
-            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
+            service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await _answers(stage, "www.bank.test.", "A", "192.0.2.3")
             # A broken catalog changes nothing.
             listed[:] = [soa(6, zone=catalog), head[1], soa(6, zone=catalog)]
-            service.primaries.notice(from_text(catalog), b"\x7f\0\0\1")
-            held = service.primaries.zones.held
+            service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
+            held = service.features.get("primaries").zones.held
             await until(
                 lambda: "version 2" in (held[from_text(catalog)].trouble or ""), "the trouble"
             )
@@ -234,11 +237,11 @@ async def test_a_member_that_moves_is_asked_for_at_its_new_primary_at_once(stage
             file.write(f"  - {{profile: default, catalog: two.test, primaries: {place}}}\n")
         async with _running(stage) as service:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.9")
-            held = service.primaries.zones.held
+            held = service.features.get("primaries").zones.held
             for catalog in ("two.test.", "one.test."):
                 ours[catalog], serials[catalog] = not ours[catalog], 2
                 name = from_text(catalog)
-                service.primaries.notice(name, b"\x7f\0\0\1")
+                service.features.get("primaries").notice(name, b"\x7f\0\0\1")
                 await until(lambda name=name: held[name].serial == 2, f"a change of {catalog}")
             # Its serial is older there, but it is another zone now.
             await _answers(stage, "www.shop.test.", "A", "192.0.2.3")
@@ -253,7 +256,7 @@ async def test_a_zone_that_left_the_configuration_while_the_server_was_down_is_f
             await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
         _write(stage, primary, "names: [bank.test]")
         async with _running(stage) as service:
-            assert SHOP not in service.primaries.zones.held
+            assert SHOP not in service.features.get("primaries").zones.held
         assert SHOP not in PrimariesFile(stage.path.parent).load()
 
 
@@ -262,7 +265,7 @@ async def test_an_operator_and_a_transfer_may_publish_the_same_zone(stage: Stage
         _write(stage, primary)
         async with _running(stage) as service:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
-            primaries = service.primaries
+            primaries = service.features.get("primaries")
             version = primaries.zones.held[SHOP].version
             putting = (primaries._put(SHOP, version) for _ in range(3))
             assert await asyncio.gather(*putting) == [None, None, None]

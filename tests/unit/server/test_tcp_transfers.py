@@ -15,11 +15,11 @@ from support.wire.queries import make_query
 from support.worlds.tables import TCP4, expected
 
 from rrdns.dns.tsig import Chain
-from rrdns.features.secondaries import tcp_transfers as transfers_module
 from rrdns.features.secondaries.contents import records, zone_at
 from rrdns.model.names import from_text
 from rrdns.model.settings import Limits
 from rrdns.server import tcp as tcp_module
+from rrdns.server import tcp_transfers as transfers_module
 
 TEXTS = 25_000
 BIG = transferable(big_snapshot(TEXTS))

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from rrdns.features.domain_sources import first_fetch as firstlists
-from rrdns.features.domain_sources.first_fetch import FirstLists
+from rrdns.service import first_fetch as firstlists
+from rrdns.service.first_fetch import FirstLists
 
 
 def _source() -> Any:

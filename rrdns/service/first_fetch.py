@@ -7,9 +7,12 @@ import asyncio
 import time
 from collections.abc import Mapping
 from contextlib import AsyncExitStack, suppress
+from typing import TYPE_CHECKING
 
-from rrdns.features.domain_sources.polling import ListSource
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
+
+if TYPE_CHECKING:
+    from rrdns.features.domain_sources.polling import ListSource
 
 # As long as the first round of checks may take, which runs beside it; on a busy machine, a little
 # longer than that round.
@@ -25,7 +28,7 @@ class FirstLists(Component):
     Before that, customers are missing.
     """
 
-    def __init__(self, sources: Mapping[str, ListSource]) -> None:
+    def __init__(self, sources: Mapping[str, "ListSource"]) -> None:
         self.may_take = asyncio.Event()
         self.were_complete = False
         self._sources = sources

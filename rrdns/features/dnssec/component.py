@@ -1,0 +1,55 @@
+"""Connects DNSSEC to a running server: signing, precomputed signatures and key rollovers."""
+
+from collections.abc import Iterable, Mapping
+from contextlib import AsyncExitStack
+from typing import Any
+
+# Imported now, so that the first signed table does not make `server.misses` wait for the import.
+import rrdns.features.dnssec.on_demand_signing  # noqa: F401
+from rrdns.features.dnssec.model import Signed
+from rrdns.features.dnssec.presigning_service import PresigningService
+from rrdns.features.dnssec.rollover_service import Rollovers
+from rrdns.features.dnssec.service import Signing
+from rrdns.features.dnssec.zones import Holder
+from rrdns.model.presignatures import Presignatures
+from rrdns.model.settings import Config
+from rrdns.service.component import Component
+from rrdns.service.features import Context
+
+
+def create(context: Context) -> "Dnssec":
+    """Return the feature's component, and have the publisher sign each snapshot."""
+    dnssec = Dnssec(context)
+    context.publisher.set_inputs(sign=dnssec.signing.sign, signed=dnssec.signing.signed)
+    context.reloads.key_troubles = dnssec.troubles
+    return dnssec
+
+
+class Dnssec(Component):
+    """The three components of DNSSEC, as one."""
+
+    def __init__(self, context: Context) -> None:
+        publisher, state_directory = context.publisher, context.state_directory
+        self.signing = Signing(publisher, state_directory, self._presignatures)
+        self.presigning = PresigningService(publisher, self.signing, state_directory)
+        self.rollovers = Rollovers(publisher, self.signing)
+
+    def _presignatures(self, signed: Mapping[Holder, Signed]) -> Presignatures:
+        return self.presigning.usable(signed)
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Read the keys and the saved signatures, and start the background tasks."""
+        for component in (self.signing, self.presigning, self.rollovers):
+            await component.start(stack)
+
+    def adopt(self, config: Config) -> None:
+        """Use the signatures that were prepared for this configuration."""
+        self.signing.adopt(config)
+
+    def troubles(self) -> Iterable[str]:
+        """Describe the zones whose keys are missing or unusable."""
+        return self.signing.troubles()
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return the state of the signed zones."""
+        return {"signed": self.rollovers.view()._replace(pending=self.presigning.pending)}

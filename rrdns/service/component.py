@@ -1,0 +1,72 @@
+"""The interface between a running server and its components, in the core and in features."""
+
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AsyncExitStack
+from typing import TYPE_CHECKING, Any, Protocol
+
+from rrdns.model.settings import Config
+
+if TYPE_CHECKING:
+    from rrdns.web.concerns import Concern
+    from rrdns.web.metric_family import Family
+    from rrdns.web.routes import Handler
+    from rrdns.web.view import View
+
+
+class Component(Protocol):
+    """One component of a running server. No other code changes its state.
+
+    A subclass defines only the methods that it needs. Except for `routes`, they are called on the
+    main event loop and must not block it. The methods from `status` on are called only for the
+    components of features.
+    """
+
+    async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - for subclasses
+        """Begin to work, and put the cleanup on `stack`: components stop in reverse order.
+
+        The active configuration is the publisher's. If a reload turns a feature on, its component
+        starts under the old configuration, and then adopts the new one. Raises StartError if the
+        server must not run without this component.
+        """
+        return
+
+    def adopt(self, config: Config) -> None:  # noqa: ARG002 - for subclasses
+        """Switch to a new configuration, before its table is published.
+
+        This can be called before `start`. A reload that removes a feature's key does not stop the
+        feature's component, which has to go idle here.
+        """
+        return
+
+    def troubles(self) -> Iterable[str]:
+        """Return a line for each fault of this component; any line makes `/healthz` fail."""
+        return ()
+
+    def status(self) -> Mapping[str, Any]:
+        """Return keys to add to `/api/v1/status`. The values must not be mutated afterwards."""
+        return {}
+
+    def concerns(self) -> Iterable["Concern"]:
+        """Return warnings for `rrdns status` and the status page; `/healthz` ignores them."""
+        return ()
+
+    def metrics(self) -> Iterable["Family"]:
+        """Return metric families to add to `/metrics`. Their rows are read in another thread."""
+        return ()
+
+    def routes(
+        self,
+        view: Callable[[], "View"],  # noqa: ARG002 - for subclasses
+        *,
+        control: bool,  # noqa: ARG002 - for subclasses
+    ) -> Mapping[tuple[str, str], "Handler"]:
+        """Return HTTP handlers by method and path; called for each request.
+
+        With `control` they are for the control socket, and run on the main event loop. Otherwise
+        they are for the read-only port, and run in its thread, where `view` is safe to call.
+        """
+        return {}
+
+    def view_fields(self) -> Mapping[str, Any]:
+        """Return values for the fields that `View` declares for this feature."""
+        return {}

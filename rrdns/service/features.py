@@ -1,0 +1,158 @@
+"""Creates and starts the features that a configuration uses, by the table `FEATURES`."""
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AsyncExitStack
+from dataclasses import dataclass
+from os.path import lexists
+from pathlib import Path
+from typing import Any
+
+from rrdns.features import FEATURES, Feature
+from rrdns.model.settings import Config
+from rrdns.process.threads import run_in_thread
+from rrdns.service.answers import Answers
+from rrdns.service.checks import NodeChecks
+from rrdns.service.component import Component
+from rrdns.service.conditions import TargetConditions
+from rrdns.service.domains import Domains
+from rrdns.service.lists import DomainLists
+from rrdns.service.overrides import OperatorOverrides
+from rrdns.service.publisher import Publisher
+from rrdns.service.reloads import Reloads
+from rrdns.service.serials import ZoneSerials
+from rrdns.service.state_directory import StateDirectory
+from rrdns.web.view import View
+
+_BY_PACKAGE = {feature.package: feature for feature in FEATURES}
+
+
+@dataclass(frozen=True)
+class Context:
+    """The core's components, as a feature's `create(context)` gets them.
+
+    `view` returns the server's present state, and must be called on the main event loop. `resumed`
+    has the states that `resume_features` read, by package.
+    """
+
+    publisher: Publisher
+    state_directory: StateDirectory
+    serials: ZoneSerials
+    domain_lists: DomainLists
+    domains: Domains
+    reloads: Reloads
+    overrides: OperatorOverrides
+    checking: NodeChecks
+    conditions: TargetConditions
+    answers: Answers
+    features: "RunningFeatures"
+    view: Callable[[], View]
+    resumed: Mapping[str, Any]
+
+
+def resume_features(config: Config) -> tuple[Config, dict[str, Any]]:
+    """Let features add their saved zones to the first configuration, before any component exists.
+
+    A feature that has such zones defines `resumed(config)`, which returns the completed
+    configuration and the state that it read. These states are returned by package.
+    """
+    states = {}
+    for feature in FEATURES:
+        if feature.is_used(config) and hasattr(entry := feature.module(feature.entry), "resumed"):
+            config, states[feature.package] = entry.resumed(config)
+    return config, states
+
+
+class FeatureGroup(Component):
+    """The features that start at one point of the server's start order.
+
+    A feature that is added later starts later, but still stops at the group's point in the order.
+    """
+
+    def __init__(self) -> None:
+        self.components: tuple[Component, ...] = ()
+        self._waiting: list[Component] = []
+        self._stack: AsyncExitStack | None = None
+        self._starting = asyncio.Lock()
+
+    def add(self, component: Component) -> None:
+        """Add a component, which `start_waiting` starts."""
+        self.components += (component,)
+        self._waiting.append(component)
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Start the components that were added so far."""
+        self._stack = await stack.enter_async_context(AsyncExitStack())
+        stack.callback(self._close)
+        await self.start_waiting()
+
+    def _close(self) -> None:
+        self._stack = None
+
+    async def start_waiting(self) -> None:
+        """Start the new components, unless the group has not started yet or has stopped."""
+        async with self._starting:
+            while self._waiting and self._stack is not None:
+                await self._waiting.pop(0).start(self._stack)
+
+
+class RunningFeatures:
+    """The features that a server has loaded so far; a feature is never unloaded.
+
+    The group `early` starts before the first health checks and answers, `late` after them.
+    """
+
+    def __init__(self) -> None:
+        self.early, self.late = FeatureGroup(), FeatureGroup()
+        self._loaded: dict[str, Component | None] = {}
+        self._context: Context
+
+    def begin(self, context: Context) -> None:
+        """Create the features of the first configuration. This blocks, and is called first."""
+        self._context = context
+        config = context.publisher.config
+        for feature in FEATURES:
+            if feature.is_used(config) or _has_state_file(feature, config):
+                self.create(feature.package)
+
+    @property
+    def components(self) -> tuple[Component, ...]:
+        """The components of all loaded features; any thread may read this."""
+        return self.early.components + self.late.components
+
+    def get(self, package: str) -> Any:
+        """Return a feature's component, or None if the feature was never used."""
+        return self._loaded.get(package)
+
+    def create(self, package: str) -> Any:
+        """Return a feature's component; a missing one is created, and starts with its group."""
+        if package not in self._loaded:
+            feature = _BY_PACKAGE[package]
+            create = getattr(feature.module(feature.entry), "create", None)
+            self._loaded[package] = component = None if create is None else create(self._context)
+            if component is not None:
+                (self.early if feature.starts_early else self.late).add(component)
+        return self._loaded[package]
+
+    async def load_for(self, config: Config) -> None:
+        """Load and start the new features of a configuration that is about to become active."""
+        await self._load([feature for feature in FEATURES if feature.is_used(config)])
+
+    async def require(self, package: str) -> Any:
+        """Return a feature's component for a command that works without the feature's key."""
+        await self._load([_BY_PACKAGE[package]])
+        return self._loaded[package]
+
+    async def _load(self, features: Iterable[Feature]) -> None:
+        for feature in features:
+            if feature.package not in self._loaded:
+                # An import takes too long for the event loop.
+                await run_in_thread(feature.module, feature.entry)
+                self.create(feature.package)
+        await self.early.start_waiting()
+        await self.late.start_waiting()
+
+
+def _has_state_file(feature: Feature, config: Config) -> bool:
+    directory, name = config.server.state_directory, feature.state_file
+    return directory is not None and name is not None and lexists(Path(directory, name))

@@ -1,0 +1,88 @@
+"""Features are loaded when a configuration first uses them, and reach the pages as components."""
+
+import asyncio
+import json
+from types import SimpleNamespace
+
+from support.stages.service import Stage
+
+from rrdns.features import FEATURES, Feature
+from rrdns.service.component import Component
+from rrdns.web.concerns import Concern, Level
+from rrdns.web.exposition import Exposition
+from rrdns.web.headline import others
+from rrdns.web.metric_family import Family
+from rrdns.web.replies import json_reply
+from rrdns.web.status import status
+
+
+class Example(Component):
+    is_running = False
+
+    async def start(self, stack):
+        self.is_running = True
+        stack.callback(setattr, self, "is_running", False)
+
+    def status(self):
+        return {"example": 1}
+
+    def concerns(self):
+        return [Concern(Level.WARNING, "an example")]
+
+    def metrics(self):
+        return [Family("rrdns_example", "gauge", "An example.", (), lambda _: [((), 7)])]
+
+    def routes(self, view, *, control):
+        async def handle(_):
+            return json_reply({"control": control, "ready": view().ready})
+
+        return {("GET", "/example"): handle}
+
+
+async def test_a_small_server_loads_no_feature(stage: Stage):
+    await stage.peers.add("127.0.4.1")
+    stage.write("127.0.4.1")
+    async with stage.running() as service:
+        await service.reload()
+        assert service.features.components == ()
+        view = service.view()
+        assert view.snapshot is service.publisher.table.snapshot
+        assert view.sources == service.domain_lists.states()
+
+
+async def test_every_feature_can_start_in_a_running_server(stage: Stage):
+    await stage.peers.add("127.0.4.1")
+    stage.write("127.0.4.1")
+    async with stage.running() as service:
+        keys = status(service.view()).keys()
+        for feature in FEATURES:
+            await service.features.require(feature.package)
+        assert not (await service.reload()).refused
+        assert service.troubles() == ()
+        assert status(service.view()).keys() == keys
+
+
+async def test_a_feature_of_a_reload_reaches_the_pages(stage: Stage, monkeypatch):
+    example = Example()
+    monkeypatch.setattr(Feature, "module", lambda *_: SimpleNamespace(create=lambda _: example))
+
+    async def get_example():
+        reader, writer = await asyncio.open_unix_connection(stage.path.parent / "control.sock")
+        writer.write(b"GET /example HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        reply = await reader.read()
+        writer.close()
+        return json.loads(reply.partition(b"\r\n\r\n")[2])
+
+    await stage.peers.add("127.0.4.1")
+    stage.write("127.0.4.1")
+    async with stage.running() as service:
+        assert "error" in await get_example()
+        stage.path.write_text(stage.path.read_text() + "audit: {resolver: 127.0.0.1}\n")
+        assert not (await service.reload()).refused
+        assert example.is_running
+        document = status(service.view())
+        assert document["example"] == 1
+        assert list(others(document)) == example.concerns()
+        assert b"\nrrdns_example 7.0\n" in b"".join(Exposition().render(service.view(), "")[1])
+        assert await get_example() == {"control": True, "ready": True}
+    assert not example.is_running
