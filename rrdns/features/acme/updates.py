@@ -21,9 +21,6 @@ ADD: Final = CLASS_IN
 _REMOVE = 254
 _REMOVE_ALL = 255
 _TTL_SECONDS = 60
-# A CA issues a certificate within minutes, so challenge records that the client does not remove
-# expire after this time.
-LONGEST_SECONDS: Final = 3600.0
 _UDP_OCTETS = 1232
 # A private EDNS option (RFC 6891, section 9) that marks an update as forwarded by a peer. Its value
 # is the records' lifetime in seconds.

@@ -28,7 +28,7 @@ from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.zones import Holder
 from rrdns.model.names import Name, suffix_offsets
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")

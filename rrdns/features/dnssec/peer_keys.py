@@ -12,7 +12,7 @@ from rrdns.features.dnssec.peer_key_lookup import ask_keys, company
 from rrdns.features.dnssec.rollover import NEW_SECONDS
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.zones import Holder
-from rrdns.service.parts import Component
+from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
