@@ -1,13 +1,13 @@
 """Hosts: the names that answer with the addresses of nodes."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 
 from rrdns.config.fallbacks import Fallbacks
 from rrdns.config.hostnames import check_hostname, from_key, prefix, to_ascii
 from rrdns.config.nodes import Targets
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import HostModel
-from rrdns.features.dane.config import TlsaReader
+from rrdns.features.dane.schema import CertificateFile
 from rrdns.model.hosts import OWN_ADDRESS, Host, Member, Node
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.similar_names import near_names
@@ -21,16 +21,20 @@ def _requires_in_vain(member: Member) -> bool:
     return settings.dane is Dane.REQUIRE and settings.check is not Check.STARTTLS
 
 
+# Takes the path and the items of a host's `tlsa` key, and returns the RDATA of the records.
+_ReadTlsa = Callable[[tuple[str, ...], Sequence[str | CertificateFile]], tuple[bytes, ...]]
+
+
 class HostMaker:
     """Makes the hosts of all zones and numbers them."""
 
     def __init__(
-        self, report: Report, targets: Targets, nodes: tuple[Node, ...], tlsa: TlsaReader
+        self, report: Report, targets: Targets, nodes: tuple[Node, ...], read_tlsa: _ReadTlsa
     ) -> None:
         self.report = report
         self.targets = targets
         self.nodes = nodes
-        self.tlsa = tlsa
+        self.read_tlsa = read_tlsa
         self.fallbacks = Fallbacks(report)
         self._count = 0
 
@@ -61,7 +65,7 @@ class HostMaker:
                     )
                     self.report.warning(self.report.at(*path, key, named), message)
             members = self._members((*path, key), name, model)
-            tlsa = self.tlsa.read((*path, key, "tlsa"), model.tlsa)
+            tlsa = self.read_tlsa((*path, key, "tlsa"), model.tlsa)
             blind = next(filter(_requires_in_vain, members), None)
             if tlsa and blind is not None:
                 message = (

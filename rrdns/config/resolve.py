@@ -3,8 +3,10 @@
 import ipaddress
 import posixpath
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 
+from rrdns.config import features
 from rrdns.config.advice import advise
 from rrdns.config.cookie_secrets import read_secrets
 from rrdns.config.hostnames import absolute, check_hostname
@@ -23,18 +25,8 @@ from rrdns.config.server_names import name_targets
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import Checked
 from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
-from rrdns.features.alerts.config import alert_settings
-from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.audit.schema import audit_settings
-from rrdns.features.cluster.config import cluster_settings
-from rrdns.features.dane.config import TlsaReader
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
-from rrdns.features.dnssec.config import lint_signatures, read_settings, still_signed
-from rrdns.features.domain_sources.config import read_sources
-from rrdns.features.mta_sts.config import announce
-from rrdns.features.primaries.config import given_names, read_intake, waiting_zones
-from rrdns.features.secondaries.config import lint_transfers, read_keys, read_transfers
-from rrdns.features.whole_zones.config import read_whole_zones
 from rrdns.features.whole_zones.model import Earlier, FindFiles
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem
@@ -112,17 +104,18 @@ def referenced_files(root: RootModel) -> list[str]:
 
 def resolve(checked: Checked, inputs: Inputs) -> Resolved:
     """Check how the parts of a configuration fit together, and make the Config."""
-    root = checked.root
+    root, directory = checked.root, posixpath.dirname(inputs.path)
     report = Report(checked.document, checked.unsure)
     report.problems.extend(checked.problems)
     targets = Targets(report, root.health)
     nodes = targets.nodes(root.nodes)
-    hosts = HostMaker(report, targets, nodes, TlsaReader(report, inputs.files, inputs.key_digest))
+    read_tlsa = partial(features.read_tlsa, report, inputs.files, inputs.key_digest)
+    hosts = HostMaker(report, targets, nodes, read_tlsa)
     maker = ZoneMaker(report, hosts, inputs.parse_rdata, inputs.parse_zone_file)
     zones = _zones(report, maker, root, inputs)
     hosts.fallbacks.check({host.name: host for host in _hosts(zones)})
     profiles = _profiles(report, maker, root, inputs)
-    mta_sts = announce(report, root.profiles, profiles, zones)
+    mta_sts = features.read_mta_sts(report, root, profiles, zones)
     taken = _taken(report, zones)
     domains = DomainSet(report, taken, _expected_domains(root, inputs), inputs.earlier.domains)
     made_profiles = {made.path[1]: Profile(made.path[1], made.contents) for made in profiles}
@@ -130,29 +123,32 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         file = None if entry.file is None else inputs.files[entry.file]
         domains.add(index, entry, made_profiles.get(entry.profile), list(made_profiles), file)
     read = domains.finish()
-    found = read.domains
-    others = read_sources(report, root.domains, posixpath.dirname(inputs.path))
-    signed, unsigned = still_signed(report, root, zones, inputs.signed_before)
-    keys, written = read_keys(report, root.transfers, inputs.files), read.lists.get(CONFIGURATION)
-    intake = read_intake(report, root, keys, taken, written or ())
-    taken |= given_names(intake)
-    whole = read_whole_zones(
-        report, root, inputs.zone_files, made_profiles, signed, taken, written or (), inputs.earlier
+    listed = read.lists.get(CONFIGURATION) or ()
+    sources = features.read_domain_sources(report, root, directory)
+    signed, unsigned = features.read_signed(report, root, zones, inputs.signed_before)
+    keys = features.read_tsig_keys(report, root, inputs.files)
+    intake = features.read_primaries(report, root, keys, taken, listed)
+    whole = features.read_hosted_zones(
+        report,
+        root,
+        inputs.zone_files,
+        intake,
+        made_profiles,
+        signed,
+        taken,
+        listed,
+        inputs.earlier,
     )
-    for zone in waiting_zones(intake.feeds, made_profiles):
-        whole.add(zone, signed)
-    customers = whole.zones()
     own = {apex: made.contents for apex, made in zones.items()}
-    world = World(own, found, customers, written or ())
+    world = World(own, read.domains, whole.zones, listed)
     lint(report, world, list(zones.values()), profiles, nodes)
     server = _server(report, root, inputs)
-    transfers = read_transfers(report, root.transfers, root.acme, keys)
-    lint_transfers(report, transfers, world, list(zones.values()))
-    dnssec = read_settings(report, root, posixpath.dirname(inputs.path), server.state_directory)
+    transfers = features.read_secondaries(report, root, keys, world, list(zones.values()))
+    dnssec = features.read_dnssec(report, root, directory, server.state_directory)
     if transfers is not None and transfers.secondaries:
-        lint_signatures(report, dnssec, (*zones.values(), *profiles), signed)
+        features.lint_signature_lifetime(report, dnssec, (*zones.values(), *profiles), signed)
     named, zoned = name_targets(nodes, {apex: Zone(apex, each) for apex, each in own.items()})
-    alerts = alert_settings(report, root.alerts, inputs.path, world)
+    alerts = features.read_alerts(report, root, inputs.path, world)
     config = Config(
         path=inputs.path,
         sha256=inputs.sha256,
@@ -161,19 +157,17 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         probe_concurrency=root.health.concurrency,
         probe_defaults=targets.base,
         nodes=named,
-        zones=ZoneMap({**zoned, **customers.own}, customers.packed),
+        zones=ZoneMap({**zoned, **whole.zones.own}, whole.zones.packed),
         profiles=made_profiles,
-        domains=found,
-        audit=audit_settings(root.audit, posixpath.dirname(inputs.path)),
+        domains=read.domains,
+        audit=audit_settings(root.audit, directory),
         dnssec=dnssec,
-        signed=frozenset(signed) | whole.signed.keys(),
-        sources=SourceSettings(root.sources.max_shrink, root.sources.keep, others),
+        signed=frozenset(signed).union(whole.zones.own),
+        sources=SourceSettings(root.sources.max_shrink, root.sources.keep, sources),
         transfers=transfers,
         mta_sts=mta_sts,
         intake=intake,
-        cluster=cluster_settings(
-            report, root.cluster, inputs.path, tells=alerts != AlertSettings()
-        ),
+        cluster=features.read_cluster(report, root, inputs.path, alerts),
         alerts=alerts,
         other_servers=tuple(dict.fromkeys(root.other_servers)),
     )
@@ -189,7 +183,7 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         read.lists,
         tuple(unsigned),
         whole.broken,
-        whole.earlier(config.zones, read),
+        replace(whole.earlier, zones=config.zones, domains=read),
         whole.states,
     )
 

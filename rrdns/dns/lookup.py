@@ -19,7 +19,6 @@ from rrdns.dns.places import (
     source_of,
 )
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.dnssec.rrsets import nsec_of, signature_of
 from rrdns.model.hosts import Host
 from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix, is_below
 from rrdns.model.rrtypes import (
@@ -253,6 +252,8 @@ def _at_owner(
 def _made_by_signing(
     snapshot: Snapshot, place: Place, signed: Signed, owner: Prefix, rrtype: int
 ) -> RRset | None:
+    from rrdns.features.dnssec.rrsets import nsec_of, signature_of
+
     link = signed.link_at(owner)
     if link.owner != owner:
         return None  # an empty non-terminal

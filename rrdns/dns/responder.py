@@ -4,6 +4,8 @@ It is general and may be slow. The compiler stores the answers that this code gi
 must give the same octets or leave the packet to this code.
 """
 
+from collections.abc import Callable
+from functools import cache
 from typing import Final
 
 from rrdns.dns import lookup
@@ -12,7 +14,6 @@ from rrdns.dns.lookup import Kind, Outcome, Rotation
 from rrdns.dns.message import MAX_MESSAGE_OCTETS, Reply, encode_records, finish
 from rrdns.dns.options import EDE_NOT_AUTHORITATIVE, Asker, Transport, reply_options
 from rrdns.dns.query import OPCODE_NOTIFY, OPCODE_QUERY, OPCODE_UPDATE, Query, limit_octets, scan
-from rrdns.features.dnssec.proofs import signed_lookup
 from rrdns.model.rrtypes import (
     AXFR,
     CLASS_CH,
@@ -112,8 +113,16 @@ def answer(query: Query, snapshot: Snapshot, asker: Asker, rotation: Rotation) -
     if query.rrtype in RCODE_BY_QTYPE:
         return Reply(RCODE_BY_QTYPE[query.rrtype])
     wants_proofs = query.edns is not None and query.edns.dnssec_ok
-    look = signed_lookup if wants_proofs and snapshot.signed else lookup.lookup
+    look = _signed_lookup() if wants_proofs and snapshot.signed else lookup.lookup
     return _from_outcome(look(snapshot, query.name, query.rrtype, rotation))
+
+
+@cache
+def _signed_lookup() -> Callable[[Snapshot, bytes, int, lookup.Rotation], lookup.Outcome]:
+    """Return DNSSEC's lookup function. The cache saves an import statement for each query."""
+    from rrdns.features.dnssec.proofs import signed_lookup
+
+    return signed_lookup
 
 
 def _from_outcome(outcome: Outcome) -> Reply:

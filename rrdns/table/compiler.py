@@ -11,8 +11,6 @@ from operator import attrgetter, is_
 
 from rrdns.dns.places import find_place
 from rrdns.dns.query import HEADER_OCTETS
-from rrdns.features.dnssec.table_domains import presigned_node
-from rrdns.features.dnssec.table_proofs import alone_signed, signed_entry, signed_node
 from rrdns.model.domains import have_same_blocks, newer_domains
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DS, A
@@ -92,7 +90,11 @@ def _profile(snapshot: Snapshot, profile: Profile) -> Node:
     if profile.name in snapshot.withheld:
         return UNKNOWN
     node, signed = profile_node(profile), snapshot.signed.get(profile.name)
-    return node if signed is None else replace(node, signed=presigned_node(profile, signed, node))
+    if signed is None:
+        return node
+    from rrdns.features.dnssec.table_domains import presigned_node
+
+    return replace(node, signed=presigned_node(profile, signed, node))
 
 
 # --- hosts ------------------------------------------------------------------------------------
@@ -147,6 +149,8 @@ def _turned_node(
         entry = _entry(snapshot, host, rrtype, number)
     signed = node.signed
     if signed is not None and (zone := _zone_of(snapshot, host)) is not None:
+        from rrdns.features.dnssec.table_proofs import alone_signed, signed_entry
+
         alone = alone_signed(snapshot, zone, snapshot.signed[zone.apex])
         twin = signed_entry(alone, zone, host, rrtype, entry)
         signed = replace(signed, entries={**signed.entries, key: twin})
@@ -295,6 +299,8 @@ def _node(
     node, signed = Node(entries, nodata, branch), snapshot.signed.get(zone.apex)
     if signed is None:
         return node
+    from rrdns.features.dnssec.table_proofs import signed_node
+
     return replace(node, signed=signed_node(snapshot, zone, signed, name, node))
 
 

@@ -3,12 +3,15 @@
 from bisect import bisect_right
 from collections.abc import Mapping, Set
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
-from rrdns.features.dnssec.presigned_answers import PresignedAnswer
 from rrdns.model.names import Name, Prefix, sort_key
 from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, TYPE_MNEMONICS, type_label
 from rrdns.model.shards import Shards
 from rrdns.model.snapshot import Snapshot
+
+if TYPE_CHECKING:
+    from rrdns.features.dnssec.presigned_answers import PresignedAnswer
 
 # Counters are numbered, so that an executor counts an answer with one addition to a list:
 # (type label, RCODE) -> the first of four places, one for each protocol and family.
@@ -79,7 +82,7 @@ class Entry:
     bodies: tuple[bytes, ...] = ()
     rotor: int = -1
     template: Template | None = None
-    presigned: PresignedAnswer | None = None
+    presigned: "PresignedAnswer | None" = None
     answer_counts: tuple[int, ...] = ()
 
     def head_of(self, head: int, variant: int) -> bytes:

@@ -6,16 +6,15 @@ from contextlib import closing
 from dataclasses import dataclass, field, replace
 from hashlib import sha256
 from pathlib import Path
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from rrdns.config.files.reading import Reader, Stamp, read_file
 from rrdns.config.lists.shrinking import Held, LastList, why_held_back
 from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import Checked, check
-from rrdns.features.dnssec import signed_zone_list as memory
+from rrdns.features.dnssec.model import SIGNED_ZONES_FILE
 from rrdns.features.domain_sources.schema import Item
-from rrdns.features.whole_zones.files import ZoneFiles
 from rrdns.features.whole_zones.model import Known
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
@@ -23,6 +22,9 @@ from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
 from rrdns.zonefile.rdata import parse_rdata
 from rrdns.zonefile.records_file import parse_zone_file
+
+if TYPE_CHECKING:
+    from rrdns.features.whole_zones.files import ZoneFiles
 
 # Returns the last good list of a source by its name, for a state directory; None: there is none.
 Recall: TypeAlias = Callable[[str | None, str], LastList | None]
@@ -104,7 +106,7 @@ def _load(
     if known is None and kept is not None and any(entry.zone_files for entry in domains):
         state = server.state_directory
         known = None if state is None else kept(directory.absolute() / state)
-    zone_files = ZoneFiles(reader, directory, known or Known())
+    zone_files = _zone_files(checked, reader, directory, known or Known())
     lists = {entry.file for entry in checked.root.domains if entry.file is not None}
     last: dict[str, LastList] = {}
     if recall is not None:
@@ -131,12 +133,42 @@ def _load(
     )
 
 
+class _NoZoneFiles:
+    """Stands in for `ZoneFiles` if the configuration has no `zone_files`."""
+
+    def __init__(self, known: Known) -> None:
+        self.stamps: dict[str, Stamp | None] = {}
+        self.earlier = known.earlier
+        self.sha256_with = known.sha256_with
+        self._kept = known.kept
+
+    def find(self, _pattern: str) -> tuple[()]:
+        return ()
+
+    def digest(self) -> bytes:
+        return b""
+
+    def known(self, resolved: Resolved) -> Known:
+        return Known({}, resolved.earlier, self._kept, self.sha256_with)
+
+
+_AnyZoneFiles: TypeAlias = "ZoneFiles | _NoZoneFiles"
+
+
+def _zone_files(checked: Checked, reader: Reader, directory: Path, known: Known) -> _AnyZoneFiles:
+    if all(entry.zone_files is None for entry in checked.root.domains):
+        return _NoZoneFiles(known)
+    from rrdns.features.whole_zones.files import ZoneFiles
+
+    return ZoneFiles(reader, directory, known)
+
+
 def _resolve_beside(
     last: Mapping[str, LastList],
     checked: Checked,
     source: SourceFile,
     files: Mapping[str, SourceFile],
-    zone_files: ZoneFiles,
+    zone_files: _AnyZoneFiles,
 ) -> tuple[Resolved, dict[str, Held], list[Problem]]:
     """Resolve with the last good lists in the place of files that are held back.
 
@@ -176,7 +208,7 @@ def _resolve(
     checked: Checked,
     source: SourceFile,
     files: Mapping[str, SourceFile],
-    zone_files: ZoneFiles,
+    zone_files: _AnyZoneFiles,
 ) -> Resolved:
     directory = Path(source.shown).parent
     resolved = resolve(
@@ -222,11 +254,15 @@ def _signed_before(directory: Path, state_directory: str | None) -> frozenset[by
     """Return what a server with this state directory signs; nothing where that cannot be known."""
     if state_directory is None:
         return frozenset()
-    found = read_file(str(directory / state_directory / memory.FILE_NAME))
+    file = read_file(str(directory / state_directory / SIGNED_ZONES_FILE))
+    if file.failure is not None:
+        return frozenset()
+    from rrdns.features.dnssec.signed_zone_list import read_memory
+
     try:
-        return memory.read_memory(found.data)
+        return read_memory(file.data)
     except ValueError:
-        # There is none, or it is damaged: the server says so at its start.
+        # The file is damaged, which the server reports at its start.
         return frozenset()
 
 

@@ -13,13 +13,11 @@ from rrdns.model.settings import DnssecSettings
 
 
 def read_settings(
-    report: Report, root: RootModel, directory: str, state_directory: str | None
+    report: Report, root: RootModel, directory: str, default_keys: str | None
 ) -> DnssecSettings:
     """Return the settings; paths are relative to `directory`, that of the configuration."""
     model = root.dnssec
-    keys = None if model.keys is None else posixpath.join(directory, model.keys)
-    if keys is None and state_directory is not None:
-        keys = posixpath.join(state_directory, "keys")
+    keys = default_keys if model.keys is None else posixpath.join(directory, model.keys)
     if model.validity - model.refresh <= INCEPTION_SECONDS:
         message = "must be more than an hour under validity: signatures begin an hour in the past"
         report.error(report.at("dnssec", "refresh"), message)

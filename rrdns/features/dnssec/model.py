@@ -16,6 +16,8 @@ APEX: Final = sha256(b"the apex of a domain").digest()
 MOST_ASKED: Final = 4096
 # Signatures begin in the past, because a resolver's clock may be behind ours.
 INCEPTION_SECONDS: Final = 3600
+# The file in the state directory that lists the signed zones and profiles.
+SIGNED_ZONES_FILE = "dnssec.json"
 
 
 class Series(Protocol):

@@ -10,14 +10,13 @@ from hashlib import blake2b
 from typing import Final
 
 from rrdns.config.document import Document
-from rrdns.config.lists.domain_set import ReadDomains
 from rrdns.config.lists.domains import MAX_TOLD
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import RootModel
 from rrdns.features.whole_zones.apexes import comes_before, why_not
 from rrdns.features.whole_zones.fast_reader import Cover, cover_of
 from rrdns.features.whole_zones.file_names import is_copy, is_of_server, is_part
-from rrdns.features.whole_zones.model import Earlier, FindFiles, WholeFile
+from rrdns.features.whole_zones.model import Earlier, FindFiles, HostedZones, WholeFile
 from rrdns.features.whole_zones.notes import first_remarks, replaced_note, tell_left_out
 from rrdns.features.whole_zones.overlay import REVISION, overlaid
 from rrdns.features.whole_zones.owner_records import read_records
@@ -55,19 +54,15 @@ class WholeZones:
     states: dict[str, SourceState] = field(default_factory=dict)
     included: set[str] = field(default_factory=set)
 
-    @property
-    def errors(self) -> list[Problem]:
-        """The errors, or the first of them."""
-        return first_remarks([each for _, each in self.told])
-
-    def zones(self) -> ZoneMap:
-        """Return all of them."""
-        return ZoneMap(self.signed, Shards.of(self.packed))
-
-    def earlier(self, zones: Mapping[Name, Zone], domains: ReadDomains) -> Earlier:
-        """Return what the next reading can go by."""
-        return Earlier(
-            zones, self.terms, self.apexes, self.warnings, self.covers, self.patterns, domains
+    def result(self) -> HostedZones:
+        """Return the collected zones and problems."""
+        return HostedZones(
+            ZoneMap(self.signed, Shards.of(self.packed)),
+            first_remarks([problem for _, problem in self.told]),
+            self.notes,
+            self.broken,
+            self.states,
+            Earlier({}, self.terms, self.apexes, self.warnings, self.covers, self.patterns),
         )
 
     def add(self, zone: Zone, signed: Collection[Name | str]) -> None:

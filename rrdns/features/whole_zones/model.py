@@ -9,7 +9,8 @@ from rrdns.config.zones import FileRecords
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
 from rrdns.model.packed_zones import is_from, origin_of
-from rrdns.model.zone_map import packed_zones
+from rrdns.model.sources import SourceState
+from rrdns.model.zone_map import ZoneMap, packed_zones
 from rrdns.model.zones import Zone
 
 if TYPE_CHECKING:
@@ -121,3 +122,20 @@ class Known:
     kept: Mapping[str, KnownFile] = field(default_factory=dict)
     sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
     digest: bytes = b""
+
+
+@dataclass(frozen=True, slots=True)
+class HostedZones:
+    """The whole zones of a configuration, with the problems of their files.
+
+    `errors` concern single zones, so a tolerant load may go on. `notes` list the records that
+    profiles replaced. `broken` maps each faulty file to its first error, and `states` holds the
+    counts of each `zone_files` pattern. `earlier` lacks the zones and domains; `resolve` adds them.
+    """
+
+    zones: ZoneMap = field(default_factory=lambda: ZoneMap({}))
+    errors: Sequence[Problem] = ()
+    notes: Sequence[Problem] = ()
+    broken: Mapping[str, str] = field(default_factory=dict)
+    states: Mapping[str, SourceState] = field(default_factory=dict)
+    earlier: Earlier = field(default_factory=Earlier)

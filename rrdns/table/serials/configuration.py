@@ -3,8 +3,6 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-from rrdns.features.secondaries.contents import soa_of, zone_at
-from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.domains import DomainMap
 from rrdns.model.names import Name, to_text
 from rrdns.model.packed_zones import PackedSets, contents_of, with_serial
@@ -88,6 +86,9 @@ def is_ahead(snapshot: Snapshot, name: Name, held: int, unix_now: int) -> bool:
     And one that made quick changes is some seconds ahead: a node that died just now must not wait
     for that.
     """
+    from rrdns.features.secondaries.contents import soa_of, zone_at
+    from rrdns.features.secondaries.differences import serial_of
+
     listing = snapshot.listing
     if listing is not None and listing.catalog.name == name:
         serial, latest = listing.serial, unix_now

@@ -11,7 +11,6 @@ from functools import lru_cache, partial
 from hashlib import blake2b
 
 from rrdns.features.dnssec.model import Signed
-from rrdns.features.whole_zones.packed_overlay import renewed as renewed_whole
 from rrdns.model import packed_zones as packedzones
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
@@ -124,6 +123,10 @@ def renewed_packed(
 
     `old` are those of them that were packed before, `served` all zones of then.
     """
+    if not new:
+        return {}
+    from rrdns.features.whole_zones.packed_overlay import renewed as renewed_whole
+
     made, left = renewed_whole(new, old, partial(_next_of_whole, unix_now))
     for apex in filter(served.__contains__, left):
         found = renewed_octets(new[apex], served[apex].contents, unix_now)

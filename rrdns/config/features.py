@@ -1,0 +1,199 @@
+"""The hooks through which `resolve` reads the keys of optional features.
+
+Each function imports a feature's `config.py` only if the configuration uses the feature, and
+otherwise returns the feature's defaults.
+"""
+
+import posixpath
+from collections.abc import Collection, Mapping, Sequence
+
+from rrdns.config.lint import World
+from rrdns.config.report import Report
+from rrdns.config.schema import RootModel
+from rrdns.config.sources import SourceFile
+from rrdns.config.zones import Made
+from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.dane.schema import CertificateFile, KeyDigest
+from rrdns.features.mta_sts.model import MtaSts
+from rrdns.features.primaries.model import PrimarySettings
+from rrdns.features.secondaries.model import Transfers, TsigKey
+from rrdns.features.whole_zones.model import Earlier, FindFiles, HostedZones
+from rrdns.model.errors import Problem
+from rrdns.model.names import Name
+from rrdns.model.settings import ClusterSettings, DnssecSettings
+from rrdns.model.sources import Source
+from rrdns.model.zones import Profile
+
+# TSIG keys by their names in the configuration; None stands for a key with an error.
+_TsigKeys = Mapping[str, TsigKey | None]
+
+
+def read_alerts(report: Report, root: RootModel, config_path: str, world: World) -> AlertSettings:
+    """Return the settings of the section `alerts`."""
+    if "alerts" not in root.model_fields_set:
+        return AlertSettings()
+    from rrdns.features.alerts.config import alert_settings
+
+    return alert_settings(report, root.alerts, config_path, world)
+
+
+def read_cluster(
+    report: Report, root: RootModel, config_path: str, alerts: AlertSettings
+) -> ClusterSettings | None:
+    """Return the settings of the section `cluster`, or None if there is no such section."""
+    if root.cluster is None:
+        return None
+    from rrdns.features.cluster.config import cluster_settings
+
+    return cluster_settings(report, root.cluster, config_path, tells=alerts != AlertSettings())
+
+
+def read_tlsa(
+    report: Report,
+    files: Mapping[str, SourceFile],
+    key_digest: KeyDigest,
+    path: tuple[str, ...],
+    items: Sequence[str | CertificateFile],
+) -> tuple[bytes, ...]:
+    """Return the RDATA of a host's TLSA records; `path` is the key's path in the configuration."""
+    if not items:
+        return ()
+    from rrdns.features.dane.config import TlsaReader
+
+    return TlsaReader(report, files, key_digest).read(path, items)
+
+
+def read_mta_sts(
+    report: Report, root: RootModel, profiles: list[Made], zones: dict[Name, Made]
+) -> dict[str, MtaSts]:
+    """Return the MTA-STS policies by profile, and add their records to `profiles` and `zones`."""
+    if all(profile.mta_sts is None for profile in root.profiles.values()):
+        return {}
+    from rrdns.features.mta_sts.config import announce
+
+    return announce(report, root.profiles, profiles, zones)
+
+
+def read_domain_sources(report: Report, root: RootModel, directory: str) -> tuple[Source, ...]:
+    """Return the domain lists that come from SQL, URLs, commands or the API."""
+    if all(getattr(entry, key) is None for entry in root.domains for key in entry.kinds()):
+        return ()
+    from rrdns.features.domain_sources.config import read_sources
+
+    return read_sources(report, root.domains, directory)
+
+
+def read_signed(
+    report: Report,
+    root: RootModel,
+    zones: Mapping[Name, Made],
+    signed_before: Collection[Name | str],
+) -> tuple[Collection[Name | str], list[Problem]]:
+    """Return the signed zones and profiles, and an error for each that must not become unsigned."""
+    if not signed_before and not _asks_for_signing(root):
+        return (), []
+    from rrdns.features.dnssec.config import still_signed
+
+    return still_signed(report, root, zones, signed_before)
+
+
+def read_dnssec(
+    report: Report, root: RootModel, directory: str, state_directory: str | None
+) -> DnssecSettings:
+    """Return the settings of the section `dnssec`; paths are relative to `directory`."""
+    default_keys = None if state_directory is None else posixpath.join(state_directory, "keys")
+    if "dnssec" not in root.model_fields_set and not _asks_for_signing(root):
+        return DnssecSettings(keys=default_keys)
+    from rrdns.features.dnssec.config import read_settings
+
+    return read_settings(report, root, directory, default_keys)
+
+
+def _asks_for_signing(root: RootModel) -> bool:
+    return any(zone.dnssec for zone in root.zones.values()) or any(
+        profile.dnssec for profile in root.profiles.values()
+    )
+
+
+def lint_signature_lifetime(
+    report: Report,
+    settings: DnssecSettings,
+    contents: Sequence[Made],
+    signed: Collection[Name | str],
+) -> None:
+    """Warn if a secondary could go on serving signatures after they have expired."""
+    if signed:
+        from rrdns.features.dnssec.config import lint_signatures
+
+        lint_signatures(report, settings, contents, signed)
+
+
+def read_tsig_keys(report: Report, root: RootModel, files: Mapping[str, SourceFile]) -> _TsigKeys:
+    """Return the keys of `transfers.keys`."""
+    if not root.transfers.keys:
+        return {}
+    from rrdns.features.secondaries.config import read_keys
+
+    return read_keys(report, root.transfers, files)
+
+
+def read_secondaries(
+    report: Report, root: RootModel, keys: _TsigKeys, world: World, zones: Sequence[Made]
+) -> Transfers | None:
+    """Return the settings of the sections `transfers` and `acme`, or None if they are unused."""
+    if "transfers" not in root.model_fields_set and root.acme is None:
+        return None
+    from rrdns.features.secondaries.config import lint_transfers, read_transfers
+
+    transfers = read_transfers(report, root.transfers, root.acme, keys)
+    lint_transfers(report, transfers, world, zones)
+    return transfers
+
+
+def read_primaries(
+    report: Report,
+    root: RootModel,
+    keys: _TsigKeys,
+    taken: Mapping[Name, str],
+    listed: Collection[Name],
+) -> PrimarySettings:
+    """Return the settings for incoming transfers.
+
+    `taken` maps the names that cannot be domains to the reason. `listed` holds the domains that
+    the configuration file itself names.
+    """
+    if not any(entry.primaries or entry.catalog is not None for entry in root.domains):
+        limits = root.transfers
+        return PrimarySettings((), limits.max_records, limits.max_octets, limits.timeout)
+    from rrdns.features.primaries.config import read_intake
+
+    return read_intake(report, root, keys, taken, listed)
+
+
+def read_hosted_zones(
+    report: Report,
+    root: RootModel,
+    files: FindFiles,
+    primaries: PrimarySettings,
+    profiles: Mapping[str, Profile],
+    signed: Collection[Name | str],
+    taken: Mapping[Name, str],
+    listed: Collection[Name],
+    earlier: Earlier,
+) -> HostedZones:
+    """Return the zones of all `zone_files`, and a placeholder for each zone of a primary."""
+    if not primaries.feeds and all(entry.zone_files is None for entry in root.domains):
+        return HostedZones()
+    from rrdns.features.whole_zones.config import read_whole_zones
+
+    if not primaries.feeds:
+        return read_whole_zones(
+            report, root, files, profiles, signed, taken, listed, earlier
+        ).result()
+    from rrdns.features.primaries.config import given_names, waiting_zones
+
+    taken = {**taken, **given_names(primaries)}
+    zones = read_whole_zones(report, root, files, profiles, signed, taken, listed, earlier)
+    for zone in waiting_zones(primaries.feeds, profiles):
+        zones.add(zone, signed)
+    return zones.result()
