@@ -137,6 +137,8 @@ wheel: ## build a wheel for PYTHON=python3 into build/wheel
 	build/python/bin/pip wheel $(BUILT) --wheel-dir build/wheel .
 
 install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and man pages; also DESTDIR=, WHEEL=, EXTRAS=
+	@# A running server keeps its current files until it is restarted.
+	$(if $(DESTDIR),,RRDNS_ENVIRONMENT=$(INSTALLED) deploy/debian/preinst upgrade)
 	$(PYTHON) -m venv $(INSTALLED)
 	$(INSTALLED)/bin/python -m pip $(LOCKED) -r requirements/run.txt \
 	  $(EXTRAS:%=-r requirements/run-%.txt)

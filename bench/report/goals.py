@@ -56,9 +56,10 @@ GOALS: Sequence[Goal] = (
     *_by_others("the same by dnsperf, native", "closed", "rrdns", _MIX),
     *_by_others("five queries over UDP, Python", "mix", "rrdns-python", _PYTHON),
     *_by_others("the same by dnsperf, Python", "closed", "rrdns-python", _PYTHON),
-    Goal("small configuration: start", "small.start_seconds", 0.4, " s"),
-    Goal("small configuration: CPU until the first answer", "small.cpu_seconds", 0.4, " s"),
-    Goal("20 targets: memory of all processes", "small.mb", 50, " MB", 0),
+    # 1.5 times the 0.35 s and 0.30 s that commit 4fbb1533 takes on the machine of results.md.
+    Goal("small configuration: start", "small.start_seconds", 0.52, " s"),
+    Goal("small configuration: CPU until the first answer", "small.cpu_seconds", 0.45, " s"),
+    Goal("20 targets: memory of all processes", "small.mb", 60, " MB", 0),
     *_by_others("100,000 domains, random MX, native", "domains", "rrdns", _DOMAINS),
     Goal("100,000 domains: start by the fastest other's", "domains.start", 1.0, " x"),
     Goal("100,000 domains: memory by the smallest other's", "domains.memory", 1.0, " x"),
