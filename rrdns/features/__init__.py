@@ -47,6 +47,11 @@ def _has_acme_key(config: "Config") -> bool:
     return config.transfers is not None and config.transfers.acme is not None
 
 
+def _receives_notify(config: "Config") -> bool:
+    # With `transfers` alone, a NOTIFY with a wrong TSIG key is still logged by `primaries`.
+    return bool(config.intake.feeds) or config.transfers is not None
+
+
 def _has_tlsa(config: "Config") -> bool:
     return any(host.tlsa for host in config.hosts())
 
@@ -59,7 +64,7 @@ FEATURES = (
     Feature("cluster", "cluster", lambda config: config.cluster is not None, starts_early=True),
     Feature("transfers", "secondaries", lambda config: config.transfers is not None),
     Feature("acme", "acme", _has_acme_key),
-    Feature("domains.*.primaries", "primaries", lambda config: bool(config.intake.feeds)),
+    Feature("domains.*.primaries", "primaries", _receives_notify),
     Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
             state_file="zone-files.sqlite"),
     Feature("audit", "audit", lambda config: config.audit.resolver is not None),
