@@ -86,3 +86,23 @@ async def test_a_feature_of_a_reload_reaches_the_pages(stage: Stage, monkeypatch
         assert b"\nrrdns_example 7.0\n" in b"".join(Exposition().render(service.view(), "")[1])
         assert await get_example() == {"control": True, "ready": True}
     assert not example.is_running
+
+
+async def test_a_reload_turns_on_signing_and_transfers(stage: Stage, tmp_path):
+    await stage.peers.add("127.0.4.1")
+    stage.write("127.0.4.1")
+    state = tmp_path / "state"
+    state.mkdir()
+    text = stage.path.read_text().replace("state_directory: null", f"state_directory: {state}")
+    stage.path.write_text(text)
+    async with stage.running() as service:
+        assert service.signed_zones is None
+        text = text.replace("    hosts:\n", "    dnssec: true\n    hosts:\n")
+        stage.path.write_text(text + "transfers: {secondaries: [{network: 127.0.0.0/8}]}\n")
+        reloaded = await service.reload()
+        assert not reloaded.refused, reloaded.errors
+        assert any(line.startswith("dnssec: signed: example.com") for line in reloaded.changes)
+        assert service.publisher.table.snapshot.signed
+        assert service.features.get("secondaries") is not None
+        assert service.troubles() == ()
+    assert (state / "dnssec.json").exists()
