@@ -1,1 +1,1 @@
-"""Tools of the project: they write the parts of docs/ and man/ that come from the code."""
+"""Development tools: the test runner, and generators for docs/, man/ and requirements/."""

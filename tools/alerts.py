@@ -1,4 +1,4 @@
-"""Writes the rules for Prometheus and their table in docs/ from the one list of alerts."""
+"""Generates the Prometheus rules file and the table of alerts in docs/ from the alert rules."""
 
 import re
 import textwrap
@@ -29,7 +29,7 @@ groups:
 
 
 def text() -> str:
-    """Return the file's text."""
+    """Return the text of the Prometheus rules file."""
     return _HEAD + "\n".join("".join(f"{line}\n" for line in _rule(rule)) for rule in RULES)
 
 
@@ -48,7 +48,7 @@ def _rule(rule: Rule) -> Iterator[str]:
 
 
 def _value(key: str, value: str, quote: str = "") -> Iterator[str]:
-    """Yield a text in one line, or folded if it is long."""
+    """Yield a YAML value on one line, or as a folded block if it is long."""
     line = f"{key}: {quote}{value}{quote}"
     if len(line) <= _WIDTH:
         yield line
@@ -73,13 +73,13 @@ def table() -> str:
 
 
 def _plain(summary: str) -> str:
-    """Return a summary with the names of its values in their places."""
+    """Return an alert's summary with each template variable replaced by its name."""
     text = re.sub(r"\{\{ \$labels\.(\w+) \}\}", r"*\1*", summary)
     return re.sub(r"\{\{ \$value[^}]*\}\}", "*value*", text)
 
 
 def page() -> str:
-    """Return `docs/metrics.md` as it should be."""
+    """Return `docs/metrics.md` with a current table of alerts."""
     return with_parts(PAGE.read_text(), {"alerts": table()})
 
 

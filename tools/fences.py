@@ -1,9 +1,9 @@
-"""The fenced blocks of the README and of docs/: what is in them, and how it is to be tried.
+"""Finds the fenced code blocks of the README and docs/, so that tests can run or check them.
 
-The first word after the fence is the language, as everywhere. The words after it say where a block
-belongs: `sh operator` is for a machine that a test does not have (systemctl, docker), and
-is only looked at; `sh install` runs on a machine where nothing is installed; `yaml prometheus`,
-`ini rrdns.service` and `zone example.com` say whose text it is.
+The first word after the fence is the language. Further words say how to test the block: `sh
+operator` needs a real installation (systemctl, docker) and is not run; `sh install` runs on a
+machine where nothing is installed; `yaml prometheus`, `ini rrdns.service` and `zone example.com`
+name the program or file that the text is for.
 """
 
 import re
@@ -60,7 +60,7 @@ ALL = [fence for page in PAGES for fence in fences(page)]
 
 
 def of(language: str, *words: str) -> list[Fence]:
-    """Return all blocks of a language, and only those with one of the words, if any are given."""
+    """Return all blocks in a language; if words are given, only the blocks tagged with one."""
     return [
         fence for fence in ALL if fence.language == language and (not words or fence.word in words)
     ]

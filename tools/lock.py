@@ -24,7 +24,7 @@ MACHINES = ("x86_64", "aarch64")
 
 
 def plan(document: Mapping[str, Any]) -> dict[str, list[str]]:
-    """Return for each file of requirements/ what of pyproject.toml it holds, in words for uv."""
+    """Return for each file of requirements/ the uv arguments that select its dependencies."""
     extras = document["project"].get("optional-dependencies", {})
     return {
         EVERYTHING: ["pyproject.toml", "--all-extras", "--group=dev"],
@@ -35,12 +35,12 @@ def plan(document: Mapping[str, Any]) -> dict[str, list[str]]:
 
 
 def uv(*words: str) -> list[str]:
-    """Return the command that resolves what the words name."""
+    """Return the uv command line that resolves the dependencies selected by these arguments."""
     return [f"{sysconfig.get_path('scripts')}/uv", "pip", "compile", "--quiet", *words]
 
 
 def write(name: str, *words: str) -> None:
-    """Write one file; CalledProcessError where no versions fit together."""
+    """Write one requirements file; raises CalledProcessError if the versions conflict."""
     others = [] if name == EVERYTHING else [f"--constraints=requirements/{EVERYTHING}"]
     command = uv(
         *(*words, *others),
@@ -51,7 +51,7 @@ def write(name: str, *words: str) -> None:
 
 
 def without_wheels() -> list[str]:
-    """Return the Pythons and machines for which something has no wheel: nobody could install it."""
+    """Return the Python versions and architectures for which a locked package has no wheel."""
     started = {
         f"{python} {machine}": subprocess.Popen(
             uv(

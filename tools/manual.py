@@ -1,6 +1,6 @@
-"""The man pages, from the command line's own help and from docs/configuration.md.
+"""Generates the man pages from the commands' help and from docs/configuration.md.
 
-``python -m tools.manual`` writes them anew into man/ (`make docs`).
+``python -m tools.manual`` writes them into man/ (`make docs`).
 """
 
 import inspect
@@ -113,7 +113,7 @@ def _released() -> str:
 
 
 def _command(command: click.Command, context: click.Context) -> list[str]:
-    """Return what there is to say of a command, and of those below it."""
+    """Return the man page text of a command and its subcommands."""
     words = context.command_path.removeprefix(f"{PROGRAM} ")
     usage = " ".join(command.collect_usage_pieces(context))
     lines = [
@@ -131,7 +131,7 @@ def _command(command: click.Command, context: click.Context) -> list[str]:
 def _help(command: click.Command) -> Iterator[str]:
     assert command.help is not None
     for paragraph in inspect.cleandoc(command.help).split("\n\n"):
-        # Click's mark of lines that stay as they are.
+        # Click's marker for a paragraph that must not be rewrapped.
         if paragraph.startswith("\b"):
             yield from _examples(paragraph.splitlines()[1:])
         else:
@@ -149,7 +149,7 @@ def _examples(lines: list[str]) -> Iterator[str]:
 def _options(command: click.Command, context: click.Context) -> Iterator[str]:
     for parameter in command.get_params(context):
         record = parameter.get_help_record(context)
-        # What arguments are is told by the text.
+        # Positional arguments are described in the help text, not listed.
         if record is not None and isinstance(parameter, click.Option):
             names, meaning = record
             text = " ".join(meaning.split())

@@ -1,7 +1,7 @@
-"""Markdown, as far as our pages use it, to roff for man(7).
+"""Converts the subset of Markdown that our pages use to roff for man(7).
 
-Headings, paragraphs, lists, tables, quotes and blocks of code; in a line bold, code and links. What
-is marked as code is bold on a man page. Nothing else is understood, and nothing is passed through.
+It handles headings, paragraphs, lists, tables, quotes and code blocks, and inline bold, code and
+links. Code is set in bold. All other markup is escaped as plain text.
 """
 
 import re
@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 WIDTH = 76
 _INLINE = re.compile(r"`([^`]+)`|\*\*([^*]+)\*\*|\*([^*]+)\*|\[([^\]]+)\]\([^)]+\)")
 _ESCAPES = {"\\": r"\e", "`": r"\(ga", "^": r"\(ha", "~": r"\(ti"}
-# In what is typed, these have to come out as ASCII.
+# roff would typeset these characters; in commands they must stay ASCII, so that copying works.
 _LITERAL = {**_ESCAPES, "-": r"\-", "'": r"\(aq", '"': r"\(dq"}
 
 
@@ -21,7 +21,7 @@ def plain(text: str) -> str:
 
 
 def literal(text: str) -> str:
-    """Return text as roff that comes out as it can be typed."""
+    """Return text as roff that renders in plain ASCII, so that it can be copied into a shell."""
     return _escaped(text, _LITERAL)
 
 
@@ -51,7 +51,7 @@ def inline(text: str) -> str:
 
 
 def line(text: str) -> str:
-    """Return a line of roff that is no request, whatever it begins with."""
+    """Escape a line so that roff does not take its first character for a request."""
     return rf"\&{text}" if text.startswith((".", "'")) else text
 
 
@@ -67,7 +67,7 @@ def code(lines: Sequence[str]) -> list[str]:
 
 
 def item(tag: str, text: str) -> list[str]:
-    """Return an item of a list of terms; both are roff."""
+    """Return a tagged paragraph for a term and its description, both already in roff."""
     return [".TP", line(tag), *(fill(text) or [r"\&"])]
 
 
@@ -81,7 +81,7 @@ def page(markdown: str) -> list[str]:
 
 
 def tidy(lines: Sequence[str]) -> list[str]:
-    """Return lines without the paragraphs that a heading begins anyhow."""
+    """Remove the paragraph breaks that directly follow a heading."""
     headings = (".SH", ".SS", ".RS")
     before = ["", *lines]
     return [

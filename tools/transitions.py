@@ -1,6 +1,6 @@
-"""The transition table of a target's state, as the code has it, for the documentation.
+"""Generates the table of a target's state transitions by running the state machine.
 
-``python -m tools.transitions`` writes it anew into docs/health.md (`make docs`).
+``python -m tools.transitions`` writes it into docs/health.md (`make docs`).
 """
 
 from collections.abc import Callable, Iterator
@@ -58,7 +58,7 @@ def _row(cells: list[str] | tuple[str, ...]) -> str:
 
 
 def _reachable() -> Iterator[TargetState]:
-    """Yield a state of each name, the nearest to a start first."""
+    """Yield one example of each named state, in breadth-first order from the initial state."""
     waiting = [new_state(0.0), new_state(0.0, added_by_reload=True)]
     found: set[str] = set()
     while waiting:
@@ -66,7 +66,7 @@ def _reachable() -> Iterator[TargetState]:
         if _name(state) not in found:
             found.add(_name(state))
             yield state
-            # As if this was the time 0 again: only the order of events matters here.
+            # Reset the clock to 0: only the order of events matters here.
             waiting += [_at_the_start(event(state)) for event in _EVENTS.values()]
 
 
@@ -75,7 +75,7 @@ def _at_the_start(state: TargetState) -> TargetState:
 
 
 def _name(state: TargetState) -> str:
-    """Return a name for a state that no state with another behaviour has."""
+    """Return a name for a state; states that behave differently get different names."""
     name = "new by a reload" if health(state) is Health.PENDING else str(state.verdict)
     down = state.verdict is Verdict.DOWN
     number, what = (state.successes, "success") if down else (state.failures, "failure")

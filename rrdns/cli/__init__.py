@@ -1,7 +1,7 @@
-"""The command line: a function for each verb, a module for each group of verbs.
+"""The command line: a function for each command, and a module for each group of commands.
 
-The module of a verb is imported when the verb is used, so that quick verbs do not wait for the
-libraries of others. Errors that an operator can mend are one line on stderr and a non-zero exit
+A command's module is imported when the command is used, so that quick commands do not wait for the
+libraries of others. An error that an operator can fix is one line on stderr and a non-zero exit
 code; a traceback means a bug.
 """
 
@@ -23,7 +23,7 @@ PROGRAM = "rrdns"
 DEFAULT_CONFIG = "/etc/rrdns/rrdns.yaml"
 EXIT_UNREADABLE = 2
 
-# verb -> its module, its function, and what it does, in the order of --help
+# For each command: its module, its function and its summary, in the order of --help.
 VERBS = {
     "serve": ("cli.serve", "serve", "Run the server in the foreground."),
     "check-config": (
@@ -63,14 +63,14 @@ VERBS = {
 
 
 class Verbs(click.Group):
-    """The group of all verbs: imports them when needed, and prints their errors."""
+    """The group of all commands: imports them on demand, and prints their errors."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
-        """Return the verbs in the order in which an operator needs them."""
+        """Return the commands in the order in which an operator needs them."""
         return list(VERBS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002
-        """Return the command of a verb, None if there is no such verb."""
+        """Import and return a command, or None if there is no such command."""
         if cmd_name not in VERBS:
             return None
         module, function, _ = VERBS[cmd_name]
@@ -78,12 +78,12 @@ class Verbs(click.Group):
         return command if isinstance(command, click.Command) else None
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        """Write what the verbs do, without importing them."""
+        """Write the summaries of the commands, without importing them."""
         with formatter.section("Commands"):
             formatter.write_dl([(verb, does) for verb, (_, _, does) in VERBS.items()])
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list["CompletionItem"]:
-        """Complete a verb, without importing them."""
+        """Complete the name of a command, without importing any."""
         from click.shell_completion import CompletionItem
 
         found = {verb: does for verb, (_, _, does) in VERBS.items() if verb.startswith(incomplete)}
@@ -91,7 +91,7 @@ class Verbs(click.Group):
         return [*(CompletionItem(verb, help=does) for verb, does in found.items()), *options]
 
     def invoke(self, ctx: click.Context) -> object:
-        """Run the verb; an RrdnsError becomes its text on stderr and an exit code."""
+        """Run the command; an RrdnsError becomes its text on stderr and an exit code."""
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
@@ -141,7 +141,7 @@ def cli() -> None:
 def main() -> None:
     """Run the command line; the entry point of the `rrdns` program."""
     for stream in (sys.stdout, sys.stderr):
-        # A locale of eight bits lacks characters that peers, names and tables have.
+        # An 8-bit locale cannot encode all characters of SMTP replies, names and tables.
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")
     cli(prog_name=PROGRAM)

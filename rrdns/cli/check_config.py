@@ -1,4 +1,4 @@
-"""The verb that checks a configuration; it needs no running server."""
+"""The command `check-config`, which needs no running server."""
 
 import sys
 from collections.abc import Iterable, Iterator
@@ -72,7 +72,7 @@ def check_config(path: str, strict: bool, fetch: bool) -> None:
 
 
 def _about_lists(path: str, loaded: Loaded) -> Iterator[Problem]:
-    """Yield a warning for each loss that a server would not take, and what it cannot fetch.
+    """Yield warnings for domain lists that a server would hold back or could not fetch.
 
     The last good lists are in the state directory, which not every user can read.
     """
@@ -85,7 +85,7 @@ def _about_lists(path: str, loaded: Loaded) -> Iterator[Problem]:
         why = why_held_back(last, new, settings.max_shrink, zones)
         if why is not None:
             yield replace(Held(why, last).problem(name), severity=Severity.WARNING)
-            # A start goes by the last good list, so this is no loss of the configuration's.
+            # A start would use the last good list, so these domains do not count as removed.
             found = load(path, tolerant=True, recall=kept_list)
     _, gone = lost_since_accepted(path, found)
     for problem in gone:
@@ -98,7 +98,7 @@ def _about_lists(path: str, loaded: Loaded) -> Iterator[Problem]:
 
 
 def _about_others(path: str, config: Config) -> Iterator[Problem]:
-    """Yield a warning if the other name servers are this one, as in a file of another server."""
+    """Yield a warning if `other_servers` names this server, as in a file copied from a peer."""
     listen, servers = config.server.listen, config.other_servers
     if servers and all(is_this_one(server, listen) for server in servers):
         yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)

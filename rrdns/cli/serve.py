@@ -1,4 +1,4 @@
-"""The verbs that run a server: `serve`, and `demo` with nodes of its own."""
+"""The commands that run a server: `serve`, and `demo` with its own nodes."""
 
 import asyncio
 import gc
@@ -38,11 +38,12 @@ def serve(path: str, strict: bool) -> None:
     \b
     Example: rrdns serve -c /etc/rrdns/rrdns.yaml
     """
-    # Modules stay. To look at them for garbage would take a tenth of the start, until `_load` does.
+    # Imports create no garbage, and collections would take a tenth of the start. `_load` turns the
+    # collector on again.
     gc.disable()
     from rrdns.prober.spawn import fork_checker
 
-    # First of all, while there are no threads, and nothing that only the server needs.
+    # Fork before any thread exists, and before importing modules that only the server needs.
     checker = fork_checker()
     try:
         from rrdns.service.service import serve as run_server
@@ -57,15 +58,14 @@ def serve(path: str, strict: bool) -> None:
 
 
 def _load(path: str, *, strict: bool) -> "Loaded":
-    """Load a configuration tolerantly, set up the log by it, and log its problems."""
+    """Load the configuration tolerantly, set up logging from it, and log its problems."""
     from rrdns.config.files.loader import load
-    from rrdns.features.whole_zones.service import kept_zones
     from rrdns.process.memory import uncollected
-    from rrdns.service.cold_start import load_or_recall
+    from rrdns.service.cold_start import kept_zones, load_or_recall
     from rrdns.service.reloads import log_problems
     from rrdns.store.lists import kept_list
 
-    # A reload has the whole path. What it reads has to bear the same names.
+    # Reloads use the absolute path, and cached file names must match theirs.
     path = str(Path(path).absolute())
     with uncollected():
         loaded = (
@@ -76,7 +76,7 @@ def _load(path: str, *, strict: bool) -> "Loaded":
     if loaded.config.server.user is not None and os.getuid() == 0:
         from rrdns.process.privileges import renounce
 
-        # Threads that are started before the server changes to that user keep what they have now.
+        # Drop privileges now: threads started before the change of user would keep them.
         renounce()
     logs.set_up(loaded.config.server.log_level, loaded.config.server.log_format)
     if loaded.stale is not None:
@@ -101,7 +101,7 @@ def demo(port: int, http_port: int, smtp_port: int) -> None:
     Example: rrdns demo
              dig @127.0.0.1 -p 5300 mx1.example.com
     """
-    from rrdns.demo import runner as stage
+    from rrdns.demo import runner
 
     logs.set_up("info", "text")
-    stage.run(port, http_port, smtp_port)
+    runner.run(port, http_port, smtp_port)

@@ -1,4 +1,4 @@
-"""Hosts: the names that answer with the addresses of nodes."""
+"""Builds hosts: the names whose A and AAAA records are the addresses of nodes."""
 
 from collections.abc import Callable, Mapping, Sequence
 
@@ -26,7 +26,7 @@ _ReadTlsa = Callable[[tuple[str, ...], Sequence[str | CertificateFile]], tuple[b
 
 
 class HostMaker:
-    """Makes the hosts of all zones and numbers them."""
+    """Builds the hosts of all zones, and ranks them in the order of the configuration."""
 
     def __init__(
         self, report: Report, targets: Targets, nodes: tuple[Node, ...], read_tlsa: _ReadTlsa
@@ -143,7 +143,8 @@ class HostMaker:
                 continue
             message = f"no node{among} has the role {role}: the roles are {', '.join(known)}"
             place = self.report.at(*path, "role", index)
-            # The first role may be one that no node has yet; then the next role is answered.
+            # No node may have the first role yet; the host then returns the addresses of the next
+            # role.
             taken = any(role in node.roles for node in self.nodes)
             near = near_names(role, known, likeness=0.7)
             if taken or near or not any(other in known for other in roles):

@@ -1,4 +1,4 @@
-"""A checked configuration and the files that it names, to the model's Config."""
+"""Builds the `Config` from a validated configuration and the files that it names."""
 
 import ipaddress
 import posixpath
@@ -42,10 +42,10 @@ from rrdns.model.zones import Profile, Zone
 class Inputs:
     """The files of a configuration, and the parsers for them.
 
-    `path` is the configuration's absolute path and `mtime` its time of change in unix seconds.
-    `files` has the contents of the other files, by their names in the configuration. `earlier` is
-    for a reload. `signed_before` has the zones (apexes) and profiles (names) that this server signs
-    already. `zone_files` finds the files of whole zones by their pattern.
+    `path` is the configuration's absolute path and `mtime` its modification time in unix seconds.
+    `files` maps the file names in the configuration to their contents. `signed_before` holds the
+    zones (apexes) and profiles (names) that this server already signs. `zone_files` finds the files
+    of whole zones by pattern. `earlier` is the previous load's result, which a reload reuses.
     """
 
     path: str
@@ -62,15 +62,15 @@ class Inputs:
 
 @dataclass(frozen=True, slots=True)
 class Resolved:
-    """The configuration and its problems: `config` is None if `problems` has an error.
+    """A resolved configuration and its problems; `config` is None if there is any error.
 
-    `bad_lines` and `unsigned` are the errors that a tolerant caller may overlook: lines of domain
-    files and of whole zones, and zones that may not become unsigned. `lenient` is the configuration
-    without those lines and with those zones signed, None if there are other errors. `advice` has
-    warnings that only `rrdns check-config` prints. `lists` has the domains of each source by its
-    name (see `domainset`). `broken_zones` are the files of whole zones that have errors, as
-    messages show them, each with the first one. `zone_files` has the state of each pattern.
-    `earlier` is for the next reading.
+    A tolerant caller may overlook two kinds of errors: `bad_lines` (in domain files and whole
+    zones) and `unsigned` (zones that must not become unsigned). `lenient` is the configuration
+    without those lines and with those zones still signed, or None if there are other errors.
+
+    `advice` holds warnings that only `rrdns check-config` prints. `lists` maps each source's name
+    to its domains. `broken_zones` maps each faulty zone file to its first error. `zone_files` holds
+    the state of each pattern. `earlier` is passed to the next load.
     """
 
     lenient: Config | None
@@ -90,20 +90,20 @@ class Resolved:
 
 
 def referenced_files(root: RootModel) -> list[str]:
-    """Return the names of files in a configuration, as written there, each once."""
-    found = [zone.file for zone in root.zones.values()]
-    found += [entry.file for entry in root.domains]
-    found.append(root.server.cookie_secrets)
+    """Return the file names that a configuration mentions, as written and without duplicates."""
+    names = [zone.file for zone in root.zones.values()]
+    names += [entry.file for entry in root.domains]
+    names.append(root.server.cookie_secrets)
     records = (
         each for zone in root.zones.values() for host in zone.hosts.values() for each in host.tlsa
     )
-    found += [each.name for each in records if isinstance(each, CertificateFile)]
-    found += [key.secret_file for key in root.transfers.keys.values()]
-    return list(dict.fromkeys(file for file in found if file is not None))
+    names += [each.name for each in records if isinstance(each, CertificateFile)]
+    names += [key.secret_file for key in root.transfers.keys.values()]
+    return list(dict.fromkeys(file for file in names if file is not None))
 
 
 def resolve(checked: Checked, inputs: Inputs) -> Resolved:
-    """Check how the parts of a configuration fit together, and make the Config."""
+    """Check that the sections of a configuration are consistent, and build the Config."""
     root, directory = checked.root, posixpath.dirname(inputs.path)
     report = Report(checked.document, checked.unsure)
     report.problems.extend(checked.problems)
@@ -194,7 +194,7 @@ def _zones(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) ->
         place = report.at_key("zones", key)
         try:
             apex = absolute(key)
-            # A part of a reverse zone may be called 0/25 (RFC 2317, section 4).
+            # A classless reverse zone may have a label such as 0/25 (RFC 2317, section 4).
             check_hostname(apex.replace(b"/", b"-"))
             if len(apex) > MAX_DOMAIN_OCTETS:
                 raise ValueError(f"the zone's name is longer than {MAX_DOMAIN_OCTETS} octets")

@@ -1,9 +1,10 @@
 """The schema of a configuration: every key, its type and its range.
 
-Defaults that the rest of the server uses too come from `model/`.
+Defaults that the server also uses come from `model/`. Optional features define their keys in their
+own `schema.py`.
 
-`scalars` reads single values; `resolve` and its neighbours check how values fit together. Names
-are text here, because the schema does not know which zone they are relative to.
+`scalars` reads single values, and `resolve` checks that they are consistent. DNS names stay text
+here, because the schema does not know the zone that they are relative to.
 """
 
 from functools import cache
@@ -109,7 +110,7 @@ class SourceModel(Model):
 
 
 class ProbeModel(Model):
-    """How a target is probed: what `health` sets for all and a node or host may override."""
+    """The health check keys: `health` sets their defaults, and a node or host may override them."""
 
     check: Annotated[str, PlainValidator(scalars.choice(*Check))] = _PROBE.check
     port: Port = _PROBE.port
@@ -135,7 +136,7 @@ class ProbeModel(Model):
 
 
 class NodeProbeModel(ProbeModel):
-    """`health` of a node: there its addresses can be checked at others, such as behind a NAT."""
+    """A node's `health`; `check_address` redirects the checks of a role, such as behind a NAT."""
 
     check_address: dict[str, Addresses] = {}
 
@@ -147,7 +148,7 @@ class HealthModel(ProbeModel):
 
 
 class DnssecModel(Model):
-    """`dnssec`: how signed zones are signed."""
+    """`dnssec`: keys, algorithm and signature lifetimes."""
 
     keys: FilePath | None = None
     algorithm: Annotated[str, PlainValidator(scalars.choice("ecdsap256sha256", "ed25519"))] = (
@@ -177,7 +178,7 @@ class NodeModel(Model):
 
 
 class SoaModel(Model):
-    """`soa` of a zone or a profile; None: ``auto`` for serial, the zone's own for ttl."""
+    """`soa` of a zone or profile; None is ``auto`` for `serial`, and the zone's TTL for `ttl`."""
 
     mname: Text | None = None
     rname: Text | None = None
@@ -243,7 +244,7 @@ class MtaStsModel(Model):
 
 
 class ProfileModel(Model):
-    """One of `profiles`; `mx` is a list, or the word ``none`` (`profiles` reads it)."""
+    """One of `profiles`; `mx` is a list or the word ``none``, and `ZoneMaker` reads it."""
 
     nameservers: Annotated[list[Text], BeforeValidator(listed), WrapValidator(some([]))]
     mx: Any
@@ -258,10 +259,10 @@ class ProfileModel(Model):
 
 
 class DomainsModel(Model):
-    """One of `domains`: its names, and where more of them come from.
+    """One item of `domains`: a profile, and the source of its domain names.
 
-    `domainset` reads names and files. A subclass has a key for each other kind of source, such as
-    `sql`; `origins` reads these.
+    `lists.domain_set` reads `names` and `file`. The subclass in `features.domain_sources.schema`
+    adds a key for each other kind of source, such as `sql`.
     """
 
     profile: Word = "default"
@@ -273,12 +274,12 @@ class DomainsModel(Model):
 
     @classmethod
     def kinds(cls) -> list[str]:
-        """Return the keys for other kinds of sources."""
+        """Return the keys that a subclass adds for other kinds of sources."""
         return [key for key in cls.model_fields if key not in DomainsModel.model_fields]
 
 
 class SourcesModel(Model):
-    """`sources`: what holds for all lists of domains."""
+    """`sources`: settings that apply to all domain lists."""
 
     max_shrink: Annotated[int, PlainValidator(scalars.percentage)] = _SOURCES.max_shrink
     keep: Flag = True
@@ -308,7 +309,7 @@ class RootModel(Model):
 
 @cache
 def root_model(item: type[DomainsModel]) -> type[RootModel]:
-    """Return the schema of the whole file with this one for the items of `domains`."""
+    """Return the schema of the whole file, with `item` as the schema of each item of `domains`."""
     if item is DomainsModel:
         return RootModel
 

@@ -1,4 +1,4 @@
-"""Zones and profiles: their SOA, name servers, MX and static records, to the model's Contents."""
+"""Builds the `Contents` of zones and profiles: SOA, name servers, MX and static records."""
 
 import ipaddress
 from collections.abc import Callable, Mapping
@@ -20,7 +20,7 @@ from rrdns.model.rrtypes import AAAA, MX, NS, SOA, TLSA, A
 from rrdns.model.zones import Contents, RRset, Soa
 
 _HOSTMASTER = b"\x0ahostmaster"
-# Of signed zones, unless it is written: signatures last for a week or longer.
+# The default SOA expire of signed zones; their signatures last for a week or longer.
 _SIGNED_EXPIRE_SECONDS = 7 * 86400
 
 
@@ -50,7 +50,7 @@ class ZoneFile:
 
 @dataclass(frozen=True)
 class Made:
-    """Contents, with the place of each part for lint."""
+    """The contents of a zone or profile, with the positions in the file that lint reports."""
 
     path: tuple[str, ...]
     apex: Apex
@@ -121,7 +121,7 @@ class ZoneMaker:
         hosts: Mapping[bytes, Host],
         rrsets: Rrsets,
     ) -> None:
-        """Add the TLSA records of hosts, each where senders of mail look for it (RFC 7672)."""
+        """Add the TLSA records of each host at _25._tcp.HOST (RFC 7672)."""
         places = {
             to_ascii(key).lower(): self.report.at(*path, "hosts", key, "tlsa")
             for key, host in model.hosts.items()
@@ -173,7 +173,7 @@ class ZoneMaker:
             rrsets.add(b"", RRset(NS, model.ttl, tuple(servers)), place)
 
     def _hostname(self, place: Place, text: str, apex: Apex) -> bytes | None:
-        """Return a name server's name with its capitals, as RDATA keeps them."""
+        """Return a name server's name in its original letter case, which RDATA preserves."""
         try:
             return check_hostname(value_as_written(text, apex))
         except ValueError as error:
@@ -247,7 +247,8 @@ class ZoneMaker:
         mname = servers[0] if servers else apex or ROOT
         if model.mname is not None:
             try:
-                # Nobody looks it up: a hidden primary's may be the root, or what it calls itself.
+                # The SOA's MNAME is never resolved, so it need not be a valid host name: a hidden
+                # primary may use the root or its internal name.
                 mname = value_as_written(model.mname, apex)
             except ValueError as error:
                 self.report.error(self.report.at(*path, "soa", "mname"), str(error))
@@ -272,9 +273,9 @@ class ZoneMaker:
 
 
 def _lasting(model: ZoneModel | ProfileModel) -> SoaModel:
-    """Return the SOA of a zone or profile: secondaries let a signed one end before its signatures.
+    """Return the SOA of a zone or profile, with a shorter default expire if it is signed.
 
-    RFC 6781, section 4.4.2.
+    Secondaries must stop serving a zone before its signatures expire (RFC 6781, section 4.4.2).
     """
     if model.dnssec and "expire" not in model.soa.model_fields_set:
         return model.soa.model_copy(update={"expire": _SIGNED_EXPIRE_SECONDS})

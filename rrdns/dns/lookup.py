@@ -1,7 +1,7 @@
-"""Snapshot + name + type -> Outcome: the algorithm of RFC 6672, section 3.2 (RFC 1034, 4.3.2).
+"""Looks up a name and type in a snapshot (RFC 1034, section 4.3.2; RFC 6672, section 3.2).
 
-It works on names, not on packets. Names are lowercase. The caller counts queries and passes in the
-position of each host's rotation.
+It works on lowercase names, not on packets. The caller counts queries and passes in the position of
+each host's rotation.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -42,7 +42,7 @@ from rrdns.model.rrtypes import (
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset, Soa
 
-# (host, A or AAAA) -> the number of such answers before this one
+# Takes a host and A or AAAA; returns how many such answers were given before this one.
 Rotation = Callable[[Name, int], int]
 
 _MAX_CHAIN = 16
@@ -94,8 +94,8 @@ class Outcome:
 class Step:
     """One name of a CNAME chain, with its zone and its outcome.
 
-    `source` is the owner whose records decide: of the name itself, of a wildcard, a delegation or a
-    DNAME. It is None for a name that does not exist. Outside of all zones, `place` is None.
+    `source` is the owner of the records that produced the outcome: the name itself, a wildcard, a
+    delegation or a DNAME. It is None if the name does not exist. `place` is None outside our zones.
     """
 
     place: Place | None
@@ -150,7 +150,7 @@ def _alias(outcome: Outcome, rrtype: int) -> Name | None:
 def _in_zone(snapshot: Snapshot, place: Place, name: Name, rrtype: int, rotation: Rotation) -> Step:
     contents, prefix = place.contents, place.prefix
     is_unknown = contents.is_partial and not _is_known(place, rrtype)
-    # A signed referral would say with its NSEC that other names are not there.
+    # A partial signed zone gives no referral either: its NSEC would deny names that may exist.
     if place.withheld or (is_unknown and place.signed is not None):
         return Step(place, Outcome(Kind.SERVFAIL, place.apex))
     cut = cut_above(contents, prefix, rrtype)
@@ -161,8 +161,8 @@ def _in_zone(snapshot: Snapshot, place: Place, name: Name, rrtype: int, rotation
         return Step(place, _redirected(place, name, redirection), redirection)
     if is_unknown:
         return Step(place, Outcome(Kind.SERVFAIL, place.apex))
-    # DS is asked of the parent: a child's apex exists, even if no delegation tells of it here, and
-    # an NXDOMAIN would speak of all its types and of all names below (RFC 8020).
+    # A DS query goes to the parent zone. The apex of a child that we serve exists even without a
+    # delegation, and NXDOMAIN would deny all its types and all names below it (RFC 8020).
     owner = prefix if is_apex(snapshot, name) else source_of(snapshot, place, prefix)
     if owner is None:
         return Step(place, Outcome(Kind.NXDOMAIN, place.apex, authority=(negative_soa(place),)))
@@ -179,13 +179,13 @@ def _in_zone(snapshot: Snapshot, place: Place, name: Name, rrtype: int, rotation
 
 
 def _is_known(place: Place, rrtype: int) -> bool:
-    """Return whether a zone that is known in part has records to answer with."""
+    """Return whether a partially loaded zone has records that answer the query."""
     types = rrsets_at(place, place.prefix)
     return rrtype in types or CNAME in types or (rrtype == ANY and MX in types)
 
 
 def _redirected(place: Place, name: Name, owner: Prefix) -> Outcome:
-    """Substitute the end of a name and synthesise the CNAME (RFC 6672, sections 2.2 and 3.1)."""
+    """Apply a DNAME to a name and synthesize the CNAME (RFC 6672, sections 2.2 and 3.1)."""
     rrset = place.contents.rrsets[owner][DNAME]
     dname = tuple(records_of(place, owner + place.apex, rrset))
     target = name[: len(name) - len(owner) - len(place.apex)] + dname[0].rdata
@@ -265,7 +265,7 @@ def _made_by_signing(
 
 
 def records_of(place: Place, owner: Name, rrset: RRset) -> Iterator[Record]:
-    """Yield the records of an RRset in an answer of a zone."""
+    """Yield the records of an RRset under the name `owner`, ready for encoding."""
     soa_in_owner = rrset.rrtype == SOA and place.contents.soa.rname_in_zone
     for rdata in rrset.rdatas:
         yield Record(owner, rrset.rrtype, rrset.ttl_seconds, rdata, soa_in_owner)

@@ -1,4 +1,4 @@
-"""Finds the zone or filtered domain of a name, and the owner of the records that it gets there."""
+"""Finds the zone or filtered domain of a name, and the owner whose records answer it."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,8 +14,8 @@ from rrdns.model.zones import Contents, RRset
 class Place:
     """The zone or filtered domain that a name belongs to, and the name's prefix in it.
 
-    `signed` is None in an unsigned zone. With `withheld`, the zone is signed but its key is not
-    there, and nothing can be said of it.
+    `signed` is None in an unsigned zone. `withheld` means that the zone is signed but its key is
+    missing, so every query gets SERVFAIL.
     """
 
     apex: Name
@@ -26,9 +26,10 @@ class Place:
 
 
 def find_place(snapshot: Snapshot, name: Name, rrtype: int) -> Place | None:
-    """Return the deepest apex above or at `name`; DS at an apex belongs to the parent's zone.
+    """Return the closest zone or domain that encloses `name`, or None.
 
-    The catalog is for secondaries: for everybody else no zone has its names.
+    A DS query for an apex belongs to the parent zone. Names in the catalog zone return None,
+    because only secondaries may read them.
     """
     own: Place | None = None
     catalog = snapshot.catalog_name
@@ -64,7 +65,7 @@ def _place(snapshot: Snapshot, apex: Name, prefix: Prefix) -> Place | None:
 
 
 def rrsets_at(place: Place, owner: Prefix) -> Mapping[int, RRset]:
-    """Return the static RRsets of an owner, with those of the zone's keys and signed children."""
+    """Return the static RRsets of an owner; in a signed zone also its key or DS records."""
     found = place.contents.rrsets.get(owner, {})
     if place.signed is None:
         return found
@@ -97,7 +98,7 @@ def redirection_above(contents: Contents, prefix: Prefix) -> Prefix | None:
 
 
 def source_of(snapshot: Snapshot, place: Place, prefix: Prefix) -> Prefix | None:
-    """Return the owner whose records a name has: itself, a wildcard, or None if it is missing."""
+    """Return the owner whose records answer a name: the name itself, a wildcard, or None."""
     contents = place.contents
     if _exists(snapshot, place, prefix):
         return prefix

@@ -1,7 +1,7 @@
-"""The specification: the reply to any packet, from a snapshot alone.
+"""The reference responder: computes the reply to any packet from a snapshot alone.
 
-It is general and may be slow. The compiler stores the answers that this code gives, and an executor
-must give the same octets or leave the packet to this code.
+It is general and may be slow. The compiler stores its answers in the table, and an executor must
+return the same bytes or pass the packet to this code.
 """
 
 from collections.abc import Callable
@@ -38,7 +38,7 @@ _BY_OPCODE = {OPCODE_NOTIFY: REFUSED, OPCODE_UPDATE: REFUSED}
 RCODE_BY_QTYPE: Final = {
     AXFR: REFUSED, IXFR: REFUSED, MAILA: NOTIMP, MAILB: NOTIMP,
     OPT: FORMERR, TKEY: FORMERR, TSIG: FORMERR,
-    # RFC 9824, section 3.5: it exists only in bitmaps.
+    # NXNAME exists only in NSEC type bitmaps (RFC 9824, section 3.5).
     NXNAME: FORMERR,
 }  # fmt: skip
 
@@ -64,9 +64,9 @@ def respond_to(
 def say(
     query: Query, reply: Reply, snapshot: Snapshot, asker: Asker, reserved_octets: int = 0
 ) -> bytes:
-    """Return a reply as bytes that fit the transport, with an OPT where the query has one.
+    """Encode a reply to fit the transport, with an OPT record if the query has one.
 
-    `reserved_octets` are left free for a signature.
+    `reserved_octets` bytes are left free for a TSIG record.
     """
     limit = MAX_MESSAGE_OCTETS
     if asker.transport is Transport.UDP:
@@ -86,7 +86,7 @@ def say(
 
 
 def failure(query: Query, snapshot: Snapshot) -> bytes:
-    """Return SERVFAIL, for a query that an internal error kept from its answer."""
+    """Return SERVFAIL, for a query whose processing raised an internal error."""
     reply = Reply(SERVFAIL)
     return finish(
         query,

@@ -1,6 +1,6 @@
-"""TSIG (RFC 8945): messages that are signed with a secret which two servers share.
+"""TSIG (RFC 8945): signs and verifies messages with a secret that two servers share.
 
-A `Chain` is one conversation, from either side: each answer is signed over the one before it.
+A `Chain` is one exchange, seen from either side: each message's MAC covers the previous MAC.
 """
 
 import hmac
@@ -49,7 +49,7 @@ class Tsig:
 
 
 def _detach(message: bytes, at: int) -> tuple[bytes, Tsig] | None:
-    """Return a message as it was signed and its TSIG, which begins at `at`; None: malformed."""
+    """Split a message into its signed form and the TSIG at offset `at`; None if malformed."""
     found = read_name(message, at)
     if found is None:
         return None
@@ -82,7 +82,7 @@ def _times(tsig: Tsig) -> bytes:
 
 
 def _variables(tsig: Tsig) -> bytes:
-    """Return the signed parts of a TSIG itself (RFC 8945, section 4.3.3)."""
+    """Return the fields of a TSIG record that its own MAC covers (RFC 8945, section 4.3.3)."""
     return (
         tsig.key
         + struct.pack("!HI", _CLASS_ANY, 0)
@@ -116,10 +116,10 @@ def _mac(key: TsigKey, data: bytes) -> bytes:
 
 
 class Chain:
-    """One conversation that is signed with a key: a request, then the messages of its answer.
+    """One exchange that is signed with a key: a request, then the messages of its response.
 
-    Both sides have one. The client signs its request and checks the answer; the server's comes
-    from `check`, and signs the answer. A signed message is longer by `octets`.
+    The client signs its request and verifies the response. The server gets its Chain from `check`,
+    and signs the response. Signing makes a message longer by `octets` bytes.
     """
 
     def __init__(self, key: TsigKey, mac: bytes = b"") -> None:
@@ -131,7 +131,7 @@ class Chain:
         self._unsigned: list[bytes] = []
 
     def _digest(self, message: bytes, tsig: Tsig) -> bytes:
-        """Return the MAC of the next message, which `tsig` will be in."""
+        """Return the MAC of the next message, whose TSIG record will be `tsig`."""
         before = len(self._mac).to_bytes(2, "big") + self._mac if self._mac else b""
         # After the first answer only the times of a TSIG are signed (RFC 8945, section 5.3.1).
         end = _times(tsig) if self._answers else _variables(tsig)
@@ -143,7 +143,7 @@ class Chain:
         self._unsigned.clear()
 
     def sign(self, message: bytes, unix_now: int, *, error: int = 0, other: bytes = b"") -> bytes:
-        """Return the next message of this side with its TSIG."""
+        """Return the next outgoing message with its TSIG record appended."""
         ident = int.from_bytes(message[:2], "big")
         tsig = Tsig(
             self.key.name, self._algorithm, unix_now, FUDGE_SECONDS, b"", ident, error, other
@@ -157,7 +157,7 @@ class Chain:
         return not self._unsigned
 
     def verify(self, message: bytes, unix_now: int) -> bytes | None:
-        """Return the next message of the answer without its TSIG; None if it cannot be trusted.
+        """Return the next response message without its TSIG, or None if verification fails.
 
         Messages between two signed ones may be unsigned (see `is_complete`), but not the first.
         """
@@ -179,7 +179,7 @@ class Chain:
 
 
 def fault(answer: bytes) -> str:
-    """Return what is wrong with the TSIG of an answer that cannot be trusted; empty without any."""
+    """Return the TSIG error of a response that failed verification; empty if there is none."""
     at = find_tsig(answer)
     found = _detach(answer, at) if at else None
     return "" if found is None else ERROR_MNEMONICS.get(found[1].error, "BADSIG").lower()
@@ -187,7 +187,7 @@ def fault(answer: bytes) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """What the TSIG of a request comes to: `chain` signs the answer, where a key is known for it.
+    """The result of verifying a request's TSIG; `chain` signs the response if the key is known.
 
     `error` is 0 or one of BADSIG, BADKEY, BADTIME and BADTRUNC.
     """
@@ -221,14 +221,15 @@ def check(message: bytes, at: int, keys: Mapping[Name, TsigKey], unix_now: int) 
 def refuse(reply: bytes, checked: Checked, unix_now: int) -> bytes:
     """Return the reply to a request whose TSIG has an error (RFC 8945, section 5.3.2).
 
-    It is signed where the key itself is not in doubt.
+    The reply is signed unless the key or the MAC was wrong.
     """
     tsig, error = checked.tsig, checked.error
     if checked.chain is None:
         ident = int.from_bytes(reply[:2], "big")
         return _attached(reply, replace(tsig, mac=b"", original_id=ident, error=error, other=b""))
     if error == BADTIME:
-        # The client's own time, so that it can check this; ours is beside it.
+        # Sign with the client's time, so that it can verify the reply. Our time goes into Other
+        # Data.
         other = unix_now.to_bytes(6, "big")
         return checked.chain.sign(reply, tsig.signed_at, error=error, other=other)
     return checked.chain.sign(reply, unix_now, error=error)

@@ -25,7 +25,7 @@ _PREFIX_OCTETS = {4: 3, 16: 7}  # /24 and /56
 
 
 class Accounts:
-    """Accounts in a fixed number of places; on a collision the new one replaces the old one."""
+    """A fixed-size hash table of accounts; on a collision the new account replaces the old one."""
 
     def __init__(self, per_second: int) -> None:
         self._per_second = per_second
@@ -35,7 +35,7 @@ class Accounts:
         self._limited = array("L", bytes(array("L").itemsize * PLACES))
 
     def debit(self, tag: int, now: int) -> bool:
-        """Take a reply from the account with this tag; tell whether it had credit."""
+        """Charge one reply to the account with this tag, and return whether it had credit."""
         place = tag & PLACES - 1
         if self._tags[place] != tag:
             self._tags[place] = tag
@@ -52,18 +52,18 @@ class Accounts:
         return balance >= 0
 
     def note_limited(self, tag: int) -> int:
-        """Count a reply that was limited; return how many there are by now."""
+        """Count a limited reply, and return the account's number of limited replies."""
         self._limited[tag & PLACES - 1] += 1
         return self._limited[tag & PLACES - 1]
 
 
 class RateLimiter:
-    """Limits the replies of one UDP loop; `counts` counts what it limited, by action.
+    """Limits the replies of one UDP loop; `counts` counts the limited replies by action.
 
-    `per_second` replies a second pass on each account, and `all_per_second` to each prefix whatever
-    it asks (0: any number). Every `slip`-th limited one goes out truncated (0: none). `is_known`
-    gets a query and its client's packed address, and returns whether the client has a valid cookie.
-    Such clients are never limited. `table` is the one that answers.
+    Each account may send `per_second` replies a second, and each client prefix `all_per_second` in
+    total (0: no limit). Every `slip`-th limited reply is sent truncated (0: none). `is_known` takes
+    a query and the client's packed address, and returns whether the client has a valid cookie; such
+    clients are never limited. `table` is the active answer table.
     """
 
     def __init__(
@@ -81,20 +81,21 @@ class RateLimiter:
         self._slip = slip
         self._exempt = tuple(exempt)
         self._is_known = is_known
-        # The prefix for a client's accounts; None for an exempt client.
+        # Caches the network prefix of each client; None for an exempt client.
         self._prefixes: dict[bytes, bytes | None] = {}
         self._kinds = Accounts(per_second)
-        # Of prefixes alone, so that no name can push one out.
+        # The accounts for `all_per_second` have their own table, so that random names cannot evict
+        # them.
         self._totals = Accounts(all_per_second) if all_per_second else None
 
     def adopt(self, table: Table) -> None:
-        """Count by what the replies of this table have in common from now on."""
+        """Switch to a new answer table, from which the keys of accounts are derived."""
         self._rate_limit_keys = RateLimitKeys(table)
 
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
-        """Return what to send in place of `reply`: itself, itself truncated, or nothing.
+        """Return the reply unchanged, truncated, or None if it is to be dropped.
 
-        `client` is a packed address, `now` whole seconds of any clock that does not go back.
+        `client` is a packed address, and `now` is in whole seconds of a monotonic clock.
         """
         prefix = self._prefixes.get(client, b"")
         if prefix is None:
@@ -131,16 +132,17 @@ class RateLimiter:
             self._counts["dropped"] += 1
             return None
         self._counts["slipped"] += 1
-        # An error is as small as its truncated form.
+        # An error reply is no larger than its truncated form, so it slips through unchanged.
         return truncate(query, reply) if reply[3] & 15 in (NOERROR, NXDOMAIN) else reply
 
 
 def account(reply: bytes, rate_limit_keys: RateLimitKeys) -> bytes | str | int:
-    """Return the key for counting replies together: QNAME and QTYPE, a zone's name, or an RCODE.
+    """Return the key of a reply's account: QNAME and QTYPE, a zone's name, or an RCODE.
 
-    Positive answers (and truncated ones) go by their question, with the wildcard's name if one
-    answers. Negative answers and referrals go by the owner of the first authority record, which our
-    replies write as a pointer into the question, or by the name of that domain's profile.
+    Positive and truncated answers are keyed by their question, with the wildcard's name if one
+    matched. Negative answers and referrals are keyed by the owner of the first authority record,
+    which our replies encode as a pointer into the question. For a filtered domain, the name of its
+    profile replaces that owner.
     """
     rcode = reply[3] & 15
     end = question_end(reply)

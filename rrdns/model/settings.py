@@ -1,7 +1,7 @@
-"""The configuration after it was read, checked and resolved.
+"""The settings of a configuration after it was read, validated and resolved.
 
-Frozen data only; `index.py` derives lookup tables from it. Durations are seconds, sizes are octets,
-paths are absolute.
+Frozen data only; `index.py` derives lookup tables from it. Durations are in seconds, sizes are in
+bytes, and paths are absolute.
 """
 
 import ipaddress
@@ -39,9 +39,9 @@ class Endpoint(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ServerSettings:
-    """The configuration's `server`; paths are absolute, None is the configuration's null.
+    """The section `server`; paths are absolute, and None stands for YAML's null.
 
-    `cookie_secrets` are the secrets in the file; if there are none, the server makes one.
+    `cookie_secrets` are the secrets from the file; without any, the server generates one.
     """
 
     listen: tuple[Endpoint, ...]
@@ -63,7 +63,7 @@ class ServerSettings:
 
 @dataclass(frozen=True)
 class Limits:
-    """The configuration's `limits`; sizes are octets."""
+    """The section `limits`; sizes are in bytes."""
 
     responses_per_second: int = 200
     slip: int = 2
@@ -76,16 +76,16 @@ class Limits:
 
     @cached_property
     def exempts_loopback(self) -> bool:
-        """Whether clients on this machine are exempt; every publish asks."""
+        """Whether loopback clients are exempt from rate limits. Read at every publish."""
         return any(str(network).startswith("127.") for network in self.exempt)
 
 
 @dataclass(frozen=True, slots=True)
 class AuditSettings:
-    """The configuration's `audit`; paths are absolute.
+    """The section `audit`; paths are absolute.
 
-    Without a `resolver` the server does no audits of its own. `file` lists domains whose zones are
-    elsewhere.
+    Without a `resolver` the server runs no periodic audit. `domains_file` lists domains whose DNS
+    is hosted elsewhere.
     """
 
     resolver: Endpoint | None = None
@@ -110,9 +110,9 @@ class EtcdSettings:
 
 @dataclass(frozen=True, slots=True)
 class ClusterSettings:
-    """The configuration's `cluster`; without a `name`, the machine's name is taken.
+    """The section `cluster`; `name` defaults to the machine's host name.
 
-    `tells`: this server has somebody to tell of alerts.
+    `tells` is true if this server has a notification channel for alerts.
     """
 
     etcd: EtcdSettings
@@ -125,7 +125,7 @@ class ClusterSettings:
 
 @dataclass(frozen=True, slots=True)
 class DnssecSettings:
-    """The configuration's `dnssec`; `keys` is None only if there is no directory for keys."""
+    """The section `dnssec`; `keys` is the key directory, or None if there is none."""
 
     keys: str | None = None
     algorithm: str = "ecdsap256sha256"
@@ -138,9 +138,9 @@ class DnssecSettings:
 
 @dataclass(frozen=True, slots=True)
 class SourceSettings:
-    """The configuration's `sources`: `max_shrink` in percent, whether good lists are kept.
+    """The section `sources`: `max_shrink` in percent, and whether to `keep` last good lists.
 
-    `others` are the lists of domains that are neither names of the configuration nor files.
+    `others` are the domain lists that come from SQL, URLs, commands or the API.
     """
 
     max_shrink: int = 10
@@ -150,12 +150,12 @@ class SourceSettings:
 
 @dataclass(frozen=True)
 class Config:
-    """A configuration that was read, checked and resolved: everything but the health.
+    """A resolved configuration: everything that determines the answers, except health states.
 
-    `probe_defaults` are the settings of `health`, which nodes and hosts may override. `signed` has
-    the zones (apexes) and profiles (names) with `dnssec: true`. `transfers` is None if no secondary
-    may transfer anything and there are no keys. `intake` has the zones that we transfer.
-    `other_servers` are the other name servers of our zones.
+    `probe_defaults` are the settings of `health`, which nodes and hosts may override. `signed`
+    holds the zones (apexes) and profiles (names) with `dnssec: true`. `transfers` is None if there
+    are neither secondaries nor TSIG keys. `intake` describes the zones that we transfer from
+    primaries. `other_servers` are the peers that also serve our zones.
     """
 
     path: str
@@ -198,6 +198,6 @@ class Config:
     @cached_property
     def domain_count(self) -> int:
         """The number of filtered domains, those with a whole zone included."""
-        # A list of all customers may have them, too.
+        # A domain list may also name a domain that has a whole zone: count it once.
         fewer, more = sorted((self.domains, self.zones), key=len)
         return len(self.domains) + count_whole(self.zones) - sum(name in more for name in fewer)

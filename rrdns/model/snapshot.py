@@ -15,10 +15,10 @@ from rrdns.model.settings import Limits
 from rrdns.model.targets import Health, Override, TargetKey
 from rrdns.model.zones import Profile, Zone
 
-# The hosts (names as text without the final dot) that each target has left for its certificate.
+# For each target, the hosts (text without the final dot) that its certificate is not valid for.
 Unfit = Mapping[TargetKey, frozenset[str]]
 NOTHING_UNFIT: Unfit = MappingProxyType({})
-# One for all snapshots: the same object means that nothing changed.
+# Shared by all snapshots, because the compiler detects "unchanged" by identity.
 _NOTHING_SIGNED: Mapping[Name | str, Signed] = {}
 _LIMITS = Limits()
 # A host's name and the type of its addresses.
@@ -27,11 +27,11 @@ HostKey = tuple[Name, int]
 
 @dataclass(frozen=True, slots=True)
 class HostAnswer:
-    """One host's answer in one family: the selection, and the orders that rotation steps through.
+    """A host's answer for one address family: the selected addresses, and their rotation.
 
-    `variants` has the packed addresses of each order; without a variant the answer is NODATA.
-    `marks` has a number for each variant: its place in the sequence that the host's policy makes
-    of all members, healthy or not.
+    `variants` holds the packed addresses in each order; without any, the answer is NODATA. `marks`
+    gives each variant's position in the sequence that the host's policy produces for all members,
+    healthy or not. That lets the rotation continue when addresses change.
     """
 
     selection: Selection
@@ -47,25 +47,24 @@ def _no_end(_: Name) -> int | None:
 class Snapshot:
     """One immutable state of everything that determines the answers.
 
-    `answers` has an entry for each host (by absolute name) and each of the types A and AAAA.
-    `identity` and `version` are answered in class CH and as NSID, unless they are None. The first
-    cookie secret (16 octets) signs and all verify; without secrets, cookies are ignored.
-    `apex_ancestors` are the names between an apex and the next apex above it. The answers were
-    selected by `healths`, `conditions`, `overrides` and `unfit`. `healthy_hosts` names up to two
-    hosts with a healthy address: enough to tell each host whether another one has any.
-    `tells_states` allows loopback clients to ask for the states of the nodes.
+    `answers` has an entry for each host (by absolute name) and each of A and AAAA. They were
+    selected from `healths`, `conditions`, `overrides` and `unfit`. `healthy_hosts` names up to two
+    hosts with a healthy address, which is enough for any host to find one besides itself.
+    `apex_ancestors` are the names between an apex and the next apex above it.
 
-    `signed` has an entry for each signed zone, by its apex, and for the domains of each signed
-    profile, by its name. A domain with another NSEC chain than its profile's has its own entry.
-    `withheld` has the zones (apexes) and profiles (names) that are signed, but whose key is
-    missing: the answer is SERVFAIL, because an unsigned one would be bogus.
+    `identity` and `version` are returned in class CH and as NSID, unless they are None. The first
+    cookie secret (16 bytes) signs and all of them verify; without secrets, cookies are ignored.
+    `tells_states` allows loopback clients to query the states of the nodes.
 
-    `presignatures` has the signatures that were made ahead for domains of signed profiles. A domain without
-    any is signed when it is asked for.
+    `signed` has an entry for each signed zone (by apex) and each signed profile (by name). A domain
+    whose NSEC chain differs from its profile's has its own entry. `withheld` holds the signed zones
+    and profiles whose key is missing: they return SERVFAIL, because an unsigned answer would be
+    bogus. `presignatures` holds the precomputed signatures of filtered domains; a domain without
+    them is signed on demand.
 
-    `transfers` and `listing` are for secondaries, None without any. `journals` has the last changes
-    of whole zones. `feeds` are for the primaries that tell of changes. `left_seconds` returns how
-    long a zone from a primary may still be answered, None for any other one.
+    `transfers` and `listing` (the catalog) are None without secondaries. `journals` holds the last
+    changes of whole zones. `feeds` names the primaries that may send NOTIFY. `left_seconds` returns
+    the time until a zone from a primary expires, or None for any other zone.
     """
 
     zones: Mapping[Name, Zone]

@@ -41,7 +41,7 @@ class _Check(NamedTuple):
 
 
 class ListFiles:
-    """The lists in a state directory. To be used by one thread at a time for each source."""
+    """The saved lists in a state directory. Only one thread at a time may use each source."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory / _DIRECTORY
@@ -95,9 +95,10 @@ class ListFiles:
         return lines
 
     def rename(self, before: str, source: str) -> None:
-        """Give a source the list that an earlier release kept under another name.
+        """Move a list that an earlier release saved as `before` to the name `source`.
 
-        That name may have a part of a password, so it is not kept. A failure changes nothing.
+        The old name may contain part of a password, so its file is deleted. A failure changes
+        nothing.
         """
         old, good_at = self._path(before), self.good_at(before)
         if good_at is None or self.has(source):
@@ -119,14 +120,14 @@ class ListFiles:
         return True
 
     def good_at(self, source: str) -> float | None:
-        """Return when a source's list was last known to be right, None if there is none."""
+        """Return the unix time at which a source's list was last confirmed, or None."""
         try:
             return self._path(source).stat().st_mtime
         except OSError:
             return None
 
     def note_good(self, times: Mapping[str, float]) -> None:
-        """Note when lists were last known to be right: it is the time of their files."""
+        """Record when each list was last confirmed, as the modification time of its file."""
         for source, unix_seconds in times.items():
             with contextlib.suppress(OSError), self.guard(source).writing():
                 os.utime(self._path(source), (unix_seconds, unix_seconds))
@@ -145,10 +146,10 @@ class ListFiles:
             self._checks[source] = check
 
     def append(self, source: str, text: bytes) -> bool:
-        """Write whole lines at the end of a source's file; on return they are on the disk.
+        """Append whole lines to a source's file; on return they are on the disk.
 
-        Returns whether the file can take them; else it has to be replaced. Raises OSError;
-        nothing of the text is in the file then, if the disk still allows that.
+        Returns False if the file must be replaced instead. Raises OSError, after removing any
+        partly written text as far as the disk allows.
         """
         path, offset = self._path(source), len(_first_line(source))
         with self.guard(source).writing():
@@ -166,10 +167,11 @@ class ListFiles:
                     # own: after a crash, lines beyond the recorded length still count.
                     os.pwrite(file.fileno(), after.line(), offset)
             except PermissionError:
-                # The file was read, so it may be replaced.
+                # The file is read-only for this user, but its content is known, so the caller can
+                # replace it.
                 return False
             except OSError:
-                # A full disk often has room for a part of the text.
+                # On a full disk, part of the text may have been written.
                 with contextlib.suppress(OSError), path.open("rb+") as file:
                     file.truncate(size)
                     os.fsync(file.fileno())
@@ -179,7 +181,7 @@ class ListFiles:
         return True
 
     def forget_others(self, sources: Collection[str]) -> None:
-        """Remove the files of all sources but these; damaged files that were set aside stay."""
+        """Remove the files of all sources except these. Damaged files that were renamed stay."""
         wanted = {self._path(source).stem for source in sources}
         with contextlib.suppress(OSError):
             for path in self.directory.iterdir():
@@ -207,7 +209,7 @@ def _split(path: Path) -> tuple[bytes, _Check | None, bytes]:
         if match is None:
             file.seek(len(first))
         check = None if match is None else _Check(int(match[1]), int(match[2], 16))
-        # Not cut off a larger text: a copy of many megabytes holds up other threads.
+        # Read the content separately: slicing many megabytes would hold the GIL for too long.
         return first, check, read_in_pieces(file)
 
 

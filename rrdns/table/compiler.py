@@ -1,8 +1,8 @@
-"""Snapshot to table. Knows no DNS: it asks the responder, and keeps the octets that it says.
+"""Compiles a snapshot to a table, by querying the responder and storing the bytes of its replies.
 
-A zone is the unit of change. What its names answer follows from the zone and the addresses of its
-hosts alone, so the responder is asked with a snapshot that has no other zone. Each table is made
-from the one before it, and takes over the names of zones that are the same objects.
+The compiler implements no DNS rules. The answers of a zone depend only on that zone and the
+addresses of its hosts, so the responder is queried with a snapshot of that zone alone. Each table
+is derived from the previous one, and shares everything that did not change.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -32,7 +32,7 @@ from rrdns.table.templates import (
 )
 from rrdns.table.variants import answer_counts, bodies_of, turned_entry
 
-# How many of a host's orders the responder is asked for: at first, and when something changes.
+# How many of a host's variants are taken from the responder: for a new host, and for a known one.
 _SAMPLES = 3
 _SAMPLES_AGAIN = 1
 _sources = attrgetter("zones", "profiles", "domains", "apex_ancestors", "signed")
@@ -41,20 +41,21 @@ _sources = attrgetter("zones", "profiles", "domains", "apex_ancestors", "signed"
 def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = None) -> Table:
     """Return the table of a snapshot.
 
-    Zones, profiles and answers of hosts that are the same objects in the snapshot of `previous` are
-    taken over from there: a change costs what it changes.
+    Zones, profiles and host answers that are the same objects as in the snapshot of `previous` are
+    reused, so the cost is proportional to the change.
     """
     if previous is None or previous.snapshot.withheld != snapshot.withheld:
         previous = Table(0, Snapshot({}, {}, {}, {}), Shards.of({}), {}, refused())
     old = previous.snapshot
-    turned = _turned(old.answers, snapshot.answers)
+    turned = _changed_hosts(old.answers, snapshot.answers)
     rotors, numbers = _rotors(previous, snapshot.answers, turned)
     profiles, names = previous.profiles, {}
-    # A verdict changes none of these, and no name of an unsigned zone.
+    # Without signed zones, a change of health state affects only the hosts' entries: skip this
+    # step.
     if snapshot.signed or not all(map(is_, _sources(old), _sources(snapshot))):
         profiles = _profiles(previous, snapshot)
-        proved_anew = _proved_anew(old, snapshot, turned)
-        names = dict(_changed_names(old, snapshot, profiles, numbers, proved_anew))
+        resigned = _resigned_zones(old, snapshot, turned)
+        names = dict(_changed_names(old, snapshot, profiles, numbers, resigned))
     hosts: dict[Name, Node] = {}
     for key in turned:
         host, rrtype = key
@@ -62,7 +63,7 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
         # A host below a delegation has no node.
         if node is not None and host not in names:
             had = old.answers.get(key)
-            hosts[host] = _turned_node(snapshot, node, host, rrtype, numbers[key], had)
+            hosts[host] = _updated_node(snapshot, node, host, rrtype, numbers[key], had)
     put = {name: node for name, node in names.items() if node is not None}
     return Table(
         generation,
@@ -100,10 +101,10 @@ def _profile(snapshot: Snapshot, profile: Profile) -> Node:
 # --- hosts ------------------------------------------------------------------------------------
 
 
-def _turned(
+def _changed_hosts(
     old: Mapping[HostKey, HostAnswer], new: Mapping[HostKey, HostAnswer]
 ) -> Sequence[HostKey]:
-    """Return the hosts that came, went, or answer with other addresses or orders."""
+    """Return the hosts that were added or removed, or whose addresses or their orders changed."""
     return [
         key
         for key in differing(old, new)
@@ -117,7 +118,7 @@ def _turned(
 def _rotors(
     previous: Table, answers: Mapping[HostKey, HostAnswer], turned: Sequence[HostKey]
 ) -> tuple[tuple[Rotor, ...], Mapping[HostKey, int]]:
-    """Return the rotors and their numbers; a number stays the same as long as its host is there."""
+    """Return the rotors and their numbers; a host keeps its number for as long as it exists."""
     if not turned:
         return previous.rotors, previous.numbers
     rotors, numbers = list(previous.rotors), dict(previous.numbers)
@@ -139,10 +140,10 @@ def _rotors(
     return tuple(rotors), numbers
 
 
-def _turned_node(
+def _updated_node(
     snapshot: Snapshot, node: Node, host: Name, rrtype: int, number: int, had: HostAnswer | None
 ) -> Node:
-    """Return a host's node with new addresses of one type, which was `had` before."""
+    """Return a host's node with new addresses of one type; `had` is the previous answer."""
     key = type_and_class(rrtype)
     entry = turned_entry(node.entries.get(key), had, snapshot.answers[host, rrtype])
     if entry is None:
@@ -170,14 +171,14 @@ def _changed_names(
     new: Snapshot,
     profiles: Mapping[str, Node],
     numbers: Mapping[HostKey, int],
-    proved_anew: Collection[Name],
+    resigned: Collection[Name],
 ) -> Iterator[tuple[Name, Node | None]]:
-    """Yield the names that somebody else answers now, each with its node or None for none."""
-    again = (prefix + apex for apex in proved_anew for prefix in new.zones[apex].contents.prefixes)
+    """Yield each name whose node must be replaced, with the new node or None to remove it."""
+    again = (prefix + apex for apex in resigned for prefix in new.zones[apex].contents.prefixes)
     for name in dict.fromkeys((*again, *_touched_names(old, new))):
         owner, is_above = _owner(new, name), name in new.apex_ancestors
         is_same = owner is _owner(old, name) and is_above == (name in old.apex_ancestors)
-        if is_same and not (isinstance(owner, Zone) and owner.apex in proved_anew):
+        if is_same and not (isinstance(owner, Zone) and owner.apex in resigned):
             continue
         if isinstance(owner, Zone):
             samples = _SAMPLES_AGAIN if (name, A) in old.answers else _SAMPLES
@@ -190,10 +191,11 @@ def _changed_names(
             yield name, owner
 
 
-def _proved_anew(old: Snapshot, new: Snapshot, turned: Sequence[HostKey]) -> Collection[Name]:
-    """Return the apexes of zones that have other signatures or proofs, whatever else they have.
+def _resigned_zones(old: Snapshot, new: Snapshot, turned: Sequence[HostKey]) -> Collection[Name]:
+    """Return the apexes of the zones whose signatures or NSEC records changed.
 
-    The proofs of a zone tell which types its hosts have.
+    A host's NSEC record lists its types, so it changes when an address family becomes empty or gets
+    an address again.
     """
     found = {holder for holder in differing(old.signed, new.signed) if holder in new.zones}
     for key in turned if new.signed else ():
@@ -206,19 +208,20 @@ def _proved_anew(old: Snapshot, new: Snapshot, turned: Sequence[HostKey]) -> Col
 
 
 def _touched_names(old: Snapshot, new: Snapshot) -> Iterator[Name]:
-    """Yield the names that a change may concern; some of them twice, and some in vain."""
+    """Yield the names that a change may affect, possibly with duplicates and unaffected names."""
     had, has = own_zones(old.zones), own_zones(new.zones)
     before, now = newer_domains(old.domains), newer_domains(new.domains)
     for apex in differing(had, has):
         for zone in (had.get(apex), has.get(apex)):
             if zone is not None:
                 yield from (prefix + apex for prefix in zone.contents.prefixes)
-    # A start has a hundred thousand of them, and nothing that they could touch.
+    # Skip this at a start: there may be 100,000 new zones, and no existing names for them to hide.
     for apex in other_names(old.zones, new.zones) if had or before or now else ():
         if had:
             yield from _names_beneath(apex, has)
         if apex in before or apex in now:
-            # Executors read packed zones in place: a domain of the same name has to give way.
+            # Executors read packed zones directly, so the node of a domain of the same name must be
+            # removed.
             yield apex
     if old.apex_ancestors is not new.apex_ancestors:
         yield from old.apex_ancestors ^ new.apex_ancestors
@@ -229,7 +232,7 @@ def _touched_names(old: Snapshot, new: Snapshot) -> Iterator[Name]:
 
 
 def _changed_apexes(old: Snapshot, new: Snapshot) -> Iterator[Name]:
-    """Yield the domains that came or went at names of our zones."""
+    """Yield the added or removed domains that may hide names of our own zones."""
     if have_same_blocks(old.domains, new.domains):
         names = differing(newer_domains(old.domains), newer_domains(new.domains))
         yield from (name for name in names if (name in old.domains) != (name in new.domains))
@@ -243,7 +246,7 @@ def _changed_apexes(old: Snapshot, new: Snapshot) -> Iterator[Name]:
 
 
 def _names_beneath(apex: Name, zones: Mapping[Name, Zone]) -> Iterator[Name]:
-    """Yield the names of the zones above an apex that it hides: those at and below it."""
+    """Yield the names of enclosing zones that an apex hides, which are those at and below it."""
     for offset in suffix_offsets(apex):
         zone = zones.get(apex[offset:])
         if offset and zone is not None and apex[:offset] in zone.contents.prefixes:
@@ -253,9 +256,9 @@ def _names_beneath(apex: Name, zones: Mapping[Name, Zone]) -> Iterator[Name]:
 
 
 def _owner(snapshot: Snapshot, name: Name) -> Zone | Profile | Node | None:
-    """Return who answers a name: a zone, the profile of a newer domain, NO_DOMAIN, or nobody.
+    """Return the source of a name's node: a zone, a recently added domain's profile, or NO_DOMAIN.
 
-    Packed zones count as nobody.
+    Returns None for all other names, including those of packed zones.
     """
     zone = _zone_of(snapshot, name)
     newer = newer_domains(snapshot.domains)
@@ -265,7 +268,7 @@ def _owner(snapshot: Snapshot, name: Name) -> Zone | Profile | Node | None:
 
 
 def _zone_of(snapshot: Snapshot, name: Name) -> Zone | None:
-    """Return the zone that answers a name itself: no deeper apex and no delegation hides it."""
+    """Return the own zone that contains a name, unless a deeper apex or a delegation hides it."""
     place = find_place(snapshot, name, A)
     zone = None if place is None else own_zones(snapshot.zones).get(place.apex)
     if place is None or zone is None or place.prefix not in zone.contents.prefixes:
@@ -280,7 +283,7 @@ def _node(
         return UNKNOWN
     alone = Snapshot({zone.apex: zone}, {}, {}, snapshot.answers)
     prefix = name[: len(name) - len(zone.apex)]
-    # DS at an apex is its parent's to answer, and that may be a zone of ours.
+    # The parent zone, which may be ours, answers DS at an apex.
     types = types_at(zone.contents, prefix) - (set() if prefix else {DS})
     entries = {
         type_and_class(rrtype): _entry(
@@ -290,11 +293,11 @@ def _node(
     }
     branch = None if prefix else branch_of(zone.contents, [(alone, name)], {})
     if zone.contents.is_partial:
-        # The responder says that the rest is not known.
+        # In a partial zone, all other queries go to the responder, which returns SERVFAIL.
         if branch is not None:
             branch = replace(branch, wildcards=dict.fromkeys(branch.wildcards))
         return Node(entries, None, branch, signed=UNKNOWN)
-    # What a CNAME leads to may rotate or change with other names: the responder follows it.
+    # A CNAME's target may rotate or change independently, so the responder follows it each time.
     nodata = None if CNAME in types else _entry(alone, name, absent_type(types), -1)
     node, signed = Node(entries, nodata, branch), snapshot.signed.get(zone.apex)
     if signed is None:

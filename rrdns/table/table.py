@@ -13,14 +13,14 @@ from rrdns.model.snapshot import Snapshot
 if TYPE_CHECKING:
     from rrdns.features.dnssec.presigned_answers import PresignedAnswer
 
-# Counters are numbered, so that an executor counts an answer with one addition to a list:
-# (type label, RCODE) -> the first of four places, one for each protocol and family.
+# Query counters live in a flat list, so that an executor counts an answer with one addition. Each
+# (type label, RCODE) has four consecutive counters, one for each protocol and family.
 SLOTS = (("udp", "ipv4"), ("udp", "ipv6"), ("tcp", "ipv4"), ("tcp", "ipv6"))
 TALLY_KEYS = tuple(
     (label, rcode) for label in (*TYPE_MNEMONICS.values(), "other") for rcode in RCODE_MNEMONICS
 )
 _TALLIES = {key: index * len(SLOTS) for index, key in enumerate(TALLY_KEYS)}
-# The places of a type are together, in the order of the RCODEs.
+# The counters of one type are consecutive, in the order of the RCODEs.
 _TALLIES_OF_A_TYPE = len(RCODE_MNEMONICS) * len(SLOTS)
 _FIRST_TALLIES = {
     number.to_bytes(2, "big"): _TALLIES[mnemonic, NOERROR]
@@ -33,19 +33,19 @@ Heads = tuple[bytes, bytes, bytes, bytes]
 
 
 def tally(rrtype: int, rcode: int) -> int:
-    """Return where the counters of answers with this QTYPE and RCODE begin.
+    """Return the index of the first counter for answers with this QTYPE and RCODE.
 
-    `rcode` may be the whole octet of a reply that ends in it.
+    Only the low four bits of `rcode` are used, so it may be the whole header byte.
     """
     return _TALLIES[type_label(rrtype), rcode & 15]
 
 
 @dataclass(frozen=True, slots=True)
 class Template:
-    """An answer's records, shared by many names: offsets in `body` of pointers that move.
+    """The records of an answer that many names share, with compression pointers to adjust.
 
-    `own` are pointers to names in the body, with the distance of each from the body's start;
-    `apex` are pointers into the QNAME, to the zone's apex or a number of octets before it.
+    `own` lists pointers to names in the body, as (offset, the target's offset in the body). `apex`
+    lists pointers into the QNAME, as (offset, the target's distance before the apex).
     """
 
     body: bytes
@@ -68,13 +68,13 @@ class Template:
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """One remembered answer.
+    """One precompiled answer.
 
-    `tally` is where the counters of its own QTYPE begin; see `tally_of` for answers to several.
-    `heads` are the reply's octets 2 to 11, `bodies` the octets after the question, a variant
-    each. `rotor` numbers the counter that steps through them, -1 where nothing rotates. With a
-    `template` or with `presigned`, that has the octets, and `bodies` is empty. `answer_counts` has the
-    ANCOUNT of each body if they differ in it; it replaces the one in `heads`.
+    `tally` is the index of the first counter for its QTYPE; see `tally_of` for entries that answer
+    several types. `heads` holds bytes 2 to 11 of the reply. `bodies` holds the bytes after the
+    question, once for each variant, and `rotor` is the number of the counter that selects one, or
+    -1. If `template` or `presigned` is set, it supplies the body, and `bodies` is empty.
+    `answer_counts` holds each body's ANCOUNT if they differ, and overrides the one in `heads`.
     """
 
     tally: int
@@ -93,36 +93,35 @@ class Entry:
         return octets[:4] + self.answer_counts[variant].to_bytes(2, "big") + octets[6:]
 
     def tally_of(self, rrtype: bytes) -> int:
-        """Return where the counters of this answer to a QTYPE (2 octets) begin."""
+        """Return the index of the first counter for this answer to a QTYPE, given as 2 bytes."""
         return _FIRST_TALLIES.get(rrtype, _FIRST_OF_OTHERS) + self.tally % _TALLIES_OF_A_TYPE
 
 
 @dataclass(frozen=True, slots=True)
 class Denial:
-    """The answers to names that a signed zone does not have, with their proofs.
+    """The answers for names that do not exist in a signed zone, with their NSEC proofs.
 
-    `order` has the owners of the chain of NSEC records by `names.sort_key`. `nodes` are by the
-    place in it of the owner before a name, and by the name's closest encloser: what its wildcard
-    gives, or the one answer to all types.
+    `order` holds the owners of the NSEC chain as `names.sort_key` values. `nodes` is keyed by the
+    index of the owner that precedes a name, and by the name's closest encloser. A node holds the
+    wildcard's answers, or one answer for all types.
     """
 
     order: tuple[bytes, ...]
     nodes: Mapping[tuple[int, Prefix], "Node"]
 
     def find(self, prefix: Prefix, encloser: Prefix) -> "Node | None":
-        """Return what answers a name; None for a miss."""
+        """Return the node that answers a name, or None for a miss."""
         return self.nodes.get((bisect_right(self.order, sort_key(prefix)) - 1, encloser))
 
 
 @dataclass(frozen=True, slots=True)
 class Branch:
-    """What is below an apex.
+    """The names below an apex.
 
-    `prefixes` are the names that exist. `nodes` has those of a profile; a zone's are in
-    `Table.names`. `wildcards` has, by closest encloser, what is synthesized below it (None: the
-    responder's business), `cuts` the delegations and redirections: names below them are misses.
-    `nxdomain` answers the other names, or `denial` in a signed zone; where both are None they are
-    misses too.
+    `prefixes` are the names that exist. `nodes` holds their nodes for a profile; those of a zone
+    are in `Table.names`. `wildcards` maps a closest encloser to its wildcard's node, or to None for
+    a miss. `cuts` are the delegations and DNAMEs; names below them are misses. Other names get
+    `nxdomain`, or `denial` in a signed zone; if both are None, they are misses too.
     """
 
     prefixes: Set[Prefix]
@@ -135,12 +134,12 @@ class Branch:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """What is known of one owner name: entries by QTYPE and QCLASS (4 octets).
+    """The precompiled answers of one name: `entries` by QTYPE and QCLASS (4 bytes).
 
-    `nodata` answers the ordinary types without an entry; where it is None they are misses.
-    An apex has a `branch`. With `is_above` another apex is below the name: so the name exists,
-    and names below it that no table has are misses. `signed` is what queries with the DO bit get
-    where that is something else (RFC 4035, section 3.1).
+    `nodata` answers ordinary types without an entry; if it is None, they are misses. An apex has a
+    `branch`. `is_above` means that another apex lies below this name, so the name exists and
+    unknown names below it are misses. `signed` replaces this node for queries with the DO bit (RFC
+    4035, section 3.1).
     """
 
     entries: Mapping[bytes, Entry]
@@ -150,17 +149,17 @@ class Node:
     signed: "Node | None" = None
 
 
-# A name of a zone that the responder alone answers for.
+# The node of a name for which every query goes to the responder.
 UNKNOWN = Node({}, None, Branch(frozenset({b""}), {}, frozenset(), {}, None))
-# Stands at a name that is no domain any more, although the blocks of the domains have it.
+# Marks a removed domain that is still in the packed blocks of the domain map.
 NO_DOMAIN = Node({}, None)
 
 
 @dataclass(frozen=True, slots=True)
 class Rotor:
-    """What a counter steps through: a host, its record type, and who leads each variant.
+    """The rotation of one host and record type; `leads` holds the first address of each variant.
 
-    `marks` are the variants' places in the policy's sequence (see `rotation.continuation`).
+    `marks` are the variants' positions in the policy's sequence (see `rotation.continuation`).
     """
 
     host: Name
@@ -169,18 +168,18 @@ class Rotor:
     marks: tuple[int, ...]
 
 
-# Stands where a host has left: the numbers of the other rotors stay as they are.
+# Fills the slot of a removed host, so that the other rotors keep their numbers.
 NO_ROTOR = Rotor(b"", 0, (), ())
 
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A compiled snapshot. Tables share the parts that are equal, and tell them by identity.
+    """A compiled snapshot. Successive tables share unchanged objects, recognized by identity.
 
-    `names` has every name that one of our zones answers itself, and the domains that are newer than
-    the blocks of `snapshot.domains`. `profiles` has what answers at the apex of a domain, by the
-    profile's name. `refused` answers names outside of all of them. Entries point to `rotors` by
-    number; `numbers` has the number of each host's rotor by (host, type).
+    `names` holds every name of our own zones, and the domains that were added after the blocks of
+    `snapshot.domains` were packed. `profiles` holds the node for a domain's apex, by profile name.
+    `refused` answers all other names. Entries refer to `rotors` by index, and `numbers` maps (host,
+    type) to that index.
     """
 
     generation: int

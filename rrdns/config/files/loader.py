@@ -26,25 +26,28 @@ from rrdns.zonefile.records_file import parse_zone_file
 if TYPE_CHECKING:
     from rrdns.features.whole_zones.files import ZoneFiles
 
-# Returns the last good list of a source by its name, for a state directory; None: there is none.
+# Takes a state directory and a source's name; returns the source's last good list, or None.
 Recall: TypeAlias = Callable[[str | None, str], LastList | None]
-# Returns what a state directory has of whole zones, so that a start reads only changed files.
+# Returns the whole zones cached in a state directory, so that a start reads only changed files.
 RecallZones: TypeAlias = Callable[[Path], Known]
 
 
 @dataclass(frozen=True, slots=True)
 class Loaded:
-    """A configuration and its problems.
+    """A loaded configuration and its problems.
 
-    `problems` are warnings and information; of a tolerant load also the errors of domain files'
-    lines that were left out. `files` are the absolute paths of all files that were read, each with
-    its stamp from just before. `advice` is what `rrdns check-config` adds to the problems. `lists`
-    has the domains of each source by its name, `held_back` the reasons of those that were not taken
-    as they are, `texts` the octets of the other domain files. `unsigned` are problems for which a
-    start keeps zones signed, and a reload is refused. `broken_zones` are the files of whole zones
-    that have errors, as messages show them, each with the first one; `zone_files` has the state of
-    each pattern of such files. `known` is for the next load. `stale` is why the files on the disk
-    were refused, if this is what was accepted before them.
+    `problems` holds warnings and notices; after a tolerant load also the errors of skipped lines.
+    `advice` holds the warnings that only `rrdns check-config` adds. `files` maps the absolute path
+    of each file to its stamp, taken just before it was read.
+
+    `lists` maps each source's name to its domains. `held_back` gives the reason for each domain
+    file that was replaced by its last good list, and `texts` holds the contents of the other domain
+    files. `unsigned` lists zones that must not become unsigned: a start keeps them signed, and a
+    reload is refused.
+
+    `broken_zones` maps each faulty zone file to its first error, and `zone_files` holds the state
+    of each pattern. `known` is passed to the next load. `stale` is set if this is the last accepted
+    configuration, and says why the files on disk were refused.
     """
 
     config: Config
@@ -70,15 +73,16 @@ def load(
     known: Known | None = None,
     kept: RecallZones | None = None,
 ) -> Loaded:
-    """Read, check and resolve a configuration.
+    """Read, validate and resolve a configuration.
 
-    With `tolerant` (a server) a bad line in a domain file is left out and reported; otherwise the
-    configuration is refused. With `recall` a domain file that cannot be read, is empty or lost many
-    domains is held back: its last good list stands in for it. Messages show paths as they were
-    written. `reader` is for files that do not come from the disk. With `known` of an earlier load,
-    zone files that did not change are not read again; `kept` returns what a state directory
-    has of it. Raises ConfigError with all problems, or UnreadableError if the configuration itself
-    cannot be read or is not UTF-8.
+    With `tolerant`, as in a server, a bad line in a domain file is skipped and reported; otherwise
+    the configuration is refused. With `recall`, a domain file that is unreadable, is empty or lost
+    many domains is replaced by its last good list. `reader` supplies files that do not come from
+    the disk. With `known` from an earlier load, unchanged zone files are not read again; at a
+    start, `kept` fetches that value from the state directory.
+
+    Messages show paths as they were written. Raises ConfigError with all problems, or
+    UnreadableError if the configuration file itself is unreadable or not UTF-8.
     """
     with closing(reader or Reader()) as files:
         return _load(os.fspath(path), files, tolerant, recall, known, kept)
@@ -113,14 +117,16 @@ def _load(
         state = checked.root.server.state_directory if checked.root.sources.keep else None
         state = None if state is None else str(directory.absolute() / state)
         last = {name: found for name in lists if (found := recall(state, name)) is not None}
-    resolved, held, told = _resolve_beside(last, checked, source, files, zone_files)
+    resolved, held, held_problems = _resolve_with_last_lists(
+        last, checked, source, files, zone_files
+    )
     stamps |= zone_files.stamps
     config = resolved.lenient if tolerant else resolved.config
     if config is None:
         raise ConfigError(resolved.problems)
     return Loaded(
         config,
-        (*resolved.problems, *told),
+        (*resolved.problems, *held_problems),
         stamps,
         resolved.advice,
         {name: each.why for name, each in held.items()},
@@ -163,18 +169,18 @@ def _zone_files(checked: Checked, reader: Reader, directory: Path, known: Known)
     return ZoneFiles(reader, directory, known)
 
 
-def _resolve_beside(
+def _resolve_with_last_lists(
     last: Mapping[str, LastList],
     checked: Checked,
     source: SourceFile,
     files: Mapping[str, SourceFile],
     zone_files: _AnyZoneFiles,
 ) -> tuple[Resolved, dict[str, Held], list[Problem]]:
-    """Resolve with the last good lists in the place of files that are held back.
+    """Resolve, replacing each domain file that must be held back by its last good list.
 
-    Returns these files, too, and what to tell of them.
+    Returns the result, the held-back files, and the problems to report about them.
     """
-    # Only a start goes by lists of a file: a reload is refused instead, and changes nothing.
+    # Only a start, whose last lists are bytes, replaces an unreadable file. A reload is refused.
     held = {
         name: Held(f"it cannot be read ({files[name].failure})", known)
         for name, known in last.items()
@@ -239,19 +245,19 @@ def _resolve(
         return whole.hexdigest()
 
     zone_files.sha256_with = sha256_with
-    found = sha256_with(zone_files.digest())
-    return replace(resolved, lenient=replace(resolved.lenient, sha256=found))
+    config_digest = sha256_with(zone_files.digest())
+    return replace(resolved, lenient=replace(resolved.lenient, sha256=config_digest))
 
 
 def _key_digest(pem: bytes) -> bytes:
-    # Imported by those who need it: it takes longer than all the rest.
+    # cryptography is slow to import, and only TLSA certificate files need it here.
     from rrdns.smtp.certificates import key_digest
 
     return key_digest(pem)
 
 
 def _signed_before(directory: Path, state_directory: str | None) -> frozenset[bytes | str]:
-    """Return what a server with this state directory signs; nothing where that cannot be known."""
+    """Return the zones and profiles that the state directory lists as signed; empty if unknown."""
     if state_directory is None:
         return frozenset()
     file = read_file(str(directory / state_directory / SIGNED_ZONES_FILE))

@@ -1,4 +1,4 @@
-"""The configuration's `alerts`: who is told when something is wrong."""
+"""Turns the section `alerts` into the settings of the notification channels."""
 
 import posixpath
 from typing import TYPE_CHECKING
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def _is_filtered(recipient: str, world: "World") -> bool:
-    """Return whether mail for a recipient goes through nodes of this server."""
+    """Return whether the recipient's domain has an MX host that this server manages."""
     domain = recipient.rpartition("@")[2]
     served = None if domain == recipient else world.contents(absolute(domain))
     found = None if served is None else served.rrsets.get(b"", {}).get(MX)
@@ -32,7 +32,7 @@ def _is_filtered(recipient: str, world: "World") -> bool:
 def alert_settings(
     report: Report, alerts: AlertsModel, config_path: str, world: "World"
 ) -> AlertSettings:
-    """Check what the keys of `alerts` mean; paths are relative to the configuration."""
+    """Validate the section `alerts` and return its settings, with absolute paths."""
     directory = posixpath.dirname(config_path)
     command, url = alerts.command, alerts.url
     if command and not command[0].strip():

@@ -1,26 +1,26 @@
-"""Values of alerts: what one is about, and whom to tell."""
+"""The values of alerts: their identity, and the notification settings."""
 
 from dataclasses import dataclass
 from hashlib import sha256
 
 Labels = frozenset[tuple[str, str]]
-# The name of the rule, and the labels of what it holds for.
+# Identifies an alert: the name of its rule, and the labels of its series.
 Key = tuple[str, Labels]
 
 
-# What each server says of itself.
+# Labels that identify the reporting server, and so differ within a cluster.
 _OWN_LABELS = frozenset({"job", "instance"})
 
 
 def common_name(key: Key) -> str:
-    """Return what all servers of a cluster call an alert that all of them see."""
+    """Return a name for an alert that is the same on all servers of a cluster."""
     labels = sorted(pair for pair in key[1] if pair[0] not in _OWN_LABELS)
     return sha256(repr((key[0], labels)).encode()).hexdigest()[:16]
 
 
 @dataclass(frozen=True, slots=True)
 class AlertSettings:
-    """The configuration's `alerts`; paths are absolute. Without any of them nobody is told."""
+    """The section `alerts`, with absolute paths. Without a channel no notification is sent."""
 
     mail: tuple[str, ...] = ()
     command: tuple[str, ...] = ()

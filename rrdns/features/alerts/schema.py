@@ -8,12 +8,12 @@ from rrdns.config.document import Tree
 from rrdns.config.fields import FilePath, Texts, listed
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator
 
-# A program gets it as an argument: nothing in it may look like an option, or like a program.
+# The address becomes an argument of sendmail, so it must not look like an option or a pipe.
 _MAILBOX = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._+=~-]*(@.+)?")
 
 
 def mailbox(value: Tree) -> str:
-    """Read whom mail is for: an address, or a user of this machine."""
+    """Read a mail recipient: an address or a local user name. Raises ValueError."""
     found = scalars.text(value)
     if re.search(r"[^,\s]+[,;]\s*\S", found):
         raise ValueError("write several as a list: [ops@example.com, root]")
@@ -25,19 +25,19 @@ def mailbox(value: Tree) -> str:
 
 
 class HookModel(Model):
-    """`alerts.url`: an address that takes JSON."""
+    """`alerts.url`: a webhook that receives JSON."""
 
     url: Annotated[str, PlainValidator(urls.page)]
     headers_file: FilePath | None = None
 
 
 def _alone(value: Any) -> Any:
-    """Return an address alone as the mapping that it stands for."""
+    """Expand the short form `url: ADDRESS` to its mapping."""
     return value if isinstance(value, dict) else {"url": value}
 
 
 class AlertsModel(Model):
-    """`alerts`."""
+    """`alerts`: the notification channels."""
 
     mail: Annotated[list[Annotated[str, PlainValidator(mailbox)]], BeforeValidator(listed)] = []
     command: Texts = ()

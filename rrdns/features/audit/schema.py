@@ -1,4 +1,4 @@
-"""The configuration's `audit`: how the public DNS is asked about filtered domains."""
+"""The keys of the section `audit`, and their mapping to `AuditSettings`."""
 
 import posixpath
 from typing import Annotated
@@ -13,7 +13,7 @@ _DEFAULTS = AuditSettings()
 
 
 class AuditModel(Model):
-    """`audit`."""
+    """`audit`: how often and through which resolver the public DNS is queried."""
 
     resolver: Annotated[Endpoint, PlainValidator(scalars.resolver)] | None = None
     interval: Annotated[float, PlainValidator(scalars.duration(60, 365 * DAY_SECONDS))] = (

@@ -1,4 +1,4 @@
-"""The configuration's `cluster`: where the other servers are met, and how many decide."""
+"""Turns the section `cluster` into settings: the etcd connection and the quorum."""
 
 import posixpath
 
@@ -10,7 +10,10 @@ from rrdns.model.settings import ClusterSettings, EtcdSettings
 def cluster_settings(
     report: Report, cluster: ClusterModel | None, config_path: str, *, tells: bool = False
 ) -> ClusterSettings | None:
-    """Check what the keys of `cluster` mean together; paths are relative to the configuration."""
+    """Validate the section `cluster` and return its settings, with absolute paths.
+
+    `tells` is true if this server has a notification channel for alerts.
+    """
     if cluster is None:
         return None
     etcd, directory = cluster.etcd, posixpath.dirname(config_path)

@@ -15,7 +15,7 @@ _ETCD_URL = re.compile(r"https?://(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{
 
 
 def key_prefix(value: Tree) -> str:
-    """Read what keys in etcd begin with, such as ``/rrdns``."""
+    """Read the prefix of the keys in etcd, such as ``/rrdns``."""
     found = scalars.text(value).rstrip("/")
     if not _KEY_PREFIX.fullmatch(found):
         raise ValueError(
@@ -49,7 +49,7 @@ class EtcdModel(Model):
 
 
 class ClusterModel(Model):
-    """`cluster`: several servers that pool their verdicts."""
+    """`cluster`: several servers that share their health states."""
 
     etcd: EtcdModel
     prefix: Annotated[str, PlainValidator(key_prefix)] = _CLUSTER.prefix

@@ -1,4 +1,4 @@
-"""The `tlsa` of a host: which certificates its nodes show, for senders that use DANE (RFC 7672)."""
+"""Turns the `tlsa` items of a host into TLSA records, for senders that use DANE (RFC 7672)."""
 
 from collections.abc import Mapping, Sequence
 
@@ -6,7 +6,7 @@ from rrdns.config.report import Report
 from rrdns.config.sources import SourceFile
 from rrdns.features.dane.schema import EXPECTED_FORM, CertificateFile, KeyDigest
 
-# What tools write into a record beside its fields: parentheses, and colons between octets.
+# Removes the punctuation that tools put into a record: parentheses, and colons between bytes.
 _LEFT_OUT = {ord("("): " ", ord(")"): " ", ord(":"): None}
 # RFC 7218.
 _ACRONYMS = (
@@ -31,7 +31,7 @@ class TlsaReader:
         self, path: tuple[str, ...], items: Sequence[str | CertificateFile]
     ) -> tuple[bytes, ...]:
         """Return the RDATA of each record, in the configuration's order."""
-        found: list[bytes] = []
+        rdatas: list[bytes] = []
         for index, each in enumerate(items):
             place = self._report.at(*path, index)
             try:
@@ -39,12 +39,12 @@ class TlsaReader:
             except ValueError as error:
                 self._report.error(place, str(error))
                 continue
-            if rdata not in found:
-                found.append(rdata)
+            if rdata not in rdatas:
+                rdatas.append(rdata)
             elif isinstance(each, str):
-                # Two certificates may have one key: while they are replaced, or after that.
+                # Duplicates from files are no error: a renewed certificate may keep its key.
                 self._report.error(place, "this record stands twice: remove one")
-        return tuple(found)
+        return tuple(rdatas)
 
     def _of_file(self, certificate: CertificateFile) -> bytes:
         file = self._files[certificate.name]

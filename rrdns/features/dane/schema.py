@@ -9,7 +9,7 @@ from rrdns.config.scalars import text as read_text
 
 # Returns the SHA-256 digest of the public key in a PEM file's first certificate.
 KeyDigest = Callable[[bytes], bytes]
-# Where the records of a host are: mail comes to port 25.
+# The labels before a host's name in the owner of its TLSA records: SMTP uses TCP port 25.
 PREFIX = b"\x03_25\x04_tcp"
 EXPECTED_FORM = 'must be a record such as "3 1 1 8CE1..." or {certificate: FILE}'
 

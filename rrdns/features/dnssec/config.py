@@ -15,7 +15,10 @@ from rrdns.model.settings import DnssecSettings
 def read_settings(
     report: Report, root: RootModel, directory: str, default_keys: str | None
 ) -> DnssecSettings:
-    """Return the settings; paths are relative to `directory`, that of the configuration."""
+    """Validate the section `dnssec` and return its settings.
+
+    Paths are relative to `directory`. `default_keys` is the key directory if none is configured.
+    """
     model = root.dnssec
     keys = default_keys if model.keys is None else posixpath.join(directory, model.keys)
     if model.validity - model.refresh <= INCEPTION_SECONDS:
@@ -26,7 +29,8 @@ def read_settings(
             if signed.dnssec and keys is None:
                 message = "needs a place for its key: set dnssec.keys or server.state_directory"
                 report.error(report.at(section, key, "dnssec"), message)
-            # By default it ends in time.
+            # The default expire of a signed zone is short enough, so only an explicit one is
+            # checked.
             is_long = "expire" in signed.soa.model_fields_set and signed.soa.expire > model.refresh
             if signed.dnssec and root.transfers.secondaries and is_long:
                 message = (
@@ -48,7 +52,7 @@ def read_settings(
 def lint_signatures(
     report: Report, settings: DnssecSettings, made: Iterable[Made], signed: Collection[Name | str]
 ) -> None:
-    """Warn of signatures that end before a secondary stops answering with them."""
+    """Warn if a secondary could go on serving signatures after they have expired."""
     for each in made:
         holder = each.path[1] if each.apex is None else each.apex
         if holder in signed and each.contents.soa.expire_seconds > settings.refresh_seconds:
@@ -65,10 +69,10 @@ def still_signed(
     zones: Mapping[Name, Made],
     signed_before: Collection[Name | str],
 ) -> tuple[Collection[Name | str], list[Problem]]:
-    """Return which zones (apexes) and profiles (names) are signed, and who may not stop that.
+    """Return the zones (apexes) and profiles (names) to sign, and errors for those turned off.
 
-    A zone that was signed, and whose parent may still have a DS, is bogus without signatures. So
-    `dnssec: false` is an error there, and a tolerant start continues to sign.
+    A zone that was signed is bogus without signatures while its parent has a DS. So `dnssec: false`
+    is an error for it, and a tolerant start continues to sign it.
     """
     signed: set[Name | str] = {name for name, model in root.profiles.items() if model.dnssec}
     signed |= {apex for apex, made in zones.items() if root.zones[made.path[1]].dnssec}

@@ -10,9 +10,10 @@ from typing import Final, Protocol
 from rrdns.model.names import Name, Prefix, canonical
 from rrdns.model.zones import RRset
 
-# Stands for the apex of any domain in records that many have: nothing else has these octets.
+# A placeholder for a domain's apex in records that many domains share. No real name has these
+# bytes.
 APEX: Final = sha256(b"the apex of a domain").digest()
-# The most domains that are remembered as asked for, until they get their seals.
+# The most domains that `Signer.asked` remembers until their signatures are precomputed.
 MOST_ASKED: Final = 4096
 # Signatures begin in the past, because a resolver's clock may be behind ours.
 INCEPTION_SECONDS: Final = 3600
@@ -21,22 +22,22 @@ SIGNED_ZONES_FILE = "dnssec.json"
 
 
 class Series(Protocol):
-    """Signs the same records for many domains, before anybody asks; see `model.seals`.
+    """Precomputes the signatures of the same RRsets for many domains; see `model.presignatures`.
 
-    `count` is the number of signatures for each domain, and `told` says what they are about.
+    `count` is the number of signatures for each domain, and `told` identifies the signed records.
     """
 
     count: int
     told: str
 
     def sign(self, apex: Name) -> bytes:
-        """Return when the signatures of a domain end and begin, as RRSIG has it; then them."""
+        """Return a domain's RRSIG expiration and inception (8 bytes), then its signatures."""
         ...
 
     def sign_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
-        """Return what `sign` returns for each domain.
+        """Return the result of `sign` for each domain.
 
-        `call` calls a function with arguments and returns its result: maybe in another process.
+        `call` runs a function with arguments and returns its result, possibly in another process.
         """
         ...
 
@@ -44,8 +45,8 @@ class Series(Protocol):
 class Signer(Protocol):
     """Signs the RRsets of a zone. Its results never change, and all threads may use it.
 
-    `asked` has the apexes whose records were signed lately because somebody asked, with their seals
-    (`model.seals`) if those were made; who reads them removes them.
+    `asked` holds the apexes that were recently signed on demand for a query, each with its
+    precomputed signatures if those were made too. The consumer removes the entries.
     """
 
     asked: dict[Name, bytes | None]
@@ -59,15 +60,15 @@ class Signer(Protocol):
         ...
 
     def series(self, rrsets: Sequence[tuple[Prefix, RRset]]) -> "Series":
-        """Return what signs the same RRsets for many domains.
+        """Return a `Series` that signs these RRsets for many domains.
 
-        They come with their owners below the apex, in canonical form, and with `APEX` where a
-        domain's apex is in their RDATA.
+        Each RRset is in canonical form and comes with its owner relative to the apex. In RDATA,
+        `APEX` stands for the domain's apex.
         """
         ...
 
     def times(self, apex: Name) -> bytes:
-        """Return when the signatures of a zone end and begin, as RRSIG has it (8 octets)."""
+        """Return the expiration and inception of a zone's signatures, in RRSIG format (8 bytes)."""
         ...
 
     def keys(self, apex: Name) -> Mapping[int, RRset]:
@@ -83,8 +84,8 @@ class Signer(Protocol):
 class Link:
     """One NSEC record of a zone: from its owner to the next name (RFC 4034, section 4).
 
-    Both are relative to the apex. `bitmaps` has the types of the owner in wire format, for each set
-    of families that it may answer with as a host: index 1 for A, plus 2 for AAAA.
+    Both names are relative to the apex. A host's types depend on which address families it returns
+    at present, so `bitmaps` holds a type bitmap for each case: index 1 for A, plus 2 for AAAA.
     """
 
     owner: Prefix
@@ -102,11 +103,10 @@ class Signed:
     """Everything that signing adds to a zone, or to all domains of a profile.
 
     `links` is the NSEC chain in canonical order, the apex first. `delegations` has an entry for
-    each name at which another zone of this server begins, with the DS RRset where that one is
-    signed, too.
+    each child zone on this server, with its DS RRset if the child is signed.
 
-    An object never changes what it says, and the same object stays in use while keys, names and
-    validity are the same. So it is compared by identity.
+    An instance is immutable and is reused while keys, names and validity stay the same, so it is
+    compared by identity.
     """
 
     signer: Signer

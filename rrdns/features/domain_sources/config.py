@@ -1,6 +1,6 @@
-"""The settings of lists of domains that do not come from files.
+"""The settings of domain lists that do not come from files.
 
-Each kind of source has a module in `sources/`, with a subclass of `Origin`.
+Each kind of source has a module in this package, with a subclass of `Origin`.
 """
 
 import posixpath
@@ -21,7 +21,7 @@ _DIGITS = 16
 
 
 class Here(NamedTuple):
-    """The place of a source's keys in a configuration; relative paths are from `directory`."""
+    """The position of a source's keys in the configuration; paths are relative to `directory`."""
 
     report: Report
     path: tuple[str | int, ...]
@@ -36,7 +36,7 @@ class Here(NamedTuple):
         return None if path is None else posixpath.join(self.directory, path)
 
     def warn_of_password(self, url: str, file: str) -> None:
-        """Report a password in the key `url`, which belongs into a file."""
+        """Warn if `url` contains a password; `file` is the key that should name a file with it."""
         if urls.has_password(url):
             message = (
                 f"a password stands in the address: put it into a file, and name that as {file}"
@@ -45,9 +45,9 @@ class Here(NamedTuple):
 
 
 class Origin(Model, ABC):
-    """The keys of one kind of source, which are its settings, too.
+    """Base class for the keys of one kind of source; an instance also serves as its settings.
 
-    Their values are in no text of it, because there may be secrets among them.
+    Its repr omits the values, because they may contain secrets.
     """
 
     def __repr__(self) -> str:
@@ -60,7 +60,7 @@ class Origin(Model, ABC):
 
     @property
     def decisive(self) -> tuple[str, ...]:
-        """What decides which list it is; there may be secrets in it."""
+        """The values that identify the list, such as URL and query; they may contain secrets."""
         return (self.shown,)
 
     @property
@@ -69,16 +69,16 @@ class Origin(Model, ABC):
         return ()
 
     def checked(self, here: Here) -> Self:  # noqa: ARG002
-        """Report what is wrong with the keys together; return them with absolute paths."""
+        """Report inconsistent keys, and return the settings with absolute paths."""
         return self
 
 
 class ApiDomains(Origin):
-    """What the API and `rrdns domain add` put there."""
+    """The source for domains that are added through the API or `rrdns domain add`."""
 
     @property
     def shown(self) -> str:
-        """The one name of all that was put there."""
+        """The fixed name of this source."""
         return API
 
 
@@ -90,29 +90,29 @@ def api_domains(value: Tree) -> ApiDomains | None:
 def read_sources(
     report: Report, entries: Sequence[DomainsModel], directory: str
 ) -> tuple[Source, ...]:
-    """Return the sources of all items of `domains`, in their order, each with a name of its own."""
-    found: dict[str, Source] = {}
+    """Return the sources of all items of `domains` in order, each with a unique name."""
+    sources: dict[str, Source] = {}
     for index, entry in enumerate(entries):
         for key in entry.kinds():
             origin: Origin | None = getattr(entry, key)
-            # All that the API puts there is one list, whatever number of items names it.
-            if origin is None or (isinstance(origin, ApiDomains) and origin.shown in found):
+            # The API has a single list, however many items enable it.
+            if origin is None or (isinstance(origin, ApiDomains) and origin.shown in sources):
                 continue
             number, unique = 1, origin.shown
-            while unique in found:
+            while unique in sources:
                 number += 1
                 unique = f"{origin.shown}#{number}"
             checked = origin.checked(Here(report, ("domains", index, key), directory))
             digest = sha256("\0".join(checked.decisive).encode()).hexdigest()[:_DIGITS]
-            found[unique] = Source(unique, entry.profile, checked, origin.shown_before, digest)
-    return tuple(found.values())
+            sources[unique] = Source(unique, entry.profile, checked, origin.shown_before, digest)
+    return tuple(sources.values())
 
 
 def former_lists(before: Mapping[str, str], sources: Sequence[Source]) -> dict[str, str]:
-    """Return the names of the lists that sources had before; a new one has none.
+    """Map the name of each source to the name under which its list was saved, if any.
 
-    `before` has the digests of these lists by name. A source has the list of its digest, or else
-    the one of its name, if that is no other's: its query may have been corrected.
+    `before` maps saved lists to their digests. A source gets the list with its digest. Failing
+    that, it gets the unclaimed list with its name, because its query may only have been corrected.
     """
     names = {digest: name for name, digest in reversed([*before.items()]) if digest}
     found = {source.name: names[source.digest] for source in sources if source.digest in names}

@@ -1,8 +1,8 @@
-"""Fetches lists of domains from other systems: one interface, and a module for each kind.
+"""The interface for fetching domain lists from other systems.
 
-A kind's module has its keys in the configuration (`Kind`) and what fetches its list (`Fetcher`);
-`kinds.py` lists the kinds. Libraries are imported when a configuration uses them. Calls that can
-block run in threads of their own, so a database that hangs delays only its own list.
+The module of each kind of source defines its configuration keys (`Kind`) and its `Fetcher`;
+`schema.py` lists the kinds. Libraries are imported when a configuration uses them. Blocking calls
+run in their own threads, so a database that hangs delays only its own list.
 """
 
 import asyncio
@@ -22,17 +22,17 @@ from rrdns.process.threads import in_background
 
 T = TypeVar("T")
 
-# A list as text, a domain a line, by the name of the domains' profile; None is the source's own.
+# The domains as text, one on each line, by profile name; None stands for the source's profile.
 Texts: TypeAlias = Mapping[str | None, bytes]
 
-# Six million domains. Twice that has to fit into memory.
+# The size limit of a list: about six million domains. Two such lists must fit into memory.
 MAX_OCTETS = 128 * 1024 * 1024
 _HEAD_OCTETS = 1 << 14
-# Of an error, which may have the words of a database, a page or a program.
+# The length limit of an error message, which may quote a database, a web server or a command.
 _TEXT_CHARACTERS = 1000
 
-# Libraries import parts of themselves in circles: two threads that do it at the same moment get
-# modules that are not finished.
+# Serializes imports. These libraries have circular imports, so two threads that import them at once
+# can get half-initialized modules.
 _LIBRARIES = threading.Lock()
 
 
@@ -48,9 +48,9 @@ class Trouble(StrEnum):
 
 
 class FetchError(Exception):
-    """A list could not be fetched; the text has the reason and never a secret.
+    """A list could not be fetched; the message gives the reason and never a secret.
 
-    `wait_seconds` is how long the other side wants to be left alone, None if it does not say.
+    `wait_seconds` is the delay that the server requested before a retry, or None.
     """
 
     def __init__(self, trouble: Trouble, text: str, wait_seconds: float | None = None) -> None:
@@ -60,10 +60,10 @@ class FetchError(Exception):
 
 
 class OnChange(Protocol):
-    """Takes the news that a list changed, with the names that did, if the source tells them."""
+    """A callback for change notifications; it gets the changed names if the source sends them."""
 
     def __call__(self, *names: str) -> None:
-        """Take the news."""
+        """Handle a change notification."""
 
 
 class Fetcher(ABC):
@@ -76,9 +76,9 @@ class Fetcher(ABC):
         """Return the present list, None if it is the same as before; raises FetchError."""
 
     async def fetch_some(self, names: Sequence[str]) -> Texts | None:  # noqa: ARG002
-        """Return the part of the present list with these names.
+        """Return the entries of the current list for these names.
 
-        None if they are not all there, or if only the whole list can be fetched.
+        Returns None if any of them is missing, or if only the whole list can be fetched.
         """
         return None
 
@@ -91,9 +91,10 @@ class Fetcher(ABC):
 
 
 class Kind(Origin):
-    """The settings of one kind of source, which its key in the configuration has.
+    """The settings of one kind of source, as given under its configuration key.
 
-    `extra` is the extra of rrdns that has the kind's libraries, `what` the word for such a source.
+    `extra` is the package extra that installs the kind's libraries. `what` is the noun for such a
+    source in messages.
     """
 
     extra: ClassVar[str | None] = None
@@ -107,7 +108,7 @@ class Kind(Origin):
 
     @abstractmethod
     def fetcher(self) -> Fetcher:
-        """Return what fetches the list. Raises ImportError where a library is missing."""
+        """Return the fetcher of the list. Raises ImportError if a library is missing."""
 
 
 def fetcher_for(source: Source) -> Fetcher | None:
@@ -130,7 +131,7 @@ def fetcher_for(source: Source) -> Fetcher | None:
 
 
 def check_text(text: bytes) -> None:
-    """Raise FetchError if the text of a page or program is no list, such as a login page."""
+    """Raise FetchError if a response or command output is no domain list, like a login page."""
     head = text[:_HEAD_OCTETS]
     if any(piece.names for piece in parse_domain_file(head)):
         return
@@ -149,7 +150,7 @@ def read_secret(path: str) -> str:
 
 
 async def in_thread(work: Callable[[], T], timeout_seconds: float) -> T:
-    """Return the result of work in the background; raises FetchError if it takes too long."""
+    """Run `work` in a thread and return its result; raises FetchError after the timeout."""
     try:
         async with asyncio.timeout(timeout_seconds):
             return await in_background(work)

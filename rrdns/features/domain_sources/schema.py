@@ -1,6 +1,7 @@
-"""The kinds of sources: one line for each.
+"""The keys of `domains` items that name SQL, URL, command and API sources.
 
-The module of a kind is imported for the first configuration that has such a source.
+To add a kind of source, add a line to `Item`. Its module is imported when a configuration first
+uses the key.
 """
 
 from importlib import import_module
@@ -13,7 +14,7 @@ from rrdns.config.schema_reader import Read, WrapValidator
 
 
 class _Later:
-    """The schema that is a class of a module here."""
+    """Stands in for a schema class of this package, and imports its module on first use."""
 
     def __init__(self, module: str, name: str) -> None:
         self._place = module, name
@@ -45,7 +46,7 @@ def _api_domains(value: Tree) -> object:
 
 
 class Item(DomainsModel):
-    """One of `domains`."""
+    """One item of `domains`, with a key for each kind of source."""
 
     sql: _kind("sql", "SqlQuery") = None  # type: ignore[valid-type]
     url: _kind("url", "WebPage") = None  # type: ignore[valid-type]

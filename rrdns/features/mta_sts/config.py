@@ -1,4 +1,4 @@
-"""`mta_sts` of a profile: the policy of its domains, and the records that lead to it."""
+"""Reads a profile's `mta_sts`: the policy of its domains, and the records that publish it."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -25,13 +25,13 @@ def announce(
     profiles: list[Made],
     zones: dict[Name, Made],
 ) -> dict[str, MtaSts]:
-    """Return the policy of each profile that has one, and add the records that lead to it.
+    """Return the MTA-STS policies by profile, and add their records to `profiles` and `zones`.
 
     The zone of each MX host gets a TXT record with the policy's id, and a name for the web server.
-    The profile's domains point to those in the first host's zone. The others keep the CNAME records
-    of customers valid when the order of the MX hosts changes.
+    The profile's domains point to these names in the first host's zone. The copies in the other
+    zones keep the CNAME records of customers valid when the order of the MX hosts changes.
     """
-    found = {}
+    policies = {}
     deepest_first = sorted(zones, key=len, reverse=True)
     for index, profile in enumerate(profiles):
         name, types = profile.path[1], profile.contents.rrsets.get(b"", {})
@@ -54,11 +54,12 @@ def announce(
             continue
         leads = {owner: label + owner + apexes[0] for owner in OWNERS}
         published = tuple(label + owner + apex for apex in apexes for owner in OWNERS)
-        found[name] = policy = MtaSts(model.mode, model.max_age, exchanges, leads, published)
+        policies[name] = policy = MtaSts(model.mode, model.max_age, exchanges, leads, published)
         ttl_seconds, text = types[MX].ttl_seconds, policy.record.encode()
         cnames = {owner: RRset(CNAME, ttl_seconds, (leads[owner],)) for owner in leads}
         profiles[index] = _beside(profile, cnames)
-        # Customers point to these for good, wherever the web server goes.
+        # Customers' CNAME records point to these names, which stay the same if the web server
+        # moves.
         web_server = model.host or types[NS].rdatas[0].lower()
         ours = {
             label + ANNOUNCEMENT: RRset(TXT, TTL_SECONDS, (bytes([len(text)]) + text,)),
@@ -85,18 +86,18 @@ def announce(
                 " and verify: true"
             )
             report.warning(place, message)
-    return found
+    return policies
 
 
 def _beside(made: Made, more: Mapping[Prefix, RRset]) -> Made:
-    """Return a zone or profile with more records; the operator's own at these names stay."""
+    """Return a zone or profile with added records; the operator's records at the same names win."""
     rrsets = {owner: {rrset.rrtype: rrset} for owner, rrset in more.items()}
     contents = replace(made.contents, rrsets={**rrsets, **made.contents.rrsets})
     return replace(made, contents=contents)
 
 
 def _checked(zones: Mapping[Name, Made]) -> set[Name]:
-    """Return the hosts whose certificates are verified on all nodes, those of a fallback too."""
+    """Return the hosts whose certificates are verified on all nodes, including fallback nodes."""
     hosts = {host.name: host for made in zones.values() for host in made.contents.hosts.values()}
     checked = set()
     for name, host in hosts.items():

@@ -1,4 +1,4 @@
-"""MTA-STS for the domains of a profile (RFC 8461): one policy, which all of them point to."""
+"""The MTA-STS policy (RFC 8461) that all domains of a profile share."""
 
 import hashlib
 from collections.abc import Mapping
@@ -16,11 +16,11 @@ OWNERS: Final = (ANNOUNCEMENT, HOST)
 
 @dataclass(frozen=True, slots=True)
 class MtaSts:
-    """A profile's policy: `exchanges` are its MX hosts in their order.
+    """A profile's MTA-STS policy; `exchanges` are its MX hosts in order.
 
-    `leads` are the CNAME records that each domain publishes for good: from `ANNOUNCEMENT` to our
-    name with the TXT record that tells of the policy, from `HOST` to that of the web server.
-    `published` has all our names that a domain may point to, in the zones of all MX hosts.
+    `leads` holds the targets of each domain's two CNAME records: at `ANNOUNCEMENT` our name with
+    the TXT record that announces the policy, at `HOST` our name for the web server. `published`
+    holds all of our names that a domain may point to, in the zones of all MX hosts.
     """
 
     mode: str

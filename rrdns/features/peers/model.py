@@ -1,7 +1,4 @@
-"""The other name servers of our zones, and what they answer otherwise.
-
-Frozen data only.
-"""
+"""The state of the peers (`other_servers`), and how their answers differ from ours."""
 
 from enum import StrEnum
 from typing import NamedTuple
@@ -10,7 +7,7 @@ from rrdns.model.settings import Endpoint
 
 
 class OtherState(StrEnum):
-    """How another name server is, with the words of metrics and the API."""
+    """The state of a peer; the values appear in metrics and the API."""
 
     SAME = "same"
     DIFFERS = "differs"
@@ -18,7 +15,7 @@ class OtherState(StrEnum):
 
 
 class Kind(StrEnum):
-    """What a difference is about, with the words of the API."""
+    """The kind of a difference between two servers; the values appear in the API."""
 
     ZONE = "zone"
     KEY = "key"
@@ -27,7 +24,7 @@ class Kind(StrEnum):
 
 
 class Difference(NamedTuple):
-    """One name that two servers answer otherwise; `here` and `there` say what is answered."""
+    """A name for which this server (`here`) and a peer (`there`) give different answers."""
 
     kind: Kind
     name: str
@@ -36,9 +33,9 @@ class Difference(NamedTuple):
 
 
 class OtherServer(NamedTuple):
-    """One other name server: `since` (unix seconds) is when it came into this state.
+    """A peer and its state, which it entered at `since` (unix seconds).
 
-    `trouble` says why it counts as silent, `about` in words what the differences are about.
+    `trouble` says why the peer counts as not responding, and `about` summarizes the differences.
     """
 
     endpoint: Endpoint

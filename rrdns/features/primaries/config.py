@@ -13,7 +13,7 @@ from rrdns.features.whole_zones.overlay import remaining
 from rrdns.model.names import Name, to_text
 from rrdns.model.zones import Profile, Whole, Zone
 
-# What else an item can have is for domains without a zone of their own.
+# Keys that an item with `primaries` must not have, because they name other lists of domains.
 _OTHERS = ("file", "zone_files")
 
 
@@ -24,10 +24,10 @@ def read_intake(
     taken: Mapping[Name, str],
     written: Collection[Name],
 ) -> PrimarySettings:
-    """Return the feeds of a configuration.
+    """Return the settings for incoming transfers, with a feed for each item that has `primaries`.
 
-    `taken` has names that cannot be filtered domains, `written` the domains that the configuration
-    itself names without a zone.
+    `taken` maps the names that cannot be filtered domains to the reason. `written` holds the
+    domains that the configuration file itself lists.
     """
     feeds: dict[str, PrimarySource] = {}
     known: set[Name] = set()
@@ -63,7 +63,7 @@ def read_intake(
 
 
 def _feed(report: Report, index: int, entry: DomainsModel, keys: Keys) -> PrimarySource | None:
-    """Return a feed without its names and overlay."""
+    """Return the feed of an item, still without zones and overlay; None after an error."""
     here = "domains", index
     others = any(getattr(entry, key) for key in (*_OTHERS, *entry.kinds()))
     if others or bool(entry.names) == bool(entry.catalog):
@@ -115,7 +115,7 @@ def _zones(
 
 
 def given_names(intake: PrimarySettings) -> dict[Name, str]:
-    """Return the names that primaries give us, each with the reason why no zone file has them."""
+    """Return the zones that come from primaries, each with the error for a file of that zone."""
     names = (name for feed in intake.feeds for name in feed.zones)
     return dict.fromkeys(names, "has primaries, which give its zone")
 
@@ -123,7 +123,7 @@ def given_names(intake: PrimarySettings) -> dict[Name, str]:
 def waiting_zones(
     feeds: Iterable[PrimarySource], profiles: Mapping[str, Profile]
 ) -> Iterator[Zone]:
-    """Yield the zones of all feeds before their first transfer."""
+    """Yield a placeholder for each zone of the feeds, which is served until its first transfer."""
     for feed in feeds:
         contents = remaining({}, profiles[feed.profile].contents, feed.overlay)
         whole = Whole(feed.profile, feed.name, {})

@@ -12,7 +12,7 @@ from rrdns.model.targets import endpoint_text
 
 @dataclass(frozen=True, slots=True)
 class Primary:
-    """A server that has zones for us; it is shown a key if there is one."""
+    """A server that we transfer zones from; requests are signed with `key` if there is one."""
 
     address: str
     port: int = 53
@@ -24,10 +24,10 @@ class Primary:
 
 @dataclass(frozen=True, slots=True)
 class PrimarySource:
-    """Filtered domains whose zones are transferred: some names, or the members of a catalog zone.
+    """A feed: zones that are transferred from primaries, listed by name or by a catalog zone.
 
-    `name` is what messages, pages and metrics call it. `overlay` has the parts of the profile that
-    replace records of the zones. Each of the primaries has all of the zones.
+    `name` identifies the feed in messages, pages and metrics. `overlay` names the profile's records
+    that replace those of the zones. Each primary serves all of the zones.
     """
 
     name: str
@@ -40,7 +40,7 @@ class PrimarySource:
 
 @dataclass(frozen=True, slots=True)
 class PrimarySettings:
-    """The feeds of a configuration, and the bounds for each transfer."""
+    """The feeds of a configuration, and the size and time limits of each transfer."""
 
     feeds: tuple[PrimarySource, ...] = ()
     max_records: int = 1_000_000
@@ -50,11 +50,11 @@ class PrimarySettings:
 
 @dataclass(frozen=True, slots=True)
 class WholeState:
-    """How one whole zone is; `origin` is its file or feed.
+    """The state of one whole zone; `origin` is its file or feed.
 
-    `serial` is the owner's, None for a file. `good_at` is when a primary last confirmed it, or the
-    file was written, in unix seconds; None for a broken file. `trouble` is what was wrong with the
-    last refresh. `remarks` are for the owner.
+    `serial` is the primary's serial, or None for a file. `good_at` is the unix time at which a
+    primary last confirmed the zone or its file was written; None for a broken file. `trouble` is
+    the error of the last refresh. `remarks` are warnings for the zone's owner.
     """
 
     origin: str

@@ -25,7 +25,7 @@ Keys = Mapping[str, TsigKey | None]
 
 
 def read_keys(report: Report, model: TransfersModel, files: Mapping[str, SourceFile]) -> Keys:
-    """Return the keys by their names in the configuration; None is one with an error."""
+    """Return the TSIG keys by their configured names; a key with an error maps to None."""
     return {
         written: _key(report, written, key, files[key.secret_file])
         for written, key in model.keys.items()
@@ -71,7 +71,7 @@ def _key(report: Report, written: str, model: TsigKeyModel, file: SourceFile) ->
         return None
     wanted = written.lower().removesuffix(".")
     found = read_secrets(file.data, wanted)
-    # The messages do not have the text, which may be most of a secret.
+    # Messages never quote the file's text, which may contain most of a secret.
     if not found:
         message = (
             f"{file.shown} has no secret in Base64 of 16 octets or more:"
@@ -96,8 +96,8 @@ def _key(report: Report, written: str, model: TsigKeyModel, file: SourceFile) ->
 
 
 def known_key(report: Report, place: Place, written: str, keys: Keys) -> TsigKey | None:
-    """Return a key that is named at a place, None with an error if there is none."""
-    # They are names of the DNS: neither letter case nor a final dot makes another one.
+    """Return the TSIG key named `written`; if it is unknown, report that at `place`."""
+    # Key names are DNS names: letter case and a final dot do not matter.
     same = written.lower().removesuffix(".")
     found = next((each for each in keys if each.lower().removesuffix(".") == same), None)
     if found is None:
@@ -136,14 +136,14 @@ def _catalog(report: Report, model: CatalogModel) -> Catalog | None:
 def lint_transfers(
     report: Report, transfers: Transfers | None, world: World, zones: Sequence[Made]
 ) -> None:
-    """Report settings that do not fit the zones."""
+    """Report transfer settings that conflict with the zones."""
     if transfers is None:
         return
     if transfers.catalog is not None:
         _lint_catalog(report, transfers.catalog.name, world, zones)
-    told = {entry.network for entry in transfers.secondaries if entry.is_told}
+    notified = {entry.network for entry in transfers.secondaries if entry.is_told}
     single = {entry.network for entry in transfers.secondaries if entry.port is not None}
-    if not transfers.secondaries or (told and told == single):
+    if not transfers.secondaries or (notified and notified == single):
         return
     for made in zones:
         refresh = made.contents.soa.refresh_seconds
@@ -158,8 +158,8 @@ def lint_transfers(
 def _lint_catalog(report: Report, name: Name, world: World, zones: Sequence[Made]) -> None:
     place = report.at("transfers", "catalog", "name")
     if name in world:
-        tell = report.error if world.is_written(name) else report.warning
-        tell(place, "this is a zone or a domain itself: the catalog needs its own name")
+        complain = report.error if world.is_written(name) else report.warning
+        complain(place, "this is a zone or a domain itself: the catalog needs its own name")
         return
     owners = (
         owner + (made.apex or ROOT)

@@ -1,4 +1,4 @@
-"""Transfers to secondaries: who may have our zones, with which keys, and the catalog of them.
+"""The values of outgoing transfers: secondaries, TSIG keys, the catalog and journals.
 
 Frozen data only. Names are lowercase wire-format bytes.
 """
@@ -12,7 +12,7 @@ from rrdns.model.names import Name, Prefix
 from rrdns.model.zones import RRset
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
-# The algorithms of keys (RFC 8945, section 6), with hashlib's words for them.
+# TSIG algorithms (RFC 8945, section 6), mapped to their names in hashlib.
 TSIG_HASHES: Final = {"hmac-sha256": "sha256", "hmac-sha384": "sha384", "hmac-sha512": "sha512"}
 
 
@@ -27,10 +27,10 @@ class TsigKey:
 
 @dataclass(frozen=True, slots=True)
 class Secondary:
-    """Clients that may transfer our zones: those of a network, with the key if there is one.
+    """A network whose clients may transfer our zones; they must sign with `key` if it is set.
 
-    `port` is where a single machine listens, None for a network. With `is_told` it is told of
-    changes.
+    `port` is the DNS port of a single server, or None for a network. With `is_told`, the server is
+    sent NOTIFY messages.
     """
 
     network: Network
@@ -49,7 +49,7 @@ class Catalog:
 
 @dataclass(frozen=True, slots=True)
 class Transfers:
-    """The configuration's `transfers`; `acme` is the key that may set texts for certificates."""
+    """The section `transfers`; `acme` is the key that may update ACME challenge records."""
 
     keys: Mapping[Name, TsigKey] = field(default_factory=dict)
     secondaries: tuple[Secondary, ...] = ()
@@ -59,9 +59,9 @@ class Transfers:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What a zone lost and gained between two serials; `before` and `after` are the SOA's RDATA.
+    """The records removed from and added to a zone between two serials.
 
-    Records are RRsets of those that were lost or gained, with their owners below the apex.
+    `before` and `after` are the RDATA of the two SOAs. Owners are relative to the apex.
     """
 
     before: bytes
@@ -83,7 +83,7 @@ NO_CHANGES: Final = Journal()
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """The catalog as it is served now: its serial, and the last changes of its members.
+    """The catalog zone as it is served now: its serial, and the journal of its members.
 
     `fingerprint` identifies the set of all members.
     """
@@ -96,7 +96,7 @@ class Listing:
 
 @dataclass(frozen=True, slots=True)
 class Notified:
-    """How the last message to a secondary ended: ``ok`` or a reason, at a time in unix seconds."""
+    """The result of the last NOTIFY to a secondary (``ok`` or an error), and its unix time."""
 
     at: float
     result: str
@@ -104,7 +104,7 @@ class Notified:
 
 @dataclass(frozen=True, slots=True)
 class Transferred:
-    """The last zone that a secondary took, and when in unix seconds."""
+    """The zone that a secondary transferred last, and the unix time of that transfer."""
 
     at: float
     zone: Name
@@ -113,10 +113,10 @@ class Transferred:
 
 @dataclass(frozen=True, slots=True)
 class SecondaryState:
-    """What is known of a secondary: `behind` counts the zones that it may have an old version of.
+    """The state of a secondary; `behind` counts the zones of which it may have an old version.
 
-    `late` counts those of them that it has not taken for more than a minute, and `results` how the
-    messages to it ended. `refuses` says that it seems to have none of our zones.
+    `late` counts the zones that have been behind for more than a minute, and `results` counts
+    NOTIFY messages by result. `refuses` is true if the secondary seems to serve none of our zones.
     """
 
     address: str

@@ -1,4 +1,4 @@
-"""The schema of `transfers`; `transfers.py` reads what its values mean together."""
+"""The keys of `transfers`, `acme` and `primaries`; `config.py` checks that they are consistent."""
 
 from ipaddress import ip_network
 from typing import Annotated
@@ -34,7 +34,7 @@ class TsigKeyModel(Model):
 
 
 class SecondaryModel(Model):
-    """One of `transfers.secondaries`: an address that is told of changes, or a network."""
+    """One of `transfers.secondaries`: a single address, which can be notified, or a network."""
 
     address: Annotated[str, PlainValidator(_told_address)] | None = None
     network: Network | None = None
@@ -51,7 +51,7 @@ class CatalogModel(Model):
 
 
 class AcmeModel(Model):
-    """`acme`: the key whose holder may set texts for certificates."""
+    """`acme`: the TSIG key that may update ACME challenge records."""
 
     key: Text
 
@@ -65,7 +65,7 @@ class PrimaryModel(Model):
 
 
 class TransfersModel(Model):
-    """`transfers`: who may have our zones, and the bounds for those that we fetch."""
+    """`transfers`: who may transfer our zones, and the limits for incoming transfers."""
 
     keys: dict[str, TsigKeyModel] = {}
     secondaries: list[SecondaryModel] = []

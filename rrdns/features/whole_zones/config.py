@@ -1,7 +1,7 @@
-"""Whole zones: what the owners of filtered domains wrote in zone files, under their profile.
+"""Builds whole zones: the zone files of filtered domains, overlaid with their profile's records.
 
-An error in such a file is kept apart from those of the configuration, so that it holds up no other
-zone. A server that has no earlier version answers with what can be read of the file.
+Errors in these files are kept separate from configuration errors, so that one bad file blocks no
+other zone. A server without an earlier version of the zone serves the readable part of the file.
 """
 
 from collections.abc import Collection, Mapping
@@ -34,11 +34,11 @@ _SHOWN: Final = 5
 
 @dataclass(slots=True)
 class WholeZones:
-    """The whole zones of a configuration: `signed` as objects, the others as octets.
+    """Collects whole zones: `signed` holds Zone objects, and `packed` the unsigned zones as bytes.
 
-    `told` are the errors, each with its file, `broken` has the first one of each such file.
-    `notes` say what the profiles' records replaced. `states` count the files of each pattern, and
-    `included` are files that others include.
+    `told` holds all errors with their files, and `broken` the first error of each file. `notes`
+    list the records that profiles replaced. `states` count the files of each pattern. `included`
+    holds the files that other files include. `Earlier` explains the remaining fields.
     """
 
     signed: dict[Name, Zone] = field(default_factory=dict)
@@ -79,7 +79,7 @@ class WholeZones:
         self.apexes.pop(file, None)
 
     def drop_parts(self) -> list[str]:
-        """Forget the files that are only parts of others, and return them."""
+        """Remove and return the files that are only `$INCLUDE` fragments of other files."""
         read = self.included & (self.apexes.keys() | self.broken.keys())
         parts = [file for file in sorted(read) if is_part(file, self.apexes.get(file))]
         for file in parts:
@@ -108,60 +108,61 @@ def read_whole_zones(
     domains: Collection[Name],
     earlier: Earlier,
 ) -> WholeZones:
-    """Make the zones of all `zone_files`.
+    """Build the zones of all `zone_files`; warnings go to `report`.
 
-    `signed` has the names of signed profiles, `taken` names that cannot be filtered domains,
-    `domains` those that the configuration itself names without one. Warnings go to `report`.
+    `signed` holds the names of signed profiles, `taken` the names that cannot be filtered domains,
+    and `domains` the domains that the configuration file itself lists.
     """
-    found = WholeZones()
+    result = WholeZones()
     for index, entry in enumerate(root.domains):
         profile = profiles.get(entry.profile)
         if entry.zone_files is None or profile is None:
             continue
         overlay, contents = root.profiles[profile.name].overlay, profile.contents
-        # The profile's serial decides nothing. Signed zones are no octets.
+        # The digest omits the profile's serial, which no zone uses. It includes whether the profile
+        # is signed, because signed zones are not packed.
         terms = replace(contents.soa, serial=0), contents.rrsets, overlay, profile.name in signed
-        digest = found.terms[profile.name] = blake2b(repr((REVISION, terms)).encode()).hexdigest()
-        count, broken = 0, len(found.broken)
+        digest = result.terms[profile.name] = blake2b(repr((REVISION, terms)).encode()).hexdigest()
+        count, broken = 0, len(result.broken)
         cover = None if profile.name in signed else cover_of(profile, overlay)
-        found.covers[profile.name] = cover
-        found.patterns[entry.zone_files] = profile.name
-        maker = _Maker(report.document, found, profile, overlay, signed, digest, earlier, cover)
-        aside, place, has_others = [], report.at("domains", index, "zone_files"), False
+        result.covers[profile.name] = cover
+        result.patterns[entry.zone_files] = profile.name
+        maker = _Maker(report.document, result, profile, overlay, signed, digest, earlier, cover)
+        skipped, place, has_others = [], report.at("domains", index, "zone_files"), False
         unread = Report(report.document)
         try:
             for file in files(entry.zone_files):
                 if file.shown not in earlier.apexes and is_of_server(file.shown):
-                    aside.append(file.shown)
-                elif file.shown in found.apexes or file.shown in found.broken:
-                    # An item before has a profile of its own for this one.
+                    skipped.append(file.shown)
+                elif file.shown in result.apexes or file.shown in result.broken:
+                    # An earlier item of `domains` already gave this file a profile.
                     has_others = True
                 else:
                     maker.add(file, taken, domains)
                     count += 1
         except UnreadableError as error:
             unread.error(place, str(error))
-            found.told += ((entry.zone_files, each) for each in unread.problems)
-        parts = found.drop_parts()
-        aside, count = aside + parts, count - len(parts)
-        broken = len(found.broken) - broken
+            result.told += ((entry.zone_files, each) for each in unread.problems)
+        parts = result.drop_parts()
+        skipped, count = skipped + parts, count - len(parts)
+        broken = len(result.broken) - broken
         zones = {"current": count - broken, "broken": broken}
-        found.states[entry.zone_files] = SourceState(domains=count, zones=zones)
-        if aside:
-            shown = abridged(aside, _SHOWN)
+        result.states[entry.zone_files] = SourceState(domains=count, zones=zones)
+        if skipped:
+            shown = abridged(skipped, _SHOWN)
             report.info(place, f"no zones of customers, so they are left out: {shown}")
         if has_others and not count:
             report.warning(place, "items before this one have its files: put it before them")
         elif not count and not unread.failed:
             report.warning(place, "there is no such file: an export that failed leaves it so")
-    report.problems += first_remarks([each for about in found.warnings.values() for each in about])
-    found.notes = first_remarks(found.notes)
-    return found
+    report.problems += first_remarks([each for about in result.warnings.values() for each in about])
+    result.notes = first_remarks(result.notes)
+    return result
 
 
 @dataclass(frozen=True, slots=True)
 class _Maker:
-    """Makes the zones of one profile; `terms` is a digest of the parts of it that decide."""
+    """Builds the zones of one profile; `terms` is a digest of the settings that affect them."""
 
     document: Document
     found: WholeZones
@@ -195,8 +196,8 @@ class _Maker:
                 try:
                     self._make(own, file, apex)
                 except Exception as error:
-                    # The file of one customer must not keep others from their answers, nor its own
-                    # domain from its mail.
+                    # A bug triggered by one file must not affect other zones, nor stop this
+                    # domain's mail: serve only the profile's records.
                     what = f"this zone cannot be answered: {type(error).__name__}: {error}"
                     own.error(Place(file.shown, 1, 1), what)
                     self._make(own, file._replace(rrsets=()), apex)
@@ -210,7 +211,7 @@ class _Maker:
     def _is_plain(
         self, file: WholeFile, apex: Name, taken: Mapping[Name, str], domains: Collection[Name]
     ) -> bool:
-        """Return whether there is nothing to tell about a known zone, as most often."""
+        """Return whether a file is unchanged and has no problem to report, which is the usual case."""
         return (
             file.is_known
             and not file.includes
@@ -228,7 +229,7 @@ class _Maker:
         taken: Mapping[Name, str],
         domains: Collection[Name],
     ) -> Name | None:
-        """Return the name of a file's zone, None if it cannot be served, with the reason."""
+        """Return the apex of a file's zone, or report to `own` why it cannot be served."""
         found = self.found
         why = why_not(apex, taken, domains)
         if apex is None or why is not None:
@@ -239,18 +240,23 @@ class _Maker:
             return apex
         is_better = other not in self.earlier.apexes and comes_before(file, other, apex)
         loser, kept = (other, file) if is_better else (file, other)
-        told = Report(self.document) if is_better else own
-        tell = told.warning if is_copy(loser) else told.error
+        loser_report = Report(self.document) if is_better else own
+        report_duplicate = loser_report.warning if is_copy(loser) else loser_report.error
         shown = to_text(apex).removesuffix(".")
-        tell(Place(loser, 1, 1), f"the zone {shown} stands already in {kept}: keep one of the two")
+        report_duplicate(
+            Place(loser, 1, 1), f"the zone {shown} stands already in {kept}: keep one of the two"
+        )
         if not is_better:
             return None
         found.drop(apex, other)
-        self._note_problems(told, other)
+        self._note_problems(loser_report, other)
         return apex
 
     def _packed(self, file: WholeFile) -> tuple[Name, bytes, bool] | None:
-        """Return a known or common zone: its apex, its octets, and whether to note it."""
+        """Return an unchanged or simple zone without a full parse, or None.
+
+        The result holds its apex, its packed bytes, and whether the profile replaced any records.
+        """
         if file.is_known:
             return self.earlier.zone_of(file.shown, self.profile.name, self.terms)
         if file.data is None or self.cover is None:
@@ -258,7 +264,7 @@ class _Maker:
         return self.cover.pack(file.data, file.shown)
 
     def _note(self, file: str, apex: Name) -> None:
-        """Note what the profile's records replaced; only the first notes are told."""
+        """Record which records the profile replaced; notes beyond the limit are only counted."""
         notes = self.found.notes
         if len(notes) > MAX_TOLD:
             notes.append(notes[-1])
@@ -284,7 +290,7 @@ class _Maker:
         )
         made = overlaid(sets, soa, profile.contents, self.overlay)
         tell_left_out(own, file.shown, apex, made.left_out, profile.name)
-        # What an unreadable line has is not known, so nobody is told that it is not there.
+        # An unreadable line may have held any record, so a partial zone gives no negative answers.
         contents = replace(made.contents, is_partial=own.failed)
         whole = Whole(profile.name, file.shown, made.covered)
         self.found.add(Zone(apex, contents, whole), self.signed)

@@ -1,4 +1,4 @@
-"""Reads whole zone files, with those that they include."""
+"""Reads the files of whole zones, and the files that they include."""
 
 import glob
 import hashlib
@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from rrdns.config.files.reading import Reader, Stamp, listing
 from rrdns.config.resolve import Resolved
@@ -17,20 +17,16 @@ from rrdns.features.whole_zones.file_names import doubt, named_after
 from rrdns.features.whole_zones.model import Known, KnownFile, WholeFile
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
-
-if TYPE_CHECKING:
-    from rrdns.zonefile.reader import Include, ZoneText
+from rrdns.zonefile.reader import Include, ZoneText, read_zone
 
 # The number of small files that are read ahead.
 _AT_ONCE = 200
-# File systems note times of change more coarsely than files can change.
+# File timestamps are coarse: only after this time is a further change sure to alter the stamp.
 _SETTLED_NS = 1_000_000_000
 
 
-def read_zone_file(path: Path, origin: Name | None) -> "ZoneText":
+def read_zone_file(path: Path, origin: Name | None) -> ZoneText:
     """Read a zone file; raises UnreadableError if it cannot be read at all."""
-    from rrdns.zonefile.reader import read_zone
-
     try:
         include = _include_below(path.parent, _octets)
         return read_zone(_octets(path), str(path), origin, include=include)
@@ -39,9 +35,9 @@ def read_zone_file(path: Path, origin: Name | None) -> "ZoneText":
 
 
 class ZoneFiles:
-    """The files of whole zones, read one after the other: never are all of them in memory.
+    """Reads the files of whole zones in batches, so that they are never all in memory.
 
-    `stamps` has those of all files, by absolute path.
+    `stamps` holds the stamps of all files by absolute path.
     """
 
     def __init__(self, reader: Reader, directory: Path, known: Known) -> None:
@@ -56,16 +52,16 @@ class ZoneFiles:
         self._digest = b""
 
     def find(self, pattern: str) -> Iterator[WholeFile]:
-        """Yield the files that a pattern of the configuration finds.
+        """Yield the files that match a `zone_files` pattern.
 
-        Raises UnreadableError behind those that are known, if nobody can look for others, and for a
-        directory.
+        Raises UnreadableError if the pattern names a directory. If the directory cannot be listed,
+        yields the files known from the last load and then raises it.
         """
         found, failure = str(self._directory / pattern), None
         try:
             files = self._reader.find(found)
         except OSError as error:
-            # The files have not gone, so their zones stay.
+            # A listing error does not mean that the files are gone, so their zones stay.
             files = sorted(file for file in self._known.files if Path(file).match(found))
             failure = error.strerror or "the disk gives nothing"
         if not files and failure is None and Path(found).is_dir():
@@ -84,9 +80,9 @@ class ZoneFiles:
         }
         self._read.update((file, known[file]) for file in same)
         self.stamps.update((path, now[path]) for file in same for path, _ in known[file].stamps)
-        if in_force := self.earlier.apexes:
-            # Of two files for one zone, the first one counts.
-            files.sort(key=lambda file: file not in in_force)
+        if active := self.earlier.apexes:
+            # If two files hold the same zone, the first wins, so the active files come first.
+            files.sort(key=lambda file: file not in active)
         for start in range(0, len(files), _AT_ONCE):
             some = files[start : start + _AT_ONCE]
             self._reader.read_ahead([file for file in some if file not in same])
@@ -101,19 +97,19 @@ class ZoneFiles:
             raise UnreadableError(f"{Path(found).parent} cannot be read: {failure}")
 
     def known(self, resolved: Resolved) -> Known:
-        """Return what the next load can go by."""
+        """Return the cache for the next load."""
         for file in resolved.broken_zones:
             self._read.pop(file, None)
         kept, sha256_with = self._known.kept, self.sha256_with
         return Known(self._read, resolved.earlier, kept, sha256_with, self._digest)
 
     def digest(self) -> bytes:
-        """Return a digest of the octets of all files that were read, if any."""
+        """Return a digest of all files that were read; empty if there are none."""
         self._digest = digest_of(self._read)
         return self._digest
 
     def _again(self, shown: str, some: Sequence[str]) -> WholeFile:
-        """Read a file that did not change. Its profile did, so the others will be read, too."""
+        """Read an unchanged file because its profile changed, and read ahead the rest of its batch."""
         if not self._reader.has(shown):
             self._reader.read_ahead(some)
         return self._file(shown)
@@ -149,7 +145,7 @@ class ZoneFiles:
         return whole._replace(includes=self._included(shown))
 
     def _included(self, shown: str) -> tuple[str, ...]:
-        """Return the files that a file includes, with names like its own."""
+        """Return the files that a file includes, as relative paths if `shown` is relative."""
         stamps = self._read[shown].stamps[1:]
         if not stamps:
             return ()
@@ -159,7 +155,7 @@ class ZoneFiles:
 
 
 class Changed(NamedTuple):
-    """What some changed files have: the octets of their zones, and what the next load goes by.
+    """The result of reading only the changed zone files: their packed zones, and the new cache.
 
     `sha256` is the new digest of the configuration.
     """
@@ -171,10 +167,10 @@ class Changed(NamedTuple):
 
 
 def read_changed(paths: Iterable[str], known: Known, reader: Reader) -> Changed | None:
-    """Read the changed files of whole zones, and nothing else; `paths` are absolute.
+    """Read only the changed files of whole zones; `paths` are absolute.
 
-    None if all of the configuration has to be read, because one of them is another file, or there
-    is anything to tell about it.
+    Returns None if a full reload is needed: a path is no known zone file, has includes, or has a
+    problem to report.
     """
     files: dict[str, KnownFile] = {}
     zones: dict[Name, bytes] = {}
@@ -197,14 +193,14 @@ def read_changed(paths: Iterable[str], known: Known, reader: Reader) -> Changed 
 
 
 def digest_of(files: Mapping[str, KnownFile]) -> bytes:
-    """Return a digest of the octets of files, nothing if there are none."""
+    """Return a digest of the contents of the files; empty if there are none."""
     if not files:
         return b""
     return hashlib.sha256(b"".join(files[file].digest for file in sorted(files))).digest()
 
 
 def is_same(now: Stamp | None, then: Stamp | None) -> bool:
-    """Return whether a file did not change: a device may have another number after a restart."""
+    """Return whether two stamps match, ignoring the device number, which a reboot can change."""
     return now == then or (now is not None and then is not None and now[1:] == then[1:])
 
 
@@ -221,12 +217,10 @@ def _digest(data: bytes) -> "hashlib.blake2b":
 
 
 def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
-    """Read the file of a whole zone; what is wrong with it is in its problems.
+    """Parse the file of a whole zone; errors are returned in `problems`, not raised.
 
-    `read` returns the octets of a file, or raises ValueError in an operator's words.
+    `read` returns the bytes of a file, or raises ValueError with a message for the operator.
     """
-    from rrdns.zonefile.reader import read_zone
-
     path = Path(shown)
     try:
         data = read(path)
@@ -241,7 +235,7 @@ def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
         found = read_zone(data, shown, named, include=include)
         if why := doubt(shown, named, data):
             problems.append(Problem(shown, 1, 1, "", why, Severity.WARNING))
-    # Only the owner's own server makes answers of these.
+    # Provider-specific records work only on the provider's servers, so they are mere warnings.
     specials = {problem: owner for owner, problem in found.specials}
     problems += (
         replace(each, severity=Severity.WARNING) if each in specials else each
@@ -252,7 +246,7 @@ def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
     return WholeFile(shown, named, found.apex, found.rrsets, problems, bare=bare)
 
 
-def _include_below(directory: Path, read: Callable[[Path], bytes]) -> "Include":
+def _include_below(directory: Path, read: Callable[[Path], bytes]) -> Include:
     """Return a function that reads files for `$INCLUDE`, but only those below `directory`."""
     top = directory.resolve()
 
@@ -265,7 +259,8 @@ def _include_below(directory: Path, read: Callable[[Path], bytes]) -> "Include":
         try:
             return find(Path(file).parent / name)
         except ValueError:
-            # The name may count from where the server has its files, which were copied from there.
+            # The path may be one on the server that the files were copied from: try its suffixes
+            # below `directory`.
             parts = Path(name).parts[1:]
             for start in range(len(parts)):
                 with suppress(ValueError):

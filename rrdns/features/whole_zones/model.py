@@ -1,4 +1,4 @@
-"""What the reading of whole zones goes by: their files, and the result of an earlier reading."""
+"""The values of loading whole zones: their files, the result, and the cache for the next load."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -19,13 +19,14 @@ if TYPE_CHECKING:
 
 
 class WholeFile(NamedTuple):
-    """A zone file that was read.
+    """A zone file, read as far as necessary.
 
-    `shown` is its name for messages, `named` the zone's name by the file's name, `apex` the owner
-    of its SOA. With `read`, nothing of this is known yet but `shown`: a file that did not change
-    since the earlier reading was not read (`is_known`), and of others there are only the octets.
-    `read` returns more of it. `bare` are names that exist although their records are left out,
-    `includes` the shown names of the files that it includes.
+    `shown` is its name in messages, `named` the zone's name according to the file name, and `apex`
+    the owner of its SOA. `bare` lists names that exist although their records were skipped.
+    `includes` lists the files that it includes.
+
+    If `read` is set, the file is not parsed yet: it is either unchanged and unread (`is_known`), or
+    only its `data` is present. Calling `read` returns the next stage.
     """
 
     shown: str
@@ -40,18 +41,18 @@ class WholeFile(NamedTuple):
     includes: Sequence[str] = ()
 
 
-# From a pattern to its files, which are read one after the other. It raises UnreadableError behind
-# those that are known, if nobody can look for others.
+# Yields the files of a pattern one by one. If the directory cannot be listed, it yields the files
+# known from the last load and then raises UnreadableError.
 FindFiles: TypeAlias = Callable[[str], Iterable[WholeFile]]
 
 
 @dataclass(frozen=True, slots=True)
 class Earlier:
-    """The result of an earlier reading: the zones, what they were made under, and the domains.
+    """The result of the previous load, which lets the next one skip unchanged zones and domains.
 
-    `terms` has a digest of the parts of each profile that decide, `apexes` the zone's name of each
-    file, `warnings` those about it. `covers` has the profiles' records as octets, `patterns` the
-    profile of each pattern.
+    By profile: `terms` holds a digest of the settings that affect its zones, and `covers` its
+    packed records. By file: `apexes` holds the zone's name, and `warnings` its warnings. `patterns`
+    maps each `zone_files` pattern to its profile.
     """
 
     zones: Mapping[Name, Zone] = field(default_factory=dict)
@@ -63,9 +64,9 @@ class Earlier:
     domains: ReadDomains = NOTHING_READ
 
     def remade(self, file: str, data: bytes) -> tuple[Name, bytes] | None:
-        """Return the apex and the octets of a file's zone with this new text.
+        """Return the apex and packed bytes of a known file's zone, rebuilt from its new text.
 
-        None if there is anything else to tell about it, now or before, or it has another name.
+        Returns None if a full load is needed: the file has or had problems, or its apex changed.
         """
         apex = self.apexes.get(file)
         before = None if apex is None else packed_zones(self.zones).get(apex)
@@ -75,14 +76,15 @@ class Earlier:
         if any(each.severity is not Severity.INFO for each in told):
             return None
         cover = self.covers.get(origin_of(before)[0])
-        # A panel's name server may stand in each of its zones.
+        # A file that had only notices may skip out-of-zone records: control panels put their own
+        # name server into every zone.
         made = None if cover is None else cover.pack(data, file, skips_others=bool(told))
         return None if made is None or made[0] != apex else made[:2]
 
     def zone_of(self, file: str, profile: str, terms: str) -> tuple[Name, bytes, bool] | None:
-        """Return the apex and the octets of a file's zone, if they are still right.
+        """Return the apex and packed bytes of an unchanged file's zone, or None if outdated.
 
-        Nothing is to be noted about it again.
+        The third value is always False: replaced records were already reported.
         """
         apex = self.apexes.get(file)
         if apex is None or self.terms.get(profile) != terms:
@@ -92,10 +94,10 @@ class Earlier:
 
 
 class KnownFile(NamedTuple):
-    """A zone file without errors: a digest of its octets and those of the files it includes.
+    """A zone file that had no errors; `digest` covers its bytes and those of included files.
 
-    `stamps` has their stamps, by absolute path. `is_kept`: a restart goes by what was made of it,
-    because to parse it takes long. It had not changed for a moment when it was read, so another
+    `stamps` holds the stamps of these files by absolute path. `is_kept` means that the zone may be
+    cached across restarts: it needed the slow parser, and its files were old enough that a later
     change cannot have the same stamp.
     """
 
@@ -111,10 +113,10 @@ class KnownFile(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """What a load can go by, so that it reads only the zone files that changed.
+    """The cache that lets a load read only the zone files that changed.
 
-    `kept` has those of `files` that a start found in the state directory. `sha256_with` makes the
-    configuration's digest of `digest`, that of its zone files.
+    `kept` holds the entries of `files` that the start found in the state directory. `digest` covers
+    all zone files, and `sha256_with` turns such a digest into that of the whole configuration.
     """
 
     files: Mapping[str, KnownFile] = field(default_factory=dict)

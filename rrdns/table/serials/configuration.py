@@ -1,4 +1,4 @@
-"""The serials of a whole configuration: after a start, and after what was served before."""
+"""Assigns the SOA serials of a whole configuration, after a start or a reload."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -31,8 +31,9 @@ def continued(
 ) -> Config:
     """Return a configuration whose serials continue those from before the start.
 
-    `zones` and `profiles` say what was served then, and `change` of which names somebody else
-    answers now. `in_doubt`: other serials may have been served since.
+    `zones` and `profiles` hold the saved serials, and `change` the names that moved between zones
+    and profiles since. `in_doubt` means that newer serials may have been served after the last
+    save.
     """
     now = None if config.transfers is None else unix_now
 
@@ -45,7 +46,7 @@ def continued(
         apex: replace(zone, contents=restored(zone.contents, zones.get(to_text(apex))))
         for apex, zone in own_zones(config.zones).items()
     }
-    # Without transfers, their serials are the owners'.
+    # Without transfers, packed zones keep the serials of their files.
     packed = {
         apex: with_serial(data, restored(contents_of(data), entry).soa.serial)
         for apex, data in (packed_zones(config.zones).items() if now is not None and zones else ())
@@ -60,7 +61,7 @@ def continued(
 
 
 def renumbered(config: Config, served: Snapshot, change: Membership, unix_now: int) -> Config:
-    """Return a configuration under the serials that it has after what is served now."""
+    """Return a reloaded configuration with serials that follow those being served."""
     now = None if config.transfers is None else unix_now
     zones = _renewed_zones(config.zones, served.zones, now)
     profiles: Mapping[str, Profile] = {
@@ -70,7 +71,7 @@ def renumbered(config: Config, served: Snapshot, change: Membership, unix_now: i
 
 
 def _above(config: Config, change: Membership, unix_now: int | None) -> Config:
-    """Return a configuration with newer serials than the last ones that its names had."""
+    """Raise the serials of zones and profiles above those of the names that they took over."""
     zones, profiles = config.zones, config.profiles
     if unix_now is not None:
         zones = _zones_above(zones, change.zones, unix_now)
@@ -80,11 +81,11 @@ def _above(config: Config, change: Membership, unix_now: int | None) -> Config:
 
 
 def is_ahead(snapshot: Snapshot, name: Name, held: int, unix_now: int) -> bool:
-    """Return whether a serial is newer than ours, and than any that another server could have.
+    """Return whether a secondary's serial `held` is newer than any that we or a peer could serve.
 
-    Of a whole zone, another server may count by the time already, while we have its owner's serial.
-    And one that made quick changes is some seconds ahead: a node that died just now must not wait
-    for that.
+    For a whole zone only our own serial counts, because a peer may already use time-based serials
+    while we serve the owner's. The same holds just after an address change: a peer that made quick
+    changes is a few seconds ahead of the clock, and a failover must not wait for that.
     """
     from rrdns.features.secondaries.contents import soa_of, zone_at
     from rrdns.features.secondaries.differences import serial_of
@@ -145,7 +146,7 @@ def _renewed_zone(zone: Zone, old: Zone | None, unix_now: int | None) -> Zone:
     if old is zone:
         return zone
     if old is None:
-        # It is new, or nobody knows what was served of it.
+        # The zone is new, or its last served serial is unknown.
         return replace(zone, contents=serials.fresh(zone.contents, unix_now))
     contents = serials.renewed(zone.contents, old.contents, unix_now)
     if contents is old.contents and zone.whole == old.whole:
@@ -166,7 +167,7 @@ def _renewed_profile(profile: Profile, served: Snapshot, unix_now: int | None) -
 def above(
     zones: Mapping[Name, Zone], lasts: Mapping[Name, int], unix_now: int
 ) -> Mapping[Name, Zone]:
-    """Return zones; those that have these serials get newer ones."""
+    """Return the zones, with a newer serial for each that still has its serial in `lasts`."""
     own = own_zones(zones)
     found = {
         apex: replace(own[apex], contents=serials.changed(own[apex].contents, last, unix_now))

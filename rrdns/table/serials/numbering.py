@@ -27,10 +27,10 @@ Answers = Mapping[HostKey, HostAnswer]
 
 @dataclass(frozen=True, slots=True)
 class Numbered:
-    """What was served of a zone before a restart: its serial, and digests of what it stood for.
+    """The saved state of a zone: its last served serial, and digests of the data it stood for.
 
-    `addresses` is empty where nobody could transfer the zone. `floor` is that of its SOA. `signing`
-    is None if an older release wrote this.
+    `addresses` is empty if transfers were off. `floor` is the lower bound of its time-based serials
+    (see `floor_of`). `signing` is None in files of older releases.
     """
 
     serial: int
@@ -41,7 +41,7 @@ class Numbered:
 
 
 def floor_of(contents: Contents) -> int:
-    """Return the serial that somebody gave a zone, 0 for none."""
+    """Return the lower bound for a zone's time-based serials: a configured serial, or else 0."""
     soa = contents.soa
     return soa.floor or (soa.serial if soa.is_serial_given else 0)
 
@@ -56,16 +56,19 @@ def with_serial(contents: Contents, serial: int, floor: int | None = None) -> Co
 
 
 def fresh(contents: Contents, unix_now: int | None) -> Contents:
-    """Return contents of which nobody knows what was served before: only the time is newer."""
+    """Give a time-based serial to contents whose last served serial is unknown.
+
+    Whole zones keep their serial, as do all zones if transfers are off (`unix_now` is None).
+    """
     if unix_now is None or isinstance(contents.rrsets, PackedSets):
         return contents
     return with_serial(contents, at_time(unix_now, floor_of(contents)))
 
 
 def changed(contents: Contents, last: int, unix_now: int | None, floor: int = 0) -> Contents:
-    """Return contents that came to be now, after `last` was served; `floor` is that of then.
+    """Return changed contents with a serial newer than `last`; `floor` is the previous lower bound.
 
-    `unix_now` is None where nobody transfers zones. Then they have the time of their newest file.
+    `unix_now` is None if transfers are off. The serial is then the time of the newest file.
     """
     floor = max(floor, floor_of(contents))
     is_whole = isinstance(contents.rrsets, PackedSets)
@@ -75,8 +78,8 @@ def changed(contents: Contents, last: int, unix_now: int | None, floor: int = 0)
 def _next(
     serial: int, last: int, floor: int, unix_now: int | None, is_whole: bool
 ) -> tuple[int, int]:
-    """Return the serial after `last`, and its floor; `serial` is what the contents have."""
-    # An owner compares the serial of a whole zone with what is served.
+    """Return the serial after `last` and its lower bound; `serial` is the contents' own serial."""
+    # Keep a whole zone's own serial if possible, because its owner compares it with the served one.
     if unix_now is None or (is_whole and is_newer(serial, last)):
         return following(last, serial), floor
     if is_whole:
@@ -91,14 +94,14 @@ def _next_of_whole(unix_now: int | None, serial: int, last: int, is_given: bool)
 
 
 def renewed(new: Contents, old: Contents, unix_now: int | None) -> Contents:
-    """Return new contents with their serial after `old` was served; `old` itself if equal."""
+    """Return `new` with the serial that follows the served version `old`; `old` itself if equal."""
     soa = new.soa
     serial = old.soa.serial
     if new.is_partial:
         made = with_serial(new, serial)
         return old if made == old else made
     if old.is_partial and (not serial or not is_newer(serial, soa.serial)):
-        # The version that was served before, or a newer one, is back.
+        # The zone is complete again, with a serial at least as new as the last one served.
         return new
     if not _say_the_same(new, old) or (soa.is_serial_given and is_newer(soa.serial, serial)):
         return changed(new, serial, unix_now, old.soa.floor)
@@ -119,9 +122,9 @@ def renewed_packed(
     served: Mapping[Name, Zone],
     unix_now: int | None,
 ) -> dict[Name, bytes]:
-    """Do the same for packed zones: a hundred thousand may change with their profile.
+    """Apply `renewed` to packed zones in bulk: 100,000 may change with their profile.
 
-    `old` are those of them that were packed before, `served` all zones of then.
+    `old` holds their previous packed versions, and `served` all zones that are being served.
     """
     if not new:
         return {}
@@ -135,7 +138,7 @@ def renewed_packed(
 
 
 def _say_the_same(new: Contents, old: Contents) -> bool:
-    """Return whether two versions differ in nothing that a client could be told."""
+    """Return whether two versions have the same records, ignoring serial and host addresses."""
     return _soa(new) == _soa(old) and new.rrsets == old.rrsets and _ttls(new) == _ttls(old)
 
 
@@ -152,7 +155,7 @@ def _soa(contents: Contents) -> object:
 
 
 def _hosts(contents: Contents) -> dict[Prefix, Host]:
-    # A host's rank counts over the whole configuration: it is nothing of the zone.
+    # A host's rank depends on other zones, so a new rank is no change of this zone.
     return {owner: replace(host, rank=0) for owner, host in contents.hosts.items()}
 
 
@@ -175,7 +178,7 @@ def _digest(*parts: object) -> str:
 def restored(new: Contents, known: Numbered, unix_now: int | None, *, in_doubt: bool) -> Contents:
     """Return contents with their serial after a restart.
 
-    `in_doubt`: others may have been served since `known` was written.
+    `in_doubt` means that newer serials may have been served after `known` was saved.
     """
     serial, floor = known.serial, max(known.floor, floor_of(new))
     if new.is_partial:
@@ -192,7 +195,7 @@ def restored(new: Contents, known: Numbered, unix_now: int | None, *, in_doubt: 
 
 
 def addresses(contents: Contents, answers: Answers) -> str:
-    """Return a digest of what the hosts of a zone answer with; empty without hosts."""
+    """Return a digest of the addresses that a zone's hosts return; empty without hosts."""
     if not contents.hosts or not answers:
         return ""
     rows = sorted(
@@ -209,12 +212,12 @@ def _selected(answers: Answers, host: Host, rrtype: int) -> frozenset[bytes]:
 
 
 def caught_up(zones: Mapping[Name, Zone], served: Mapping[Name, Zone]) -> Mapping[Name, Zone]:
-    """Return zones with serials that are not older than those that are served.
+    """Return the zones with serials that are no older than the served ones.
 
-    That happens where addresses change while a new configuration is prepared.
+    The served serials can get ahead if addresses change while a reload is being prepared.
     """
     # Only zones with hosts can be concerned.
-    before, now, found = own_zones(served), own_zones(zones), {}
+    before, now, updated = own_zones(served), own_zones(zones), {}
     for apex in differing(before, now):
         old, zone = before.get(apex), now.get(apex)
         if old is None or zone is None:
@@ -223,20 +226,20 @@ def caught_up(zones: Mapping[Name, Zone], served: Mapping[Name, Zone]) -> Mappin
         if not is_newer(serial, contents.soa.serial):
             continue
         if contents.rrsets is old.contents.rrsets and contents.hosts is old.contents.hosts:
-            found[apex] = old
+            updated[apex] = old
         else:
             serial = following(serial, contents.soa.serial)
-            found[apex] = replace(zone, contents=with_serial(contents, serial))
-    return with_own(zones, found)
+            updated[apex] = replace(zone, contents=with_serial(contents, serial))
+    return with_own(zones, updated)
 
 
 def moved(snapshot: Snapshot, served: Snapshot, unix_now: int) -> Mapping[Name, Zone]:
-    """Return the zones of a snapshot; those whose hosts changed their addresses have new serials.
+    """Return a snapshot's zones, with a new serial for each whose hosts changed their addresses.
 
-    A zone that has a newer serial than in `served` already keeps it.
+    A zone whose serial is already newer than in `served` keeps it.
     """
     zones, before = own_zones(snapshot.zones), own_zones(served.zones)
-    found: dict[Name, Zone] = {}
+    updated: dict[Name, Zone] = {}
     for key in differing(served.answers, snapshot.answers):
         if key not in served.answers or key not in snapshot.answers:
             continue
@@ -244,15 +247,15 @@ def moved(snapshot: Snapshot, served: Snapshot, unix_now: int) -> Mapping[Name, 
         if _selected(snapshot.answers, host, rrtype) == _selected(served.answers, host, rrtype):
             continue
         apex = _apex(zones, host.name)
-        zone, old = found.get(apex, zones[apex]), before.get(apex)
+        zone, old = updated.get(apex, zones[apex]), before.get(apex)
         serial = zone.contents.soa.serial
         if old is None or not is_newer(serial, old.contents.soa.serial):
-            found[apex] = replace(zone, contents=changed(zone.contents, serial, unix_now))
-    return with_own(snapshot.zones, found)
+            updated[apex] = replace(zone, contents=changed(zone.contents, serial, unix_now))
+    return with_own(snapshot.zones, updated)
 
 
 def signing(signed: Signed | None, apex: Name) -> str:
-    """Return a digest of what signing adds to a zone but for the signatures; empty for nothing."""
+    """Return a digest of a zone's key and DS records; empty if the zone is unsigned."""
     if signed is None:
         return ""
     keys = sorted(repr(rrset) for rrset in signed.signer.keys(apex).values())
@@ -261,26 +264,27 @@ def signing(signed: Signed | None, apex: Name) -> str:
 
 
 def resigned(snapshot: Snapshot, served: Snapshot | None, unix_now: int) -> Mapping[Name, Zone]:
-    """Return the zones of a snapshot; none has a serial from before its signatures or keys.
+    """Return a snapshot's zones, with serials raised for new signatures or keys.
 
     `served` is None for the first answers after a start.
     """
-    found = {}
+    updated = {}
     for apex, zone in own_zones(snapshot.zones).items():
         signed, contents = snapshot.signed.get(apex), zone.contents
         since = 0 if signed is None else at_time(signed.signer.since(apex), floor_of(contents))
         if signed is not None and is_newer(since, contents.soa.serial):
-            found[apex] = replace(zone, contents=with_serial(contents, since))
+            updated[apex] = replace(zone, contents=with_serial(contents, since))
         elif served is not None and served.signed.get(apex) is not signed and apex in served.zones:
-            # A key that was copied here has older times, and the DS of a zone below has none.
+            # The signer's time misses two changes: a copied key has old times, and a child's DS has
+            # none.
             last = served.zones[apex].contents.soa.serial
             if contents.soa.serial == last:
-                found[apex] = replace(zone, contents=changed(contents, last, unix_now))
-    return with_own(snapshot.zones, found)
+                updated[apex] = replace(zone, contents=changed(contents, last, unix_now))
+    return with_own(snapshot.zones, updated)
 
 
 def with_other_keys(snapshot: Snapshot, served: Snapshot) -> Iterator[str]:
-    """Yield the profiles with other keys whose times do not give the domains newer serials."""
+    """Yield the profiles whose keys changed without a newer signing time to raise their serials."""
     for name, profile in snapshot.profiles.items():
         now, before = snapshot.signed.get(name), served.signed.get(name)
         if now is before or name not in served.profiles:
@@ -294,11 +298,12 @@ def with_other_keys(snapshot: Snapshot, served: Snapshot) -> Iterator[str]:
 def resumed(
     snapshot: Snapshot, known: Mapping[str, Numbered], unix_now: int, *, in_doubt: bool
 ) -> Mapping[Name, Zone]:
-    """Return the zones for the first answers after a start.
+    """Return the zones with their serials for the first answers after a start.
 
-    A zone whose hosts answer as before the start keeps its serial, unless that is in doubt.
+    A zone keeps its serial if its addresses and keys are as saved. With `in_doubt`, a zone that has
+    hosts always gets a new one.
     """
-    found = {}
+    updated = {}
     for apex, zone in own_zones(snapshot.zones).items():
         entry, contents = known.get(to_text(apex)), zone.contents
         if entry is None:
@@ -309,8 +314,8 @@ def resumed(
             continue
         serial = changed(contents, entry.serial, unix_now).soa.serial
         if is_newer(serial, contents.soa.serial):
-            found[apex] = replace(zone, contents=with_serial(contents, serial))
-    return with_own(snapshot.zones, found)
+            updated[apex] = replace(zone, contents=with_serial(contents, serial))
+    return with_own(snapshot.zones, updated)
 
 
 def _apex(zones: Mapping[Name, Zone], host: Name) -> Name:

@@ -1,7 +1,7 @@
-"""Which domains each profile has, as one number for each, so that a restart sees what changed.
+"""A checksum of each profile's domains, so that a restart can detect moved domains.
 
-A domain that moved from one profile to another while the server was down needs a newer serial, and
-a file with a million names would cost too much.
+A domain that moved to another profile while the server was down needs a newer serial, and saving a
+million names for that would cost too much.
 """
 
 import re
@@ -13,7 +13,7 @@ from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.serials import newest
 
-# As `model.domains` keeps them: the number of the profile, and a name that ends in its zero octet.
+# A record in the blob of `model.domains`: the profile's number, then a name up to its zero byte.
 _RECORD = re.compile(rb"(..)([^\0]*\0)", re.DOTALL)
 
 
@@ -30,7 +30,7 @@ def members(domains: DomainMap) -> Mapping[str, int]:
 
 
 def members_after(before: Mapping[str, int], old: DomainMap, new: DomainMap) -> Mapping[str, int]:
-    """Return the same for a map that was made from another one; it costs what differs."""
+    """Return `members(new)`, given `before = members(old)`; only the differences are visited."""
     found = Counter(before)
     for name, had, has in differences(old, new):
         if had is not None:
@@ -43,7 +43,7 @@ def members_after(before: Mapping[str, int], old: DomainMap, new: DomainMap) -> 
 def losers(
     known: Mapping[str, int], now: Mapping[str, int], serials: Mapping[str, int]
 ) -> Mapping[str, int]:
-    """Return the profiles that may have lost domains, with their serials of before the start."""
+    """Return the profiles that may have lost domains, each with its serial from before the start."""
     return {
         name: serials[name]
         for name, total in known.items()
@@ -54,9 +54,9 @@ def losers(
 def maybe_moved(
     known: Mapping[str, int], now: Mapping[str, int], lost: Mapping[str, int]
 ) -> Mapping[str, int]:
-    """Return the profiles that may have got domains from `losers`, with the newest serial of these.
+    """Return the profiles that may have gained domains, each with a serial to exceed.
 
-    Its own domains give a profile no newer one.
+    That is the newest serial of the other profiles in `lost`, the result of `losers`.
     """
     found = {}
     for name, total in now.items():
