@@ -46,6 +46,7 @@ class Import(NamedTuple):
 _LAYOUT = tomllib.loads((ROOT / "docs" / "packages.toml").read_text())
 CORE = {name: CorePackage(name, **row) for name, row in _LAYOUT["core"].items()}
 FEATURES = {name: Feature(name, **row) for name, row in _LAYOUT["features"].items()}
+HOOKS: Mapping[str, Sequence[str]] = _LAYOUT["hooks"]
 
 
 def core_package(name: str) -> CorePackage | None:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from fnmatch import fnmatch
 from pathlib import Path
 
+from rrdns.features import FEATURES
 from tools import packages
 
 ROOT = Path(__file__).parents[2]
@@ -119,6 +120,33 @@ def test_a_pure_module_imports_only_pure_modules() -> None:
         for module, imported in IMPORTS
         if packages.is_pure(module) and not packages.is_pure(imported)
     ] == []
+
+
+def test_the_core_imports_features_only_through_the_listed_hooks() -> None:
+    hooks = set()
+    for module, imported in IMPORTS:
+        if packages.core_package(module) and (place := packages.feature_role(imported)):
+            feature, role = place
+            is_page = role == "web" and module.startswith("web.")
+            if role not in packages.VALUE_ROLES and not is_page:
+                hooks.add((module, f"{feature.name}.{role}"))
+    assert hooks == {(module, hook) for module, own in packages.HOOKS.items() for hook in own}
+
+
+def test_models_and_schemas_import_no_implementation_of_a_feature() -> None:
+    assert [
+        (module, imported)
+        for module, imported in IMPORTS
+        if (own := packages.feature_role(module))
+        and own[1] in packages.VALUE_ROLES
+        and (other := packages.feature_role(imported))
+        and other[1] not in packages.VALUE_ROLES
+        # The one exception is imported inside a function, when the key `api` is read.
+    ] == [("features.domain_sources.schema", "features.domain_sources.config.api_domains")]
+
+
+def test_every_feature_has_a_row_in_the_table() -> None:
+    assert sorted(feature.package for feature in FEATURES) == sorted(packages.FEATURES)
 
 
 def _is_command(module: str) -> bool:
