@@ -211,7 +211,7 @@ class _Maker:
     def _is_plain(
         self, file: WholeFile, apex: Name, taken: Mapping[Name, str], domains: Collection[Name]
     ) -> bool:
-        """Return whether a file is unchanged and has no problem to report, which is the usual case."""
+        """Return whether a file is unchanged and has no problem to report: the usual case."""
         return (
             file.is_known
             and not file.includes

@@ -43,7 +43,7 @@ def members_after(before: Mapping[str, int], old: DomainMap, new: DomainMap) -> 
 def losers(
     known: Mapping[str, int], now: Mapping[str, int], serials: Mapping[str, int]
 ) -> Mapping[str, int]:
-    """Return the profiles that may have lost domains, each with its serial from before the start."""
+    """Return the profiles that may have lost domains, with their serials from before the start."""
     return {
         name: serials[name]
         for name, total in known.items()
