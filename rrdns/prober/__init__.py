@@ -1,1 +1,1 @@
-"""One check of one target, and the schedule of all checks."""
+"""Runs health checks: the network I/O of a probe, the scheduler, and the checker process."""

@@ -1,8 +1,8 @@
 """The checker: a process that checks all targets, independent of the server's load.
 
-It has an interpreter, an event loop and a limit of open files of its own. So no query, page or
-reload takes its time, and a node that makes a handshake expensive costs no answer. It ends when the
-server's end of the channel is closed.
+It has its own interpreter, event loop and open-file limit. So DNS queries, HTTP requests and
+reloads cannot delay a probe, and an expensive TLS handshake cannot delay a DNS response. The
+process exits when the server closes its end of the channel.
 """
 
 import asyncio
@@ -24,19 +24,20 @@ from rrdns.process.signals import ignore_signals
 
 _REPORT_SECONDS = 0.5
 _REST_SECONDS = 0.02
-# On a core that both share, the end of a probe would interrupt the publish of its verdict.
+# Pause after reporting a state change. If both processes share a CPU core, finishing the probe
+# would otherwise preempt the server while it publishes the change.
 _GIVE_WAY_SECONDS = 0.002
-# The server publishes the further changes of this time together: none of them is in a hurry.
+# Pause at most once in this time: the server batches further changes, so they are not urgent.
 _CALM_SECONDS = 0.1
 _MOST_LINES = 1000
-# Beside those of probes: the channel, the event loop's own, name resolution.
+# File descriptors reserved for the channel, the event loop and name resolution.
 _OTHER_FILES = 32
 # The pipes and the process handle of a running command.
 _FILES_PER_COMMAND = 4
 
 
 class Checker:
-    """Carries out the server's requests, and reports."""
+    """Executes the server's requests, and sends it reports with the health check results."""
 
     def __init__(self) -> None:
         self.ended = asyncio.Event()
@@ -45,15 +46,15 @@ class Checker:
             concurrency=1, on_change=self._report_change, on_news=self._report_first
         )
         self._lines: deque[logging.LogRecord] = deque(maxlen=_MOST_LINES)
-        self._told: dict[TargetKey, TargetState] = {}
+        self._reported: dict[TargetKey, TargetState] = {}
         self._counted: dict[tuple[TargetKey, Reason], int] = {}
         self._voided = 0
         self._calm_at = 0.0
         self._rest: asyncio.TimerHandle | None = None
-        logging.getLogger().handlers[:] = [_Keeper(self._lines)]
+        logging.getLogger().handlers[:] = [_LogBuffer(self._lines)]
 
     async def work(self) -> None:
-        """Report until the server has ended."""
+        """Send periodic reports until the server closes the channel."""
         while not self.ended.is_set():
             self._report()
             with suppress(TimeoutError):
@@ -67,7 +68,7 @@ class Checker:
             return
         logging.getLogger().setLevel(request.level)
         if request.user is not None:
-            # Only a server that was started as root needs it.
+            # Imported late: only a server that was started as root has to drop privileges.
             from rrdns.process.privileges import become
 
             become(request.user, directories=(), readable=())
@@ -78,7 +79,7 @@ class Checker:
         )
         scheduler.restore(request.states)
         watched = scheduler.states
-        self._told = {key: state for key, state in self._told.items() if key in watched}
+        self._reported = {key: state for key, state in self._reported.items() if key in watched}
 
     def _report_change(self, key: TargetKey, state: TargetState) -> None:
         self._report_first(key, state)
@@ -87,27 +88,29 @@ class Checker:
             time.sleep(_GIVE_WAY_SECONDS)
 
     def _report_first(self, key: TargetKey, state: TargetState) -> None:
-        """Report a changed state alone and at once; the rest follows when answers have changed.
+        """Send one target's new state at once, and schedule a full report shortly afterwards.
 
-        Changes meanwhile are part of that rest: the server publishes them together anyway.
+        If a full report is already scheduled, the state is sent with it instead: the server batches
+        such changes anyway.
         """
         if self._rest is None:
             self._rest = asyncio.get_running_loop().call_later(_REST_SECONDS, self._report)
             if self.channel.is_clear:
                 troubles = tuple(self._scheduler.troubles())
                 self.channel.send(Report({key: state}, {}, 0, troubles, ()))
-                self._told[key] = state
+                self._reported[key] = state
 
     def _report(self) -> None:
         if self._rest is not None:
             self._rest.cancel()
             self._rest = None
         if not self.channel.is_clear:
-            # The server is busy. It gets everything at once when it reads again.
+            # The server has not read the previous report yet. The next report will include these
+            # changes.
             return
-        scheduler, told = self._scheduler, self._told
+        scheduler, reported = self._scheduler, self._reported
         states = {
-            key: state for key, state in scheduler.states.items() if told.get(key) is not state
+            key: state for key, state in scheduler.states.items() if reported.get(key) is not state
         }
         failures = {
             key: count - self._counted.get(key, 0)
@@ -118,7 +121,7 @@ class Checker:
         self._lines.clear()
         voided = scheduler.voided - self._voided
         self.channel.send(Report(states, failures, voided, tuple(scheduler.troubles()), lines))
-        told |= states
+        reported |= states
         self._counted = dict(scheduler.failures)
         self._voided = scheduler.voided
 
@@ -132,7 +135,7 @@ def _allowed_concurrency(request: Watch) -> int:
     return max(1, min(request.concurrency, (files - reserved) // connecting_kinds))
 
 
-class _Keeper(logging.Handler):
+class _LogBuffer(logging.Handler):
     """Keeps log records until the next report; only the latest ones if there are too many."""
 
     def __init__(self, lines: deque[logging.LogRecord]) -> None:
@@ -153,7 +156,7 @@ def _line(record: logging.LogRecord) -> Line:
 
 def run(descriptor: int) -> None:
     """Run the checker on this end of the channel, until the other end is closed."""
-    # They are for the server, and we end with it.
+    # Signals such as Ctrl-C are meant for the server; the checker exits when the server does.
     ignore_signals()
     gc.freeze()
     asyncio.run(_run(socket.socket(fileno=descriptor)))

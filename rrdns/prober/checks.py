@@ -1,10 +1,10 @@
-"""The server's side of the checks: the states of all targets, and the checker process.
+"""The server's side of the health checks: the states of all targets, and the checker process.
 
-The checker reports twice a second, and at once when a verdict changes. If it dies or is silent, it
-is replaced. The new one continues with the known states, so that no node suffers. Verdicts that are
-not renewed in the meantime become unknown.
+The checker reports twice a second, and at once when a verdict changes. If it dies or stops
+reporting, it is restarted with the known states, so that no node drops out of DNS. Verdicts that
+expire in the meantime become unknown.
 
-If the event loop hangs, a thread has the verdicts published (`reports.py`).
+If the server's event loop hangs, a thread publishes new verdicts instead (`reports.py`).
 """
 
 import asyncio
@@ -30,25 +30,26 @@ from rrdns.process.threads import run_in_thread
 _log = logging.getLogger("rrdns.health")
 
 _LOOK_SECONDS = 1.0
-# A checker reports twice a second. Count looks instead of time, because we may have been paused.
+# The checker is restarted after this many watchdog ticks without a report. Count ticks instead of
+# elapsed time, because this process may have been suspended.
 _SILENT_LOOKS = 6
-# On a machine that is overloaded, a new process needs its time until it reports at all.
+# A new checker gets longer for its first report, because the machine may be overloaded.
 _STARTING_LOOKS = 60
 _AGAIN_SECONDS = 1.0
 
-# Gets new states and the checks that failed; returns whether that changes what is to be answered.
+# Receives new states and failed checks; returns whether the DNS answers must be recomputed.
 Observer = Callable[[Mapping[TargetKey, TargetState], Iterable[tuple[TargetKey, Reason]]], bool]
 
 
 class Checks:
-    """Has targets checked by another process, and keeps their states.
+    """Runs health checks in the checker process, and keeps the state of each target.
 
-    `spawn` returns that process; it is called at the start. `on_change` is called when an effective
-    state changed, `on_states` before it with all states that are new. `failures` and `voided` are
-    counts since the start. `blind` is set while this machine lets out no check. To be used from one
-    event loop.
+    `spawn` starts the first checker. `on_states` is called with each batch of new states, and then
+    `on_change` if an effective state changed. `failures` and `voided` (discarded results) count
+    from startup. `blind` is set while every check fails with a local error. Use from one event loop
+    only.
 
-    `on_late` is called in a thread when a state changed and that event loop hangs.
+    `on_late` is called in a thread if a state changes while that event loop hangs.
     """
 
     def __init__(self, spawn: Callable[[], CheckerProcess], on_change: Callable[[], None]) -> None:
@@ -65,8 +66,8 @@ class Checks:
         self._healths: dict[TargetKey, Health] = {}
         self._unfit: Unfit = {}
         self._watch = Watch((), {}, False, 1)
-        self._reports = Reports(self._take, self._lost, self._go_past)
-        self._told_late: Mapping[TargetKey, Health] = {}
+        self._reports = Reports(self._take, self._lost, self._publish_late)
+        self._published_late: Mapping[TargetKey, Health] = {}
         self._troubles: tuple[str, ...] = ()
         self._silent_looks = 0
         self._reported = False
@@ -76,21 +77,23 @@ class Checks:
         self._timer: asyncio.TimerHandle | None = None
 
     def healths(self) -> dict[TargetKey, Health]:
-        """Return the effective state of every target, by the newest report; for any thread."""
-        found = self._healths.copy()
+        """Return each target's effective state, including unprocessed reports. Thread-safe."""
+        healths = self._healths.copy()
         for report in tuple(self._reports.waiting):
-            found |= {key: health(state) for key, state in report.states.items() if key in found}
-        return found
+            healths |= {
+                key: health(state) for key, state in report.states.items() if key in healths
+            }
+        return healths
 
     def unfit(self) -> Unfit:
-        """Return the hosts that each target has left, because its certificate does not fit."""
+        """Return, for each target, the hosts that exclude it because of a certificate mismatch."""
         return self._unfit
 
     def troubles(self) -> Iterable[str]:
-        """Describe what keeps checks from giving results."""
+        """Return messages about problems that prevent health checks from producing results."""
         return self._troubles
 
-    # --- what is checked ----------------------------------------------------------------------
+    # --- targets ------------------------------------------------------------------------------
 
     def watch(
         self,
@@ -112,7 +115,8 @@ class Checks:
             level=logging.getLogger().getEffectiveLevel(),
         )
         if request == self._watch:
-            # A zone or a list changed, which may happen every second.
+            # The targets are unchanged. This is common: zones and domain lists may change every
+            # second.
             return
         now = time.monotonic()
         fresh = new_state(now, added_by_reload)
@@ -135,7 +139,7 @@ class Checks:
         self._reports.send(replace(request, states=heirs))
 
     def hurry(self, target: TargetKey) -> None:
-        """Have a target checked at once."""
+        """Ask the checker to probe a target immediately."""
         self._reports.send(Hurry(target))
 
     def restore(self, states: Mapping[TargetKey, TargetState]) -> None:
@@ -184,7 +188,8 @@ class Checks:
     def _lost(self) -> None:
         if not self._closing:
             _log.error("event=checker_lost pid=%d: it is started again", self._process.pid)
-            # A checker that never reported may die again at once, so wait before the next one.
+            # A checker that died before its first report may die again at once, so delay the
+            # restart.
             pause = 0.0 if self._reported else _AGAIN_SECONDS
             self._reported = False
             self._troubles = ("no node is checked: the checker is being started again",)
@@ -204,16 +209,16 @@ class Checks:
 
     # --- reports ------------------------------------------------------------------------------
 
-    def _go_past(self) -> None:
-        """Have new verdicts published while the event loop hangs; called in another thread."""
+    def _publish_late(self) -> None:
+        """Publish new verdicts while the event loop hangs; called in the watchdog thread."""
         healths = self.healths()
-        if healths != (self._told_late or self._healths):
+        if healths != (self._published_late or self._healths):
             _log.error("event=late: the main event loop hangs, and verdicts go past it")
-            self._told_late = healths
+            self._published_late = healths
             self.on_late()
 
     def _take(self, report: Report) -> None:
-        self._told_late = {}
+        self._published_late = {}
         self._silent_looks = 0
         if not self._reported:
             self._reported = True
@@ -223,10 +228,10 @@ class Checks:
         for place, count in report.failures.items():
             if place[0] in self.states:
                 self.failures[place] = self.failures.get(place, 0) + count
-        # The answers follow first.
+        # Update the DNS answers before logging, so that slow logging cannot delay a failover.
         self._enter(report.states, report.failures)
         for line in report.log:
-            _tell(line)
+            _emit_log_line(line)
 
     def _enter(
         self,
@@ -235,12 +240,13 @@ class Checks:
     ) -> None:
         changed, refitted = self.observe(states, failures), False
         for key, state in states.items():
-            # A report may be older than the last request.
+            # The report may include a target that a later request has removed.
             if key in self.states:
                 before, self.states[key] = self.states[key], state
                 effective = health(state)
                 refitted |= state.unfit != before.unfit
-                # Has the state saved at once: a crash must not make rrdns forget it.
+                # Treat a newly refused sample as a change, so that it is saved at once and survives
+                # a crash.
                 changed |= state.refused_samples != before.refused_samples
                 if effective is not self._healths[key]:
                     self._healths[key] = effective
@@ -254,7 +260,7 @@ class Checks:
         if changed or refitted:
             self._on_change()
 
-    # --- looking after it ---------------------------------------------------------------------
+    # --- watchdog -----------------------------------------------------------------------------
 
     def _look_later(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(_LOOK_SECONDS, self._look)
@@ -286,7 +292,7 @@ def _unfit(states: Mapping[TargetKey, TargetState]) -> Unfit:
 
 
 def _is_undecided(state: TargetState) -> bool:
-    """Return whether the first round waits for a target; a restored verdict is good enough."""
+    """Return whether startup must still wait for this target; a restored verdict is enough."""
     if state.verdict is Verdict.UNKNOWN:
         return state.slowdown is None
     is_restored = state.last is None and state.last_at is not None
@@ -297,7 +303,7 @@ def _is_local(state: TargetState) -> bool:
     return state.last is not None and state.last.reason is Reason.LOCAL
 
 
-def _tell(line: Line) -> None:
+def _emit_log_line(line: Line) -> None:
     logger = logging.getLogger(line.logger)
     if logger.isEnabledFor(line.level):
         record = logger.makeRecord(line.logger, line.level, "", 0, line.text, (), None)

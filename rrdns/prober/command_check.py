@@ -22,10 +22,11 @@ _MAX_OUTPUT_BYTES: Final = 4096
 _MAX_OUTPUT_LINES: Final = 20
 _MAX_REASON_CHARACTERS: Final = 200
 _READ_BYTES: Final = 65536
-# One read in this time also limits the CPU that a plugin with endless output costs the checker.
+# Output is read once per interval, which also limits the CPU spent on a plugin with endless output.
 _POLL_SECONDS: Final = 0.02
 _SLOT_TIMEOUT_SECONDS: Final = 60.0
-# A checker may have its channel to the server there, which a plugin must not inherit.
+# The descriptor of the pipe that kills a plugin when the checker dies. The checker's channel to the
+# server may have the same number; overwriting it keeps plugins from inheriting the channel.
 _LIFELINE_DESCRIPTOR: Final = 3
 _PLACEHOLDER: Final = re.compile(r"\{(\w+)\}")
 
@@ -70,7 +71,8 @@ class CommandRunner:
     ) -> CommandResult:
         """Run a plugin and return its result. Raises nothing but CancelledError.
 
-        The timeout starts with the plugin. However it ends, its process group is killed.
+        The timeout excludes the wait for a free slot. The plugin's process group is always killed
+        at the end.
         """
         try:
             async with asyncio.timeout(_SLOT_TIMEOUT_SECONDS):
@@ -174,7 +176,7 @@ def _lines(output: bytearray) -> tuple[str, ...]:
 
 
 def _result(exit_code: int, output: tuple[str, ...]) -> CommandResult:
-    # Performance data follows the bar.
+    # In plugin output, the text after "|" is performance data.
     status_line = output[0].partition("|")[0].strip() if output else ""
     if exit_code in _STATES and status_line:
         reason = status_line

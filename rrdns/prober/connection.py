@@ -1,7 +1,7 @@
 """One TCP connection of a probe: callbacks on an event loop, always with a deadline.
 
-Streams and transports would do, and cost a multiple: thousands of targets share one core with the
-answers. Nothing here knows what is said.
+asyncio streams and transports would cost several times the CPU, and thousands of targets may share
+one core with the DNS server. This module knows nothing about SMTP.
 """
 
 import asyncio
@@ -20,7 +20,8 @@ from rrdns.smtp.proxy_protocol import End
 
 _READ_OCTETS: Final = 16 * 1024
 _UNDER_WAY: Final = frozenset({errno.EINPROGRESS, errno.EINTR})
-# Linux chooses the port only at connect, so that a source address has all ports for each target.
+# Makes Linux choose the source port at connect() instead of bind(), so that connections to
+# different targets can share a port and the ports do not run out.
 _IP_BIND_ADDRESS_NO_PORT: Final = 24
 
 T = TypeVar("T")
@@ -29,10 +30,9 @@ T = TypeVar("T")
 class Link:
     """A connection to a target; its owner calls `open` once, awaits `ended`, and calls `close`.
 
-    `on_connected` is called once, `on_data` with what was read, b"" at the end of the peer's
-    stream. `ended` raises what went wrong: TimeoutError at the deadline, OSError of the network
-    (ECOMM if this machine let out no packet), and whatever a callback raised. To be used from
-    one event loop.
+    `on_connected` is called once. `on_data` is called with the received bytes, or b"" at EOF.
+    `ended` raises TimeoutError at the deadline, OSError for a network error (ECOMM if the packets
+    never left this machine), or any exception of a callback. Use from one event loop only.
     """
 
     def __init__(
@@ -48,7 +48,8 @@ class Link:
         self._deadline = float("inf")
         self._unsent = b""
         self._socket: socket.socket | None = None
-        # The loop is given descriptors, because it puts sockets into words where it need not.
+        # Register the descriptor, not the socket: asyncio would format the socket's repr() each
+        # time, which is slow.
         self._fd = -1
         self._reading = self._writing = False
         self._computing: asyncio.Future[Any] | None = None
@@ -71,7 +72,7 @@ class Link:
     async def ended(self) -> None:
         """Wait until `close` is called, or raise the error that ended the connection.
 
-        What `compute` has begun is over then.
+        Also waits for a running `compute` call to finish.
         """
         await self._ended
         if self._computing is not None:
@@ -80,7 +81,7 @@ class Link:
             try:
                 raise self._error
             finally:
-                # An error refers to the frames that it passed, and these refer to us.
+                # Break the reference cycle: the exception's traceback refers to this object.
                 self._error = None
 
     def close(self) -> None:
@@ -105,7 +106,7 @@ class Link:
         return End(str(address).partition("%")[0], port)
 
     def set_deadline(self, at: float) -> None:
-        """Fail at this time of the loop's clock, unless the deadline is moved before."""
+        """Set or move the time, on the event loop's clock, at which the connection times out."""
         self._deadline = at
         if self._timer is not None:
             if self._timer.when() <= at:
@@ -125,7 +126,10 @@ class Link:
             self._wait_to_write(self._send_more)
 
     def compute(self, work: Callable[[], T], then: Callable[[T], None]) -> None:
-        """Do in a thread what the peer can make expensive; then pass on the result, and read on."""
+        """Run `work` in a thread, and pass its result to `then`; reading pauses meanwhile.
+
+        This is for work whose CPU cost the peer controls, such as a TLS handshake.
+        """
         self._stop_reading()
         self._computing = future = self._loop.run_in_executor(None, work)
         future.add_done_callback(partial(self._computed, then))
@@ -199,7 +203,7 @@ class Link:
         if self._loop.time() < self._deadline:
             self.set_deadline(self._deadline)
         else:
-            # The waiting task wakes a turn later, after all other events of this turn.
+            # The waiting task wakes in the next loop iteration, after all other pending events.
             self._end(self._silence())
 
     def _end(self, error: Exception | None) -> None:

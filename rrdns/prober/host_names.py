@@ -31,7 +31,7 @@ class _Connection(NamedTuple):
 
     @property
     def is_valid(self) -> bool | None:
-        """Whether the certificate is valid for the name; None if something else failed."""
+        """Whether the certificate is valid for the name; None if the probe failed otherwise."""
         if self.result.ok:
             return True
         return False if (self.result.reason, self.result.phase) == (Reason.TLS, "tls") else None
@@ -91,7 +91,10 @@ async def probe_hosts(
 
 
 def _spare_seconds(target: Target, first: ProbeResult) -> float:
-    """Return the time for further connections: enough for a slow node, but no verdict lapses."""
+    """Return the time limit for probing the other host names, given the first probe's result.
+
+    The limit grows for a slow node, but ends before the target's verdict would expire.
+    """
     interval_seconds = target.settings.interval_seconds
     spent_seconds = sum(first.seconds.values())
     return min(
@@ -138,7 +141,7 @@ def _compare_tlsa(
 ) -> ProbeResult:
     if not target.tlsa:
         return result
-    # Imported late, as TLS itself is: the first probe has loaded the libraries.
+    # Imported late to keep startup fast; the TLS probe has already loaded its dependencies.
     from rrdns.features.dane.matching import fitting
 
     matches = tuple(

@@ -1,4 +1,4 @@
-"""The name in a probe's EHLO if the configuration has none."""
+"""The default host name that probes send in EHLO."""
 
 import socket
 import threading
@@ -8,10 +8,10 @@ from rrdns.model.names import is_mail_domain
 
 
 class HostName:
-    """This machine's full host name: `text`, None while it is not known.
+    """Looks up this machine's FQDN in the background; `text` is None until it is known.
 
-    A resolver may be slow or, while a machine starts, be waiting for us; no probe waits for it,
-    because an address literal does as well.
+    The resolver may be slow or, at boot, depend on rrdns itself. Probes do not wait for it: they
+    send an address literal in EHLO meanwhile.
     """
 
     def __init__(self) -> None:
@@ -28,7 +28,7 @@ def full_host_name() -> str | None:
     """Return this machine's full host name, None if it has none; may wait for a resolver."""
     name = socket.gethostname()
     if not is_full_name(name):
-        # A host name that no resolver can be asked for ends in a UnicodeError.
+        # getfqdn raises UnicodeError if the host name is not a valid DNS name.
         with suppress(UnicodeError):
             name = socket.getfqdn()
     return name if is_full_name(name) else None

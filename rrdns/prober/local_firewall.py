@@ -1,11 +1,11 @@
 """Finds out from the kernel whether packets to a peer leave this machine.
 
-If a local firewall or a full queue drops a SYN, Linux reports no error to the caller of connect().
-It tries again until the caller gives up. But it counts all tries, and also those that were sent.
+If a local firewall or a full queue drops a SYN, connect() reports no error and Linux keeps
+retrying. The drop shows in TCP_INFO, which counts both attempted and actually sent retransmissions.
 
-If a local firewall rejects a SYN, the caller gets the error that a far machine would cause. But the
-kernel keeps who sent an ICMP error. And a TCP reset of this machine's own comes over the loopback
-interface, before connect() returns.
+If a local firewall rejects a SYN, connect() fails just as if the peer had rejected it. Two things
+differ: an ICMP error has a local sender address, and a TCP reset arrives on the loopback interface
+before connect() returns.
 """
 
 import errno
@@ -20,29 +20,30 @@ from typing import Final
 from rrdns.dns.client.own_addresses import is_local
 from rrdns.health.watched import REFUSED_HERE
 
-# struct tcp_info of linux/tcp.h, an ABI that only ever grows at its end: tcpi_state, tcpi_retrans
-# (retransmissions under way), tcpi_total_retrans (tries of one).
+# Fields of struct tcp_info (linux/tcp.h, whose offsets are stable): tcpi_state, tcpi_retrans
+# (retransmissions in flight) and tcpi_total_retrans (attempted retransmissions).
 _INFO: Final = struct.Struct("=B35xI60xI")
 _SYN_SENT: Final = 2
 
 # IPV6_RECVERR of ipv6(7). Over IPv4, Linux keeps the errors of connection attempts anyway.
 _RECVERR: Final = 25
-# struct sock_extended_err: origin, type, code; the address of the sender stands after it, at these
-# places of a sockaddr.
+# Fields of struct sock_extended_err: origin, type, code. It is followed by the sockaddr of the
+# error's sender; _SENDERS locates the IP address in that.
 _ERROR: Final = struct.Struct("=4xBBB9x")
 _SENDERS: Final = {
     socket.AF_INET: slice(_ERROR.size + 4, _ERROR.size + 8),
     socket.AF_INET6: slice(_ERROR.size + 8, _ERROR.size + 24),
 }
 _ERROR_OCTETS: Final = 512
-# Origin, type and code of "host unreachable": the kernel says so itself if nobody has the address.
+# Origin, type and code of ICMP and ICMPv6 "host unreachable". The local kernel also generates these
+# when ARP or neighbor discovery fails, so they do not prove a local firewall.
 _NOBODY_THERE: Final = frozenset({(2, 3, 1), (3, 1, 3)})
 
-# SO_MEMINFO of socket(7): numbers, the ninth of which counts the packets that a filter dropped.
+# SO_MEMINFO of socket(7) returns counters; the ninth counts packets dropped by a socket filter.
 _MEMINFO: Final = 55
 _NUMBERS: Final = struct.Struct("=9I")
-# A program of linux/filter.h: load the index of the interface; if it is 1, which is always the
-# loopback, drop the packet, else accept it.
+# A BPF socket filter (linux/filter.h) that drops packets from interface 1, which is always the
+# loopback, and accepts all others.
 _FAR_ONLY: Final = array(
     "B",
     struct.pack(
@@ -57,7 +58,7 @@ _ATTACH_FILTER: Final = 26
 
 
 def is_held_back(sock: socket.socket) -> bool:
-    """Return whether this machine let out no packet of a connection attempt.
+    """Return whether this machine dropped every SYN of a pending connection attempt.
 
     This is known only after the kernel's first retransmission, a second after the first try. Before
     that, and if the kernel does not report it, the result is False.
@@ -75,27 +76,27 @@ def is_held_back(sock: socket.socket) -> bool:
 
 
 def keep_errors(sock: socket.socket, *, keep: bool) -> None:
-    """Have the kernel keep who reports errors over IPv6, for `refusal`.
+    """Turn the socket's IPv6 error queue on or off; `refusal` reads ICMP senders from it.
 
-    To be ended once connected: from then on, an error that may pass would end the connection.
+    Turn it off once connected, or a transient ICMP error would abort the connection.
     """
     if sys.platform == "linux":
         sock.setsockopt(socket.IPPROTO_IPV6, _RECVERR, keep)
 
 
 def refusal(sock: socket.socket, number: int, peer: tuple[str, int]) -> OSError:
-    """Return the error of a connection attempt that failed with a number of `errno`.
+    """Return the exception for a connection attempt that failed with the errno `number`.
 
-    ECOMM: this machine refused by itself. Any error that another one reported is about the way to
-    the peer, whatever its number.
+    Its errno is ECOMM if this machine's firewall rejected the attempt. An ICMP error from another
+    machine always becomes EHOSTUNREACH, whatever `number` is.
     """
     error = OSError(number, os.strerror(number))
     if sys.platform != "linux":
         return error
     with suppress(OSError, struct.error, ValueError):
-        _, ((_, _, told), *_), *_ = sock.recvmsg(0, _ERROR_OCTETS, socket.MSG_ERRQUEUE)
-        sender = socket.inet_ntop(sock.family, told[_SENDERS[sock.family]])
-        is_vague = _ERROR.unpack_from(told) in _NOBODY_THERE
+        _, ((_, _, queued_error), *_), *_ = sock.recvmsg(0, _ERROR_OCTETS, socket.MSG_ERRQUEUE)
+        sender = socket.inet_ntop(sock.family, queued_error[_SENDERS[sock.family]])
+        is_vague = _ERROR.unpack_from(queued_error) in _NOBODY_THERE
         if is_local(sender) and (not is_vague or _is_refused_here(peer)):
             return OSError(errno.ECOMM, REFUSED_HERE)
         return OSError(errno.EHOSTUNREACH, error.strerror)

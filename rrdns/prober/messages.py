@@ -1,7 +1,7 @@
 """The messages between the server and its checker, and their channel.
 
-Messages are frozen data: a pickle with its length before it. The checker talks to strangers, so the
-server takes from it plain values only: no class but those of `_CLASSES` is ever made.
+Each message is a length-prefixed pickle of frozen data. The checker talks to untrusted peers, so
+unpickling is restricted to plain values and the classes in `_CLASSES`.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target, T
 _LENGTH: Final = struct.Struct("!I")
 _MOST_OCTETS: Final = 256 * 1024 * 1024
 
-# The states of each target's slow checks that last went over a channel.
+# The slow-check states last transmitted for each target, so that unchanged ones can be omitted.
 _SlowStates = dict[TargetKey, Mapping[CheckKind, CheckState]]
 
 
@@ -31,9 +31,9 @@ _SlowStates = dict[TargetKey, Mapping[CheckKind, CheckState]]
 class Watch:
     """The server's request: check exactly these targets from now on.
 
-    `used_by` says in words who uses a target. `states` is what is known of them: a new checker goes
-    on from there. `user` is who the checker is to become, None for who it is. `level` is how much
-    of its log is wanted.
+    `used_by` names the nodes that use each target, for the log. `states` are the known states, from
+    which a new checker continues. `user` is the account to switch to, or None to keep the current
+    one. `level` is the log level.
     """
 
     targets: tuple[Target, ...]
@@ -65,10 +65,10 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The checker's news since its last report; one comes twice a second, also without news.
+    """The changes since the checker's previous report; sent twice a second, even if empty.
 
-    `states` are those that changed, `failures` and `voided` count what came since then. `troubles`
-    says in words what keeps checks from giving results.
+    `states` has the changed states. `failures` and `voided` (discarded results) are increments.
+    `troubles` describes problems that prevent health checks from producing results.
     """
 
     states: Mapping[TargetKey, TargetState]
@@ -93,7 +93,7 @@ class Channel(asyncio.Protocol):
 
     @property
     def is_clear(self) -> bool:
-        """Whether the other end has taken all that was sent."""
+        """Whether the channel is connected and its write buffer is empty."""
         return self._transport is not None and not self._transport.get_write_buffer_size()
 
     def send(self, message: Watch | Hurry | Report) -> None:
@@ -127,8 +127,8 @@ class Channel(asyncio.Protocol):
                 return
             message = bytes(received[_LENGTH.size : end])
             del received[:end]
-            found = _Reader(io.BytesIO(message)).load()
-            self._on_message(_report(self._slow, *found) if type(found) is tuple else found)
+            decoded = _Reader(io.BytesIO(message)).load()
+            self._on_message(_report(self._slow, *decoded) if type(decoded) is tuple else decoded)
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         """Report that the other end is closed."""
@@ -136,9 +136,8 @@ class Channel(asyncio.Protocol):
         self._on_lost()
 
 
-# A verdict waits for its report, and a pickle takes longer to find a class or a member of an
-# enumeration than to read all values. So the states of a report travel as plain tuples, and
-# those of the slow checks only when they changed.
+# Unpickling classes and enum members is slow, and would delay failover. So the states in a report
+# are sent as plain tuples, and slow-check states only when they have changed.
 _OF_STATE: Final = attrgetter(*(each.name for each in fields(TargetState)))
 _OF_RESULT: Final = attrgetter(*(each.name for each in fields(ProbeResult)))
 _CHECKS: Final = {each.value: each for each in Check}
@@ -172,27 +171,27 @@ def _report(received: _SlowStates, plain: Iterable[tuple[Any, ...]], *others: An
 
 
 _CLASSES: Final = {
-    (module.__name__, name): found
+    (module.__name__, name): cls
     for module in (slowdown, state, targets, sys.modules[__name__])
-    for name, found in vars(module).items()
-    if isinstance(found, type) and found.__module__ == module.__name__
+    for name, cls in vars(module).items()
+    if isinstance(cls, type) and cls.__module__ == module.__name__
 }
 
 
 class _Reader(pickle.Unpickler):
     def find_class(self, module_name: str, global_name: str) -> Any:
-        """Return a class of messages; raises UnpicklingError for any other."""
+        """Return a class that is allowed in messages; raises UnpicklingError for any other."""
         if (module_name, global_name) == ("builtins", "getattr"):
             # Debian 12's Python 3.11.2 pickles a member of an enumeration as getattr(class, name).
             return _member
-        found = _CLASSES.get((module_name, global_name))
-        if found is None:
+        cls = _CLASSES.get((module_name, global_name))
+        if cls is None:
             raise pickle.UnpicklingError(f"{module_name}.{global_name} has no place in a message")
-        return found
+        return cls
 
 
 def _member(enumeration: type[Enum], name: str) -> Enum:
-    """Return a member of an enumeration, and nothing else that getattr would."""
+    """Look up an enum member: a safe replacement for getattr during unpickling."""
     if not issubclass(enumeration, Enum):
         raise pickle.UnpicklingError(f"{enumeration} is no enumeration")
     return enumeration[name]

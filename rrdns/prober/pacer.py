@@ -1,7 +1,7 @@
 """The pacer: starts the probe of each target at its time, with a limit on simultaneous ones.
 
-It knows nothing of verdicts. Tasks live as long as a probe does: a target that waits for its time
-is an entry of the agenda, and that is what makes thousands cheap.
+It knows nothing about verdicts. Only a running probe has an asyncio task. A waiting target is just
+an entry in the schedule, so thousands of targets are cheap.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ from typing import Any, Final
 from rrdns.health.schedule import Agenda
 from rrdns.model.targets import TargetKey
 
-# After this number of starts the loop does its other work; they take some milliseconds.
+# Yield to the event loop after starting this many probes, which takes a few milliseconds.
 _STARTS_A_TURN: Final = 16
 # A cancelled connection closes within a turn or two of the loop.
 _CLOSING_SECONDS: Final = 0.01
@@ -21,9 +21,9 @@ _CLOSING_SECONDS: Final = 0.01
 
 @dataclass(slots=True, eq=False)
 class Run:
-    """A probe under way, and for how long it had been in line when it started.
+    """A running probe, and how long it was queued before it started.
 
-    `given_up` is set once nobody wants its result any more: it has been cancelled. Until
+    `given_up` is set once the probe is cancelled, so that its result is ignored. Until
     `excused_until`, a stall of the event loop may be why it fails. `may_overlap` holds until it has
     a result or a second probe runs beside it.
     """
@@ -94,7 +94,7 @@ class Pacer:
         self._wake(self._clock())
 
     def plan(self, key: TargetKey, at: float, *, urgent: bool = False) -> None:
-        """Plan a target's next start, in place of the one that is planned."""
+        """Schedule a target's next probe, replacing any earlier entry."""
         self.agenda.plan(key, at, urgent=urgent)
         self._wake(at)
 
@@ -133,7 +133,7 @@ class Pacer:
         now = self._clock()
         for _ in range(_STARTS_A_TURN):
             if self._is_full:
-                return  # the next one that ends wakes us
+                return  # called again when a probe ends
             due = self.agenda.take(now)
             if due is None:
                 break
@@ -146,7 +146,7 @@ class Pacer:
 
     def _start(self, key: TargetKey, due: float, now: float) -> None:
         if key in self._running:
-            # It was given up for this very start: one connection at a time to a target.
+            # The cancelled probe is still closing. Wait, to keep one connection per target.
             self.agenda.plan(key, now + _CLOSING_SECONDS, urgent=True)
             return
         self._launch(Run(key, now, now - due), self._running)

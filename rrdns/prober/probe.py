@@ -1,7 +1,7 @@
 """One probe of one target over the network: connect, talk, judge, close.
 
 A deadline runs on every phase and every buffer is bounded; how the probe ended is a `ProbeResult`,
-never an exception. What is said comes from `rrdns.smtp.dialogue`.
+never an exception. The SMTP logic is in `rrdns.smtp.dialogue`.
 """
 
 import asyncio
@@ -32,13 +32,13 @@ if TYPE_CHECKING:
 # The reply to QUIT does not count, so the wait for it is shorter than for a command.
 _QUIT_TIMEOUT_SECONDS: Final = 1.0
 _MAX_TRANSCRIPT_LINES: Final = 200
-# Errors that the peer, or a router near it, reported. ConnectionError is among them; any other
-# error is this machine's own trouble, because a target must not suffer for what we cannot place.
+# These errors, and ConnectionError, come from the peer or a router near it. Any other error counts
+# as local, so that an unexplained error never marks a target down.
 _FAR_ERRORS: Final = frozenset({errno.EHOSTUNREACH, errno.EHOSTDOWN, errno.ENOPROTOOPT})
 
 
 class TranscriptLine(NamedTuple):
-    """What happened `seconds` after the start: ``<`` peer's line, ``>`` ours, ``*`` a remark."""
+    """A transcript line, `seconds` after the start: ``<`` received, ``>`` sent, ``*`` remark."""
 
     seconds: float
     direction: Literal["<", ">", "*"]
@@ -46,7 +46,7 @@ class TranscriptLine(NamedTuple):
 
 
 class Prober(Protocol):
-    """One probe of one target: `probe` is the one that serves."""
+    """The signature of a function that probes one target, such as `probe`."""
 
     async def __call__(
         self,
@@ -67,13 +67,15 @@ async def probe(
     certificates: list[bytes] | None = None,
     new_dialogue: Callable[[str], Dialogue] | None = None,
 ) -> ProbeResult:
-    """Probe `target` once and return how it ended, with the seconds of each phase.
+    """Probe `target` once and return the result, with the duration of each phase.
 
-    `helo` is the name to say where the target's settings have none; None says an address literal
-    (RFC 5321, section 4.1.3). `on_verdict` gets the result as soon as it is certain, before QUIT.
-    `transcript` is appended to, and so are `certificates`: those of the peer in DER, its own first.
-    `new_dialogue` gets the name for EHLO, and returns a dialogue to use instead of the check's.
-    Raises nothing but CancelledError; `settings.check` is not `none`.
+    `helo` is the EHLO name if the target's settings have none; with None, an address literal is
+    sent (RFC 5321, section 4.1.3). `on_verdict` gets the result as soon as it is certain, before
+    QUIT. The dialogue is appended to `transcript`, and the peer's certificates (DER, leaf first) to
+    `certificates`. `new_dialogue` gets the EHLO name, and returns a dialogue to use instead of the
+    default one.
+
+    Raises nothing but CancelledError. `settings.check` must not be `none`.
     """
     talk = _Probe(target, helo, on_verdict, transcript, new_dialogue)
     result = await talk.run()
@@ -111,7 +113,7 @@ class _Probe:
         self._phase = "connect"
         self._seconds: dict[str, float] = {}
         self._result: ProbeResult | None = None
-        # Made before it is needed, because the loop should not wait for what it loads.
+        # Created in a thread before connecting, because loading TLS would block the event loop.
         self._tls: TlsDialogue | None = None
         self._session: TlsSession | None = None
         self._has_tls_begun = False
@@ -162,7 +164,8 @@ class _Probe:
     def _on_data(self, data: bytes) -> None:
         tls = self._tls
         if tls is not None and self._talk is tls and data and not tls.is_secured:
-            # By its keys and certificates, the peer chooses how long this takes.
+            # Run the handshake in a thread: the peer's keys and certificates determine its CPU
+            # cost.
             self._link.compute(partial(tls.receive, data), self._go_on)
         else:
             self._go_on(self._talk.receive(data) if data else self._talk.receive_eof())
@@ -225,7 +228,7 @@ class _Probe:
         self._go_on(self._tls.start(self._dialogue))
 
     def _flush_tls(self) -> None:
-        # The next read reports the error of the connection, after the data that came before it.
+        # Send errors are ignored: the next read reports them, after any data received before.
         assert self._tls is not None  # noqa: S101
         if outgoing := self._tls.outgoing():
             with suppress(OSError):
@@ -264,7 +267,7 @@ class _Probe:
     def _fail(self, reason: Reason, detail: str) -> None:
         self._say("*", detail)
         if self._result is None:
-            # Only this machine's kernel knows about problems of this machine.
+            # Keep the error text only for local errors, where it is the only clue to the cause.
             text = detail if reason is Reason.LOCAL else None
             self._judge(ProbeResult(reason, self._phase, None, text))
 
@@ -275,7 +278,7 @@ class _Probe:
 
 
 def _open_tls(target: Target) -> "TlsDialogue":
-    # Imported by those who need it: it takes as long as a start-up, and 10 MiB.
+    # Imported late: TLS support doubles the startup time and takes 10 MiB.
     from rrdns.prober.tls import open_tls
 
     return open_tls(verify=target.settings.verify, server_name=target.server_name)

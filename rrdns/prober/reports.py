@@ -1,7 +1,7 @@
 """The server's end of the channel to the checker.
 
-The event loop reads the reports itself, because a thread between the two would delay each verdict.
-But while that loop hangs, a thread reads them, so that verdicts still reach the answers.
+Normally the event loop reads the reports, because a thread in between would delay each verdict.
+While the loop hangs, a watchdog thread reads them, so that failover still works.
 """
 
 import asyncio
@@ -13,19 +13,21 @@ from contextlib import suppress
 
 from rrdns.prober.messages import Channel, Hurry, Report, Watch
 
-# Larger blocks come from the kernel each time (`process/memory.py`), which takes ten times as long.
+# A larger buffer would be mapped again for each read (`process/memory.py`), which is ten times
+# slower.
 _READ_OCTETS = 64 * 1024
 _LOOK_SECONDS = 0.5
-# The event loop gives a sign of life every second. Count looks instead of time, because we may have
-# been paused.
+# The event loop counts as hung after this many watchdog ticks without its heartbeat, which is due
+# every second. Count ticks instead of elapsed time, because the process may have been suspended.
 _PATIENT_LOOKS = 3
 
 
 class Reports:
-    """Receives the reports of one checker after another; to be used from one event loop.
+    """Receives the checker's reports, across its restarts. Use from one event loop only.
 
-    `take` is called there with each report, `on_lost` when the other end is closed. While the loop
-    hangs, `waiting` has what came meanwhile, and `on_late` is called in a thread.
+    `take` is called on that loop with each report, and `on_lost` when the checker closes the
+    channel. While the loop hangs, reports queue up in `waiting`, and `on_late` is called in a
+    thread.
     """
 
     def __init__(
@@ -45,21 +47,22 @@ class Reports:
         self._ended = threading.Event()
 
     def start(self) -> None:
-        """Begin to look after the event loop."""
+        """Start the watchdog thread that reads reports while the event loop hangs."""
         loop = asyncio.get_running_loop()
         threading.Thread(target=self._stand_by, args=(loop,), name="checks", daemon=True).start()
 
     def close(self) -> None:
-        """End, and close the channel."""
+        """Stop the watchdog thread, and close the channel."""
         self._ended.set()
         self.cut()
 
     async def connect(self, own: socket.socket) -> None:
-        """Hear the checker at the other end of this socket from now on."""
+        """Start receiving reports from the checker at the other end of this socket."""
         channel = Channel(self.waiting.append, self._lose)
         loop = asyncio.get_running_loop()
         transport, _ = await loop.create_unix_connection(lambda: channel, sock=own)
-        # It only writes: the thread could not read beside it.
+        # Use the transport for writing only. Reads go through `_read`, which the watchdog thread
+        # can call too.
         transport.pause_reading()
         self._channel, self._reader = channel, own.dup()
         loop.add_reader(self._reader, self._read_on)
@@ -75,12 +78,12 @@ class Reports:
             self._channel.send(request)
 
     def cut(self) -> None:
-        """Close the channel, whatever the checker does."""
+        """Abort the channel without waiting for the checker."""
         if self._channel is not None:
             self._channel.close()
 
     def note_life(self) -> None:
-        """Tell that the event loop runs."""
+        """Record a heartbeat of the event loop, which resets the watchdog."""
         self._looks = 0
 
     def _read_on(self) -> None:
@@ -98,7 +101,7 @@ class Reports:
             self._take(self.waiting.popleft())
 
     def _read(self) -> bool:
-        """Read what has come, in any thread; return False at the end of the stream."""
+        """Read the available bytes; return False at EOF. Thread-safe."""
         with self._reading:
             if self._reader is None or self._channel is None:
                 return True

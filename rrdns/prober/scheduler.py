@@ -1,7 +1,7 @@
 """The scheduler: starts probes, processes their results, and owns the state of every target.
 
-Everything runs on one event loop. Who is probed when is the pacer's business, whether the loop ran
-late the pulse's; a result that lateness may have made is void.
+Everything runs on one event loop. `Pacer` starts the probes on time, and `Pulse` detects stalls of
+the loop. A failure that such a stall may have caused is discarded ("void").
 """
 
 import asyncio
@@ -40,29 +40,29 @@ from rrdns.prober.slow_checks import SlowChecks
 logger = logging.getLogger("rrdns.health")
 
 _JITTER: Final = 0.1
-# First starts are this far apart, but all within a second, so that the first round stays short.
+# The first probes start at this spacing, but all within a second, so that startup stays fast.
 _SPREAD_SECONDS: Final = 0.002
 _SPREAD_STARTS: Final = 500
 _LOOK_SECONDS: Final = 1.0
-# Shorter stalls make no difference to how long a verdict holds.
+# An event loop stall of at least this length is not counted toward the age of verdicts.
 _EXCUSED_STALL_SECONDS: Final = 1.0
 _STOPPED_SECONDS: Final = 5.0
 _BEHIND_SECONDS: Final = 5.0
-_TELL_AGAIN_SECONDS: Final = 60.0
+_LOG_AGAIN_SECONDS: Final = 60.0
 
 OnState = Callable[[TargetKey, TargetState], object]
 
 
 class Scheduler:
-    """Probes targets, keeps their states, and calls `on_change` with an effective one that changed.
+    """Probes targets, keeps their states, and calls `on_change` when an effective state changes.
 
-    The call comes before the log. `on_news` is called with a state that other servers should hear
-    of: it changes a vote, or is a first failure.
+    `on_change` is called before the change is logged. `on_news` is called with a state that cluster
+    peers need: one that changes a vote, or a first failure.
 
-    To be used from one event loop. `concurrency` bounds the probes under way at once; `clock` is
-    the loop's monotonic one, in seconds. `stuck` holds the targets that no probe told anything of
-    for longer than a verdict holds, though it was their turn. `blind` counts the targets whose
-    results have been void for some seconds.
+    Use from one event loop only. `concurrency` limits simultaneous probes; `clock` is the loop's
+    monotonic clock, in seconds. `stuck` lists the targets that were due but have had no result for
+    longer than a verdict is valid. `blind` counts the targets whose results have been discarded for
+    several seconds because the loop is overloaded.
     """
 
     def __init__(
@@ -88,7 +88,7 @@ class Scheduler:
         self._pacer = Pacer(self._probe, self._ended, concurrency=concurrency, clock=clock)
         self._pulse = Pulse(clock())
         self._timer: asyncio.TimerHandle | None = None
-        self._look_at = self._tell_behind_at = float("-inf")
+        self._look_at = self._log_behind_at = float("-inf")
         self._tally = Tally()
         self._host_name = HostName()
         self._hurried: set[TargetKey] = set()
@@ -105,7 +105,7 @@ class Scheduler:
 
     @property
     def states(self) -> Mapping[TargetKey, TargetState]:
-        """The state of every target; a verdict lapses within a second of its time."""
+        """The state of every target; an expired verdict may remain for up to a second."""
         return {key: watched.state for key, watched in self._watched.items()}
 
     def healths(self) -> dict[TargetKey, Health]:
@@ -113,7 +113,7 @@ class Scheduler:
         return self._healths.copy()
 
     def troubles(self) -> Iterable[str]:
-        """Describe what keeps checks from giving results. Nodes that are down do not count."""
+        """Describe problems that prevent health checks from running; down nodes are not listed."""
         if self._timer is not None and self._clock() - self._pulse.due >= _STOPPED_SECONDS:
             yield "the timer that looks after the checks has stopped"
         if self.blind:
@@ -137,8 +137,8 @@ class Scheduler:
     ) -> None:
         """Probe exactly these targets from now on; a target with the same key keeps its state.
 
-        `used_by` says in words who uses a target, for the log. Does not call `on_change`: who
-        changes the targets makes a new snapshot anyway.
+        `used_by` names the nodes that use each target, for the log. Does not call `on_change`,
+        because the caller publishes a new snapshot anyway.
         """
         wanted = {target.key: target for target in targets}
         for key in self._watched.keys() - wanted.keys():
@@ -189,8 +189,8 @@ class Scheduler:
     def hurry(self, key: TargetKey) -> None:
         """Probe a target now, because another server saw it fail.
 
-        One that failed here, too, is probed again at its own pace: a second failure right after the
-        first one says nothing new.
+        A target that has already failed here keeps its schedule: a second probe right after the
+        first failure would not be an independent confirmation.
         """
         watched = self._watched.get(key)
         if watched is None or not is_probed(watched.target) or watched.state.failures:
@@ -236,7 +236,7 @@ class Scheduler:
         if self._pacer.is_running(run.key) or (
             watched.state.failures and self._pacer.is_overlapping(run.key)
         ):
-            # The other one of two overlapping probes plans the next.
+            # Another probe of this target is still running, and will schedule the next one.
             return
         now = self._clock()
         settings = watched.target.settings
@@ -244,8 +244,8 @@ class Scheduler:
         at = run.started + pace
         is_confirming = watched.state.failures and watched.state.fast_verdict is not Verdict.DOWN
         if run.key in self._hurried and not is_confirming:
-            # The other servers probed at the same moments. In step, all of them would see the next
-            # death no sooner than one.
+            # Cluster peers triggered this probe, so all servers are now in phase. Shift at random:
+            # staggered probes detect the next failure sooner.
             self._hurried.discard(run.key)
             at -= pace * self._random.random()
         if at > now:
@@ -254,7 +254,7 @@ class Scheduler:
         self._pacer.plan(run.key, max(at, now), urgent=pace < settings.interval_seconds)
 
     def _take(self, run: Run, watched: Watched, result: ProbeResult) -> bool:
-        """Count one result; return False for a void or outdated one."""
+        """Apply a probe result to the target's state; return False if it was discarded."""
         key, now = run.key, self._clock()
         if logger.isEnabledFor(logging.DEBUG):
             logger.debug("event=probe %s %s", watched.words, describe_result(result))
@@ -294,7 +294,7 @@ class Scheduler:
         before = watched.state
         state = step_slow(before, kind, outcome, self._clock(), watched.target.settings)
         self._enter(key, watched, state)
-        # The server's start waits for the first results.
+        # Also report a slow check's first result at once, because server startup waits for it.
         if is_news(before, state) or before.awaits_slow_check != state.awaits_slow_check:
             self._on_news(key, state)
         self._log_warnings(key, watched)
@@ -336,7 +336,7 @@ class Scheduler:
         if left_or_joined:
             logger.warning("event=target_fits %s %s", watched.words, left_or_joined)
 
-    # --- looking after all --------------------------------------------------------------------
+    # --- periodic supervision -----------------------------------------------------------------
 
     def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(BEAT_SECONDS, self._beat)
@@ -359,7 +359,7 @@ class Scheduler:
             self._look_at = now + _LOOK_SECONDS
             self._look_round(now)
             if not any(is_probed(watched.target) for watched in self._watched.values()):
-                # Until there are targets again, beats would only take time from the answers.
+                # Stop the timer while there is nothing to probe, to save CPU.
                 self._disarm()
 
     def _overlap_overdue(self, now: float) -> None:
@@ -370,13 +370,13 @@ class Scheduler:
                 self._pacer.overlap(run)
 
     def _excuse(self, stall: float, now: float) -> None:
-        """Let no verdict age, and no probe count as hung, by a time in which nothing ran."""
+        """Deduct an event loop stall from the age of all verdicts and running probes."""
         logger.warning("event=stalled seconds=%.3f", stall)
         for watched in self._watched.values():
             watched.excuse(stall, now)
         for run in self._pacer.running:
             run.started = min(now, run.started + stall)
-            # On a busy machine it takes a while to handle all that waited.
+            # Keep discarding timeouts for a while: the loop must first work off its backlog.
             run.excused_until = now + stall
 
     def _look_round(self, now: float) -> None:
@@ -393,8 +393,8 @@ class Scheduler:
                 stuck.append(key)
         self.stuck = tuple(stuck)
         behind = agenda.behind_seconds(now)
-        if behind > _BEHIND_SECONDS and now >= self._tell_behind_at:
-            self._tell_behind_at = now + _TELL_AGAIN_SECONDS
+        if behind > _BEHIND_SECONDS and now >= self._log_behind_at:
+            self._log_behind_at = now + _LOG_AGAIN_SECONDS
             logger.warning(
                 "event=probes_behind seconds=%.1f concurrency=%d", behind, self._pacer.concurrency
             )

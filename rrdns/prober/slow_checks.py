@@ -1,4 +1,4 @@
-"""Schedules the transaction, agent and command checks beside the fast one.
+"""Schedules the slow health checks: transaction, agent and command.
 
 Each kind has its own pacer with its own limit, so that no kind can hold up another.
 """
@@ -32,12 +32,13 @@ from rrdns.prober.slow_probes import probe_agent, probe_command, probe_transacti
 logger = logging.getLogger("rrdns.health")
 
 MAX_COMMANDS: Final = 16
-# The next probe starts between these shares of the interval, which leaves time for a slow reply.
+# The next probe starts between these fractions of the interval, leaving time for a slow reply.
 _EARLIEST: Final = 0.85
 _LATEST: Final = 0.95
-# A node whose fast check flaps gets no more transactions than this allows.
+# The minimum time between transactions to a node whose fast check is flapping.
 _MIN_GAP_SECONDS: Final = 10.0
-# A stall is compared with this many other nodes. If they are slow too, the timeout is multiplied.
+# When a transaction times out, this many other nodes are probed for comparison. If they are slow
+# too, the node stays up and its timeout is multiplied by _PATIENCE.
 _COMPARED_NODES: Final = 3
 _PATIENCE: Final = 5
 _SLOW_TEXT: Final = "the other nodes are as slow: check the DNS block lists and shared scanners"
@@ -97,7 +98,10 @@ class SlowChecks:
             pacer.give_up(key)
 
     def note_fast_success(self, key: TargetKey, *, was_down: bool) -> None:
-        """Start a transaction now for a new or returning target: its filter may still be off."""
+        """Schedule a transaction for a new or recovering target that passed the fast check.
+
+        Its SMTP server may be up while its content filter is not yet running.
+        """
         started = self._transaction_started.get(key)
         if started is None:
             self._pacers[CheckKind.TRANSACTION].plan(key, self._clock(), urgent=True)

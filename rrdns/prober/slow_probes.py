@@ -47,14 +47,14 @@ async def probe_transaction(
     helo: str | None,
     transcript: Transcript | None = None,
 ) -> ProbeResult:
-    """Take a sender's steps; return the last reply, and the samples refused and accepted so far.
+    """Run a mail transaction; return the last reply and the refused and accepted samples.
 
     Each sample has its own connection, because a server may hang up after it refused one.
     """
     smtp_settings = replace(
         target.settings,
         check=Check.EHLO,
-        # A sender delivers whatever the certificate is. Verifying it is the fast check's job.
+        # Ordinary senders do not verify certificates. Verification is the fast check's job.
         verify=False,
         banner_timeout_seconds=max(
             target.settings.banner_timeout_seconds, settings.timeout_seconds

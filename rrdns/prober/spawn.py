@@ -29,7 +29,7 @@ class CheckerProcess:
 
     def kill(self) -> None:
         """Kill the process and wait for its end; to be called in a thread."""
-        # After the wait, another process may have its number.
+        # Kill only once: after waitpid, the PID may belong to another process.
         if not self.is_gone:
             self.is_gone = True
             os.kill(self.pid, signal.SIGKILL)
@@ -37,14 +37,14 @@ class CheckerProcess:
 
 
 def prepare_handshakes(environment: MutableMapping[str, str]) -> None:
-    """Name our settings of OpenSSL for a process that checks, unless others are named there."""
+    """Point OPENSSL_CONF at the checker's OpenSSL configuration, unless it is already set."""
     environment.setdefault(_SETTINGS, str(_OPENSSL))
 
 
 def fork_checker() -> CheckerProcess:
     """Start the first checker as a fork, which shares the modules that both processes need.
 
-    To be called while this process has one thread. Raises OSError.
+    Call only while this process has a single thread. Raises OSError.
     """
     import _ssl
 
@@ -53,7 +53,7 @@ def fork_checker() -> CheckerProcess:
     try:
         read_settings = ctypes.CDLL(_ssl.__file__).CONF_modules_load_file
     except AttributeError:
-        # This Python has OpenSSL inside: only a new process reads other settings.
+        # OpenSSL is linked statically, so only a new process can load another configuration.
         return spawn_checker()
     gc.freeze()
     ours, theirs = socket.socketpair()
@@ -64,7 +64,7 @@ def fork_checker() -> CheckerProcess:
         try:
             ours.close()
             channel = theirs.detach()
-            # Sockets that systemd passed to the server. A chroot may have no /proc.
+            # Close inherited descriptors, such as systemd's sockets. A chroot may have no /proc.
             for file in Path("/proc/self/fd").glob("*"):
                 if int(file.name) not in (0, 1, 2, channel):
                     with suppress(OSError):
@@ -90,7 +90,8 @@ def spawn_checker() -> CheckerProcess:
             [sys.executable, "-P", "-m", "rrdns.prober.checker", str(_CHANNEL)],
             environment,
             file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), _CHANNEL)],
-            # Until the checker ignores them: Ctrl-C would interrupt its imports.
+            # Block these signals until the checker ignores them, or Ctrl-C would interrupt its
+            # imports.
             setsigmask=SERVER_SIGNALS,
         )
     return CheckerProcess(pid, ours)

@@ -1,7 +1,7 @@
-"""A dialogue inside TLS: octets of the wire in, events and octets of the wire out.
+"""Runs an SMTP dialogue over TLS, without I/O: encrypted bytes in, events and bytes out.
 
-The owner of the socket moves the octets, so deadlines are the same as without TLS. Importing this
-module takes a tenth of a second, and so does loading the trust store: do neither on the event loop.
+The caller does the socket I/O, so deadlines work the same as without TLS. Importing this module
+takes a tenth of a second, and so does loading the trust store: do neither on the event loop.
 """
 
 import ssl
@@ -14,29 +14,30 @@ from rrdns.model.targets import TlsSession
 from rrdns.smtp.certificates import read_chain
 from rrdns.smtp.dialogue import MAX_REPLY_OCTETS, Dialogue, Event, Secured
 
-# A reply with what TLS puts around it.
+# The size limit of one SMTP reply, including TLS overhead.
 MAX_OCTETS: Final = 4 * MAX_REPLY_OCTETS
-# A node may list the authorities that it knows, in 15 to 20 KB. With more certificates than fit
-# here, it could make our side compute for long.
+# Large enough for a node's list of accepted CAs (15 to 20 KB), and small enough to limit the CPU
+# time spent on its certificates.
 MAX_HANDSHAKE_OCTETS: Final = 32 * 1024
 # X509_V_ERR_HOSTNAME_MISMATCH of OpenSSL.
 _OTHER_NAME: Final = 62
 _READ_OCTETS: Final = 16 * 1024
 _DER: Final = 2
-# Without Diffie-Hellman over finite fields: the node would choose how long our side computes.
+# Finite-field Diffie-Hellman is excluded: the node could choose parameters that are very slow.
 _STRONG: Final = "DEFAULT:!kDHE"
-# What a sender takes that encrypts where it can (RFC 7435): old suites and short keys are better
-# than none.
+# The ciphers of opportunistic TLS (RFC 7435), where old suites and short keys are better than plain
+# text.
 _ANY: Final = "ALL:!aNULL:!eNULL:!kDHE:!kPSK:!kSRP:@SECLEVEL=0"
-# ssl.OP_LEGACY_SERVER_CONNECT from Python 3.12 on: servers from before RFC 5746.
+# Allows servers without secure renegotiation (RFC 5746). Python 3.12 names it
+# ssl.OP_LEGACY_SERVER_CONNECT.
 _LEGACY_SERVER_CONNECT: Final = 0x4
 
 
 class TlsDialogue:
-    """One dialogue's TLS: after every call, send what `outgoing` gives.
+    """The TLS layer of one SMTP dialogue. After every call, send the bytes from `outgoing`.
 
-    `is_secured` is set once the handshake is complete. Until then `receive` computes for as long as
-    the peer wants, up to some 40 ms.
+    `is_secured` is set once the handshake is complete. Until then, `receive` can take up to about
+    40 ms of CPU time, depending on the peer's keys.
     """
 
     def __init__(self, context: ssl.SSLContext, server_name: str | None) -> None:
@@ -48,12 +49,12 @@ class TlsDialogue:
         self.is_secured = False
 
     def start(self, dialogue: Dialogue) -> list[Event]:
-        """Begin the handshake that a dialogue asked for; what it says goes through here then."""
+        """Start the TLS handshake; from now on, decrypted data is passed to `dialogue`."""
         self._dialogue = dialogue
         return self._go_on()
 
     def receive(self, data: bytes) -> list[Event]:
-        """Process octets from the wire; return the events in order."""
+        """Process bytes received from the peer; return the events in order."""
         self._octets += len(data)
         if self._octets > (MAX_OCTETS if self.is_secured else MAX_HANDSHAKE_OCTETS):
             return self._dialogue.tls_failed("the peer sent too much")
@@ -67,19 +68,19 @@ class TlsDialogue:
         return self._dialogue.tls_failed("the peer closed the connection in the handshake")
 
     def encrypt(self, data: bytes) -> None:
-        """Put a command into `outgoing`; a reply to it is waited for."""
+        """Encrypt a command for `outgoing`, and reset the size limit for its reply."""
         self._octets = 0
         # The next read reports the error of the connection.
         with suppress(ssl.SSLError):
             self._ssl.write(data)
 
     def end(self) -> None:
-        """Put the end of our stream into `outgoing`, where it can still be said."""
+        """Queue a TLS close_notify alert for `outgoing`, if the session still allows it."""
         with suppress(ssl.SSLError):
             self._ssl.unwrap()
 
     def outgoing(self) -> bytes:
-        """Take what has to be sent, alerts included."""
+        """Return and clear the bytes to send to the peer, including TLS alerts."""
         return self._outgoing.read()
 
     def certificates(self) -> list[bytes]:
@@ -87,7 +88,7 @@ class TlsDialogue:
         return _shown_chain(self._ssl)
 
     def session(self) -> TlsSession | None:
-        """Return what the handshake showed so far, None before any certificate."""
+        """Return the TLS version, cipher and certificate details; None without a certificate."""
         ders = _chain_that_counts(self._ssl, verified=self._verified and self.is_secured)
         if not ders:
             return None
@@ -118,11 +119,11 @@ class TlsDialogue:
 
 
 def open_tls(*, verify: bool, server_name: str | None) -> TlsDialogue:
-    """Return the TLS of a dialogue to come.
+    """Return a TLS client whose handshake has not started yet.
 
-    With `verify`, a certificate must come from an authority that this machine trusts, and be for
-    `server_name` if that is known. The machine's trust store is read when it has changed, which
-    blocks for a tenth of a second.
+    With `verify`, the certificate must come from a CA that this machine trusts, and match
+    `server_name` if given. The trust store is reloaded if it has changed, which blocks for a tenth
+    of a second.
     """
     stamp = _trust_stamp() if verify else ()
     return TlsDialogue(_context(verify, server_name is not None, stamp), server_name)
@@ -131,10 +132,11 @@ def open_tls(*, verify: bool, server_name: str | None) -> TlsDialogue:
 @lru_cache(maxsize=4)
 def _context(verify: bool, named: bool, _stamp: object) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    # Debian's Python would take older versions too, and other builds would not.
+    # Set explicitly, because the default differs between Python builds (Debian allows older
+    # versions).
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.check_hostname = verify and named
-    # Senders that follow MTA-STS want the name among the alternative ones (RFC 8461, section 4.2).
+    # MTA-STS senders accept only subject alternative names (RFC 8461, section 4.2).
     context.hostname_checks_common_name = False
     context.options |= ssl.OP_NO_RENEGOTIATION
     context.set_ciphers(_STRONG if verify else _ANY)
@@ -162,8 +164,8 @@ def _changed_at(path: str | None) -> int:
 def _chain_that_counts(connection: ssl.SSLObject, *, verified: bool) -> list[bytes]:
     """Return the certificates in DER that a sender depends on, the peer's own first.
 
-    Without verification that is only the peer's own. With it, it is the path to the authority that
-    was found: peers also show others, such as an expired one for old devices.
+    Without verification, that is only the leaf certificate. With it, it is the verified path to the
+    CA. Peers may send more, such as an expired cross-certificate for old clients.
     """
     if verified:
         return _chain(connection, "get_verified_chain")
@@ -176,7 +178,7 @@ def _shown_chain(connection: ssl.SSLObject) -> list[bytes]:
 
 
 def _chain(connection: ssl.SSLObject, method: str) -> list[bytes]:
-    # Public from Python 3.13 on, and there since 3.10.
+    # The method is public from Python 3.13 on, and exists on the private `_sslobj` since 3.10.
     public: Any = getattr(connection, method, None)
     if public is not None:
         return list(public())

@@ -49,7 +49,7 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
     [line, *_] = [line.text for report in reports for line in report.log]
     assert "event=target_state" in line
     assert "server1/primary" in line
-    # What is no target any more is not told of either.
+    # A removed target is no longer reported.
     ours.send(Watch((), {}, True, 5, level=logging.ERROR))
     await until(lambda: not checker._scheduler.states)
     ours.close()

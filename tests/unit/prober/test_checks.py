@@ -70,7 +70,7 @@ async def test_verdicts_come_at_once_and_failures_are_counted(peers: Peers) -> N
         assert (key.address, reason) == (TWO, Reason.REJECTED)
         assert checks.states[key].last is not None
         assert list(checks.troubles()) == []
-        # The checker is not told again of what it does.
+        # An unchanged request is not sent to the checker again.
         known = checks.states
         watch(checks, peers, ONE, TWO)
         assert checks.states is known
@@ -92,7 +92,7 @@ async def test_another_checker_goes_on_from_what_is_known(
         await checks.first_round(60)
         changes.clear()
         os.kill(checks._process.pid, signal.SIGKILL)
-        await until(lambda: list(checks.troubles()), "the loss is told")
+        await until(lambda: list(checks.troubles()), "the loss is reported")
         await until(lambda: not list(checks.troubles()), "another checker")
         assert healths(checks) == {ONE: Health.UP, TWO: Health.DOWN}
         assert changes == []
@@ -101,15 +101,15 @@ async def test_another_checker_goes_on_from_what_is_known(
     assert "event=checker_lost" in caplog.text
 
 
-async def test_its_troubles_and_its_log_are_told(caplog: pytest.LogCaptureFixture) -> None:
+async def test_its_troubles_and_its_log_are_reported(caplog: pytest.LogCaptureFixture) -> None:
     checks = Checks(spawn_checker, lambda: None)
     lines = (Line("rrdns.a", 40, 1.0, "event=a", "Traceback"), Line("rrdns.a", 10, 1.0, "b", None))
     checks._process = CheckerProcess(1, socket.socket())
     checks._take(Report({}, {}, 2, ("the checks are slow",), lines))
     assert list(checks.troubles()) == ["the checks are slow"]
     assert checks.voided == 2
-    [told] = [record for record in caplog.records if record.name == "rrdns.a"]
-    assert (told.getMessage(), told.created, told.__dict__["exception"]) == (
+    [reported] = [record for record in caplog.records if record.name == "rrdns.a"]
+    assert (reported.getMessage(), reported.created, reported.__dict__["exception"]) == (
         "event=a", 1.0, "Traceback",
     )  # fmt: skip
     checks._process.channel.close()
@@ -170,7 +170,7 @@ async def test_verdicts_lapse_while_there_is_no_checker(
         monkeypatch.setattr(module, "_SILENT_LOOKS", 3)
         os.kill(checks._process.pid, signal.SIGKILL)
         await until(lambda: healths(checks) == {TWO: Health.UNKNOWN}, "the verdict lapses")
-        await until(lambda: list(checks.troubles()), "the loss is told")
+        await until(lambda: list(checks.troubles()), "the loss is reported")
         missing = "event=checker_missing: no more processes"
         await until(lambda: missing in caplog.text, "a try to start another one")
 

@@ -47,14 +47,14 @@ async def ask(
     interval_seconds: float = 30,
 ) -> ProbeResult:
     """Probe a peer; the one verdict is the result."""
-    told: list[ProbeResult] = []
+    reported: list[ProbeResult] = []
     async with peer(handler) as port:
         settings = replace(STARTTLS, port=port, dane=dane, interval_seconds=interval_seconds)
         target = Target("127.0.0.1", settings, NAME, tlsa=tlsa)
         result = await probe_hosts(
-            target, helo="probe.test", on_verdict=told.append, transcript=transcript
+            target, helo="probe.test", on_verdict=reported.append, transcript=transcript
         )
-    assert [(outcome(each), each.tlsa) for each in told] == [(outcome(result), result.tlsa)]
+    assert [(outcome(each), each.tlsa) for each in reported] == [(outcome(result), result.tlsa)]
     return result
 
 
@@ -86,8 +86,8 @@ async def test_a_mismatch_of_one_name_is_a_failure_where_a_match_is_required(dan
     if dane is Dane.WARN:
         assert outcome(result) == (Reason.OK, None, 250, "inside")
     else:
-        told = f"the certificate fits no TLSA record of {OTHER}"
-        assert outcome(result) == (Reason.TLS, "tls", None, told)
+        reported = f"the certificate fits no TLSA record of {OTHER}"
+        assert outcome(result) == (Reason.TLS, "tls", None, reported)
 
 
 async def test_without_records_there_is_one_connection() -> None:
@@ -96,7 +96,7 @@ async def test_without_records_there_is_one_connection() -> None:
     assert (result.ok, result.tlsa, asked) == (True, (), [NAME])
 
 
-async def test_another_failure_is_told_as_it_is() -> None:
+async def test_another_failure_is_reported_as_it_is() -> None:
     result = await ask(script(b"554 go away\r\n"), TlsaRecords(NAME, (STRANGE,)))
     assert (result.reason, result.tlsa) == (Reason.REJECTED, ())
 

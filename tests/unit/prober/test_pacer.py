@@ -106,7 +106,7 @@ async def test_nobody_starves_while_others_flap() -> None:
 
 
 async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
-    """However the starts are bunched at first: jitter goes where there is room."""
+    """Jitter moves starts to free time slots, however bunched they are at first."""
     # So a few hundred targets have to spread as thousands do.
     monkeypatch.setattr("rrdns.health.schedule._TOGETHER", 0)
     settings = replace(SETTINGS, interval_seconds=5.0)

@@ -64,7 +64,7 @@ async def test_a_thread_hears_what_comes_while_the_event_loop_hangs(ends: Ends) 
     await until(lambda: ends.taken == [1, 2, 3], "all reports, in their order")
 
 
-async def test_the_end_of_a_checker_is_told(ends: Ends) -> None:
+async def test_the_end_of_a_checker_is_reported(ends: Ends) -> None:
     ends.report(1)
     ends.theirs.close()
     await until(lambda: ends.losses)
@@ -73,8 +73,8 @@ async def test_the_end_of_a_checker_is_told(ends: Ends) -> None:
 
 
 async def test_a_checker_that_talks_nonsense_is_given_up(ends: Ends) -> None:
-    told: list[object] = []
-    asyncio.get_running_loop().set_exception_handler(lambda _, context: told.append(context))
+    reported: list[object] = []
+    asyncio.get_running_loop().set_exception_handler(lambda _, context: reported.append(context))
     ends.say(b"nonsense")
     await until(lambda: ends.losses)
-    assert (ends.taken, len(told)) == ([], 1)
+    assert (ends.taken, len(reported)) == ([], 1)

@@ -92,7 +92,9 @@ async def test_failures_are_confirmed_at_the_servers_own_pace() -> None:
 
 
 @pytest.mark.parametrize("failing_seconds", [0.2, 1.0])
-async def test_servers_that_confirmed_together_go_apart_again(failing_seconds: float) -> None:
+async def test_servers_that_confirmed_together_get_out_of_phase_again(
+    failing_seconds: float,
+) -> None:
     waits = []
     for _ in range(40):
         async with Stage() as stage:

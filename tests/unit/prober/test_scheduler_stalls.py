@@ -118,7 +118,7 @@ async def test_a_deadline_before_the_next_beat_is_excused_too() -> None:
         assert stage.health() is Health.UP
 
 
-async def test_void_probes_are_told_of_in_one_line(caplog: pytest.LogCaptureFixture) -> None:
+async def test_void_probes_are_reported_in_one_line(caplog: pytest.LogCaptureFixture) -> None:
     many = [target(f"192.0.2.{number}") for number in range(1, 101)]
     async with Stage(*many) as stage:
         await stage.first_round()
@@ -183,7 +183,7 @@ async def test_a_target_whose_probes_die_is_stuck(
         stage.peers.modes[ADDRESS] = mode
         stage.peers.modes["192.0.2.2"] = "refused"
         await asyncio.sleep(lapse_seconds(SETTINGS) + 5)
-        # A node that is merely dead is no trouble of ours.
+        # A node that is merely dead is not a problem of the checker.
         assert list(stage.scheduler.stuck) == [target().key]
         assert stage.health() is Health.UNKNOWN
         assert stage.health("192.0.2.2") is Health.DOWN
@@ -216,7 +216,9 @@ async def test_a_loop_that_stays_late_ends_in_the_plain_truth() -> None:
         assert stage.scheduler.voided > 1
 
 
-async def test_waiting_in_line_is_not_stuck_but_is_told(caplog: pytest.LogCaptureFixture) -> None:
+async def test_waiting_in_line_is_not_stuck_but_is_reported(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     many = [target(f"192.0.2.{number}") for number in range(1, 101)]
     async with Stage(*many, concurrency=2) as stage:
         stage.peers.modes = {one.address: "silent" for one in many}

@@ -1,4 +1,4 @@
-"""The scheduler in trouble, what it logs, and what it says of itself."""
+"""How the scheduler logs and reports its own problems."""
 
 import asyncio
 import logging

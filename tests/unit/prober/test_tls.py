@@ -92,7 +92,7 @@ async def test_no_other_check_looks_at_tls() -> None:
 
 
 @pytest.mark.parametrize("verify", [False, True])
-async def test_an_expired_certificate_is_told_of_whether_it_counts_or_not(verify: bool) -> None:
+async def test_an_expired_certificate_is_reported_whether_it_counts_or_not(verify: bool) -> None:
     expired = issued(NAME, "mx2.example.com", not_after=EXPIRED)
     result, transcript = await ask(secured(lambda: context(expired)), verify=verify)
     assert result.reason is (Reason.TLS if verify else Reason.OK)
