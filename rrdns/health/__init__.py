@@ -1,1 +1,1 @@
-"""Probe results to verdicts. Times and results are arguments; this room does no I/O."""
+"""Turns probe results into verdicts. Times and results are arguments; this package does no I/O."""

@@ -1,4 +1,4 @@
-"""The checks beside the fast one (transaction, agent, command), and what all say together.
+"""The slow checks (transaction, agent, command), and the combined verdict of all checks.
 
 A target is down while any of its checks is down, and only that check brings it back. Times are
 arguments, in seconds of one monotonic clock.
@@ -24,10 +24,11 @@ from rrdns.model.targets import (
     Verdict,
 )
 
-# A filter that restarts within this time stays in rotation.
+# A failed transaction is retried after this time, so a filter that restarts faster stays in
+# rotation.
 _CONFIRM_SECONDS: Final = 2.0
-# No network glitch causes these: an agent confirms its own findings, a stall has lasted for a whole
-# timeout, and an accepted sample is proof.
+# These failures need no second probe, because no network glitch causes them: an agent confirms its
+# own findings, a stall has lasted for a whole timeout, and an accepted sample is proof.
 _CONFIRMED_REASONS: Final = frozenset(
     {Reason.AGENT_DOWN, Reason.AGENT_DRAIN, Reason.STALLS, Reason.UNFILTERED}
 )
@@ -50,7 +51,7 @@ class Failure(NamedTuple):
 
 
 class CheckWarning(NamedTuple):
-    """A problem with a check that does not take the target out."""
+    """A health check problem that does not remove the target from DNS."""
 
     check: CheckKind
     caution: Caution
@@ -58,7 +59,7 @@ class CheckWarning(NamedTuple):
 
 
 def configured(state: TargetState, settings: ProbeSettings, now: float) -> TargetState:
-    """Return the state with exactly the checks and samples of these settings."""
+    """Adapt a state to new settings: add and drop slow checks, and drop unused samples."""
     slow = {kind: state.slow.get(kind, _UNCHECKED) for kind in settings.slow_checks}
     samples = settings.transaction.samples if settings.transaction else ()
     fast = Verdict.UP if settings.check is Check.NONE else state.fast_verdict
@@ -73,9 +74,10 @@ def inherited(
     *,
     added_by_reload: bool,
 ) -> dict[TargetKey, TargetState]:
-    """Return states for the targets whose address had another check or port in `states`.
+    """Return initial states for new targets that replace a target with the same address.
 
-    A dead node must not come back because the way to check it changed.
+    Changing the port or the check changes a target's key. The new target inherits a verdict of down
+    and the refused samples, so that a dead node does not return to DNS after a reload.
     """
     wanted = {target.key: target for target in targets}
     replaced = {
@@ -149,7 +151,11 @@ def _is_confirmed(result: ProbeResult) -> bool:
 
 
 def _disproves(result: ProbeResult, failure: ProbeResult) -> bool:
-    """Return whether a node now gets as far as its policy (greylisting, a 5xx) at a failed step."""
+    """Return whether an inconclusive `result` shows that an earlier `failure` is over.
+
+    It does if the node now gives a policy reply (greylisting or 5xx) at the SMTP step that failed,
+    or at a later one.
+    """
     is_policy = result.reason is Reason.GREYLISTED or (result.code or 0) >= 500
     if not is_policy or failure.reason is Reason.UNFILTERED or result.phase not in PHASES:
         return False
@@ -168,7 +174,7 @@ def next_slow_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettin
 
 
 def noticing_seconds(settings: ProbeSettings) -> float:
-    """Return how much later than another server this one may change its verdict on a target."""
+    """Return the longest time by which two servers may differ in detecting a state change."""
     seconds = [0.0 if settings.check is Check.NONE else lapse_seconds(settings)]
     for check in (settings.transaction, settings.agent, settings.command):
         if check is not None:

@@ -1,4 +1,4 @@
-"""The conditions of all targets, made from the stream of their results.
+"""Tracks each target's condition (load, flap damping, kind of failure) from its results.
 
 Times are arguments, in seconds of one monotonic clock.
 """
@@ -15,7 +15,8 @@ from rrdns.model.targets import CheckKind, ProbeResult, ProbeSettings, Reason, T
 
 T = TypeVar("T")
 
-# The failures of the fast check that count for flap damping. A certificate is wrong or right.
+# The fast-check failures that count for flap damping. TLS errors are left out: they are not
+# intermittent.
 FLAP_REASONS: Final = frozenset(
     {Reason.UNREACHABLE, Reason.TIMEOUT, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL}
 )
@@ -26,7 +27,7 @@ _FIRST_PERMANENT_CODE: Final = 500
 
 
 class ConditionTracker:
-    """Follows the results of all targets; most are ordinary, and take no memory here.
+    """Tracks the conditions of all targets, storing only those that are not ORDINARY.
 
     `conditions` and `flaps` are replaced, never changed, so that other threads may read them.
     """
@@ -43,7 +44,7 @@ class ConditionTracker:
         settings: Mapping[TargetKey, ProbeSettings],
         now: float,
     ) -> None:
-        """Take new states into account; `failed` had a failed check since their last state."""
+        """Update from new states; `failed` lists the targets with a failure since the last call."""
         flaps: dict[TargetKey, Flaps] = {}
         conditions: dict[TargetKey, Condition] = {}
         for key, state in states.items():
@@ -56,7 +57,7 @@ class ConditionTracker:
         self.conditions = _updated(self.conditions, conditions, ORDINARY)
 
     def forget_flaps(self, keys: Iterable[TargetKey]) -> None:
-        """End the holds of some targets, and forget their failures."""
+        """End flap damping for these targets, and forget their recent failures."""
         steady = dict.fromkeys(keys, STEADY)
         released = {
             key: self.conditions[key]._replace(is_damped=False)
@@ -66,7 +67,7 @@ class ConditionTracker:
         self.conditions = _updated(self.conditions, released, ORDINARY)
 
     def keep_only(self, keys: Collection[TargetKey]) -> None:
-        """Forget the targets that a reload removed."""
+        """Forget all targets except `keys`, after a reload."""
         self.flaps = {key: each for key, each in self.flaps.items() if key in keys}
         self.conditions = {key: each for key, each in self.conditions.items() if key in keys}
         self._loads = {key: each for key, each in self._loads.items() if key in keys}
@@ -123,12 +124,14 @@ def _faults(state: TargetState) -> list[combined.Failure]:
 
 def _response(result: ProbeResult | None, before: Response) -> Response:
     if result is not None and result.ok:
-        # It is recovering. If this server was cut off, the other nodes are only a moment behind,
-        # and preferring this one would send all mail there for a TTL.
+        # The target is down but recovering: keep its previous class. After a network outage at this
+        # server, the other nodes recover a moment later, and preferring this one would send it all
+        # mail for a TTL.
         return before
     if result is None or result.reason in _SILENT:
         return Response.SILENT
-    # A node whose agent says down accepts mail and leaves it stuck, and no sender tries again.
+    # A node whose agent reports down is as bad as one that rejects: it accepts mail without
+    # delivering it, so senders do not retry elsewhere.
     if result.reason is Reason.AGENT_DOWN or (result.code or 0) >= _FIRST_PERMANENT_CODE:
         return Response.REJECTS
     return Response.DEFERS
@@ -137,7 +140,7 @@ def _response(result: ProbeResult | None, before: Response) -> Response:
 def _updated(
     old: Mapping[TargetKey, T], changes: Mapping[TargetKey, T], blank: T
 ) -> Mapping[TargetKey, T]:
-    """Return `old` itself if nothing changes; `blank` values are left out."""
+    """Return `old` merged with `changes`, minus `blank` values; `old` itself if unchanged."""
     if all(old.get(key, blank) == value for key, value in changes.items()):
         return old
     return {key: value for key, value in {**old, **changes}.items() if value != blank}

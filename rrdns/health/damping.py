@@ -1,4 +1,4 @@
-"""Flap damping: a target that fails again and again must pass its checks for a while to return.
+"""Flap damping: a target that fails repeatedly must pass its checks for a while to return.
 
 Pure functions over a frozen value; docs/health.md states the rules. Times are arguments, in seconds
 of one monotonic clock. `selection/` decides whether a host can do without a damped target.
@@ -8,15 +8,17 @@ from typing import Final, NamedTuple
 
 from rrdns.model.targets import ProbeSettings
 
-# The first hold lasts for so many intervals, but no longer than the default TTL.
+# The first hold (the time a flapping target must stay healthy) lasts this many check intervals, but
+# no longer than the default TTL.
 _HOLD_INTERVALS: Final = 20
 _FIRST_HOLD_SECONDS: Final = 60.0
 _MOST_DOUBLINGS: Final = 3
-# A failure is "soon after a return" for this many times the first hold.
+# A target is damped if it goes down again within this multiple of the first hold after recovering.
 _SOON_HOLDS: Final = 10
-# Failures between passing checks add up for so many intervals.
+# Isolated failures are counted over a window of this many check intervals.
 _WINDOW_INTERVALS: Final = 25
-# For the alert: this many falls within this time. An outage that lasts as long is no flapping.
+# The flapping alert fires when a target goes down this often within this time. A longer outage
+# clears the record.
 _ALERT_FALLS: Final = 3
 _ALERT_SECONDS: Final = 300.0
 
@@ -25,9 +27,9 @@ class Flaps(NamedTuple):
     """The recent failures of one target.
 
     `down_since` is set while it is down, `is_failing` while its last check failed. `falls` are the
-    times at which it went down, `lapses` those at which checks began to fail while it was up.
-    `returned_at` is when it last came up or a hold ended. `holds` counts the holds that followed
-    each other, and `held_until` is the end of the present one if no further check fails.
+    times at which it went down, `lapses` the times at which checks began to fail while it was up.
+    `returned_at` is when it last came up or a hold (a period of damping) ended. `holds` counts
+    consecutive holds, and `held_until` is the end of the current one if no further check fails.
     """
 
     down_since: float | None = None
@@ -40,12 +42,12 @@ class Flaps(NamedTuple):
 
     @property
     def is_flapping(self) -> bool:
-        """Whether an operator should look at the target."""
+        """Whether the target is damped, or went down often enough to raise an alert."""
         return self.held_until is not None or len(self.falls) >= _ALERT_FALLS
 
 
 class Observation(NamedTuple):
-    """The news about a target since the last observation.
+    """A target's health check results since the previous observation.
 
     `has_failed`: some check failed in the meantime. `is_failing`: the last one did.
     """
@@ -59,7 +61,7 @@ STEADY: Final = Flaps()
 
 
 def observe(flaps: Flaps, seen: Observation, now: float, settings: ProbeSettings) -> Flaps:
-    """Return the record after one more observation; it is STEADY again when all is forgotten."""
+    """Return the flap record after one more observation; STEADY once all failures expired."""
     flaps = _aged(flaps, now, settings)
     was_down = flaps.down_since is not None
     if seen.is_down and not was_down:
@@ -84,14 +86,17 @@ def _first_hold_seconds(settings: ProbeSettings) -> float:
 
 
 def _hold(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
-    """Begin a hold that is twice as long as the last one, or begin the present one again."""
+    """Start a hold twice as long as the previous one, or restart the current hold."""
     holds = flaps.holds + (flaps.held_until is None)
     seconds = _first_hold_seconds(settings) * 2 ** min(holds - 1, _MOST_DOUBLINGS)
     return flaps._replace(holds=holds, held_until=now + seconds)
 
 
 def _hold_for_lapses(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
-    """Skip the first hold: a target that fails one check in five often passes that by chance."""
+    """Damp a target with intermittent failures, starting at twice the shortest hold.
+
+    A target that fails one check in five would often get through the shortest hold by chance.
+    """
     least = 1 if flaps.held_until is None else 2
     return _hold(flaps._replace(holds=max(least, flaps.holds)), now, settings)
 

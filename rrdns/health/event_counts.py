@@ -1,4 +1,4 @@
-"""Groups equal events, because thousands of targets may have the same trouble within a second."""
+"""Groups equal log events, because thousands of targets may have the same error at once."""
 
 from collections.abc import Iterator
 

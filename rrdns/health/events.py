@@ -1,6 +1,6 @@
-"""Log texts about targets: keys and values, which become fields in JSON.
+"""Formats target events for the log as key=value pairs, which become fields in JSON logs.
 
-Values in, text out; the callers do the logging.
+The callers do the logging.
 """
 
 import json
@@ -16,7 +16,7 @@ def describe_key(key: TargetKey) -> str:
 
 
 def describe_target(target: Target, used_by: str = "") -> str:
-    """Return the text for a target, with its users if they are known."""
+    """Return the log text for a target, with the nodes that use it if they are known."""
     described = describe_key(target.key)
     return f"{described} used_by={_value(used_by)}" if used_by else described
 
@@ -52,7 +52,7 @@ def describe_warning(warning: CheckWarning) -> str:
 
 
 def describe_fits(before: TargetState, after: TargetState) -> str:
-    """Return the text for hosts that a target has left or joined for its certificate, else ""."""
+    """Return log text naming the hosts whose certificate match changed; "" if none did."""
     words = []
     if left := after.unfit - before.unfit:
         words.append(f"left={','.join(sorted(left))}")

@@ -1,4 +1,4 @@
-"""The effective states of every address in the last hour, for the strips on the status page."""
+"""The last hour of each address's effective state, for the timelines on the status page."""
 
 from collections import deque
 from typing import NamedTuple
@@ -10,9 +10,9 @@ from rrdns.model.targets import Health
 
 SEGMENTS = 60
 SEGMENT_SECONDS = 60.0
-# An address with more changes than this in an hour loses the beginning of its strip.
+# Beyond this many state changes in an hour, an address's oldest changes are dropped.
 _MAX_CHANGES = 240
-# A segment of the strip shows the worst state in it.
+# Each segment of a timeline shows the worst state during that minute.
 _WORST_FIRST = (Health.DOWN, Health.PENDING, Health.UNKNOWN, Health.UP)
 
 Place = tuple[str, str, str, int]
@@ -37,7 +37,7 @@ class History:
     def note(self, snapshot: Snapshot, unix_now: float) -> None:
         """Record the state of each address in a snapshot, from now on.
 
-        A certificate that does not fit one host is no state of the address.
+        A certificate mismatch (UNFIT) concerns only one host, so it is recorded as UP.
         """
         noted, self._noted = self._noted, snapshot
         before, now = {} if noted is None else noted.answers, snapshot.answers
@@ -49,8 +49,8 @@ class History:
             for choice in now[key].selection.choices
         }
         if any(_host(before.get(key)) is not _host(now.get(key)) for key in changed):
-            found = (choice for answer in now.values() for choice in answer.selection.choices)
-            for place in self._changes.keys() - set(map(_place, found)):
+            choices = (choice for answer in now.values() for choice in answer.selection.choices)
+            for place in self._changes.keys() - set(map(_place, choices)):
                 del self._changes[place]
         for place, state in states.items():
             changes = self._changes.setdefault(place, deque(maxlen=_MAX_CHANGES))
@@ -65,14 +65,14 @@ class History:
         """
         changes = tuple(self._changes.get(place, ()))
         first = unix_now - SEGMENTS * SEGMENT_SECONDS
-        found: list[Health | None] = [None] * SEGMENTS
+        segments: list[Health | None] = [None] * SEGMENTS
         ends = [*(change.at for change in changes), unix_now][1:]
         for change, end in zip(changes, ends, strict=True):
             start_index = max(0, int((change.at - first) // SEGMENT_SECONDS))
             end_index = min(SEGMENTS - 1, int((end - first) // SEGMENT_SECONDS))
             for index in range(start_index, end_index + 1):
-                found[index] = _worse(found[index], change.state)
-        return tuple(found)
+                segments[index] = _worse(segments[index], change.state)
+        return tuple(segments)
 
 
 def _place(choice: Choice) -> Place:
@@ -86,7 +86,7 @@ def _host(answer: HostAnswer | None) -> Host | None:
 
 
 def _forget(changes: deque[_Change], before: float) -> None:
-    """Drop the changes to states that had ended by then."""
+    """Drop the entries for states that ended before the time `before`."""
     while len(changes) > 1 and changes[1].at < before:
         changes.popleft()
 

@@ -1,8 +1,8 @@
-"""Whether a server can see its nodes, or is itself cut off.
+"""Detects whether this server, rather than its nodes, is cut off from the network.
 
-Rules of this room: pure functions. A server is blind while each check fails on its own machine. A
-member of a cluster that lost the others has to know more: whether its own checks can decide alone.
-The cause may be its own network; then nodes seem to die one by one, and return one by one.
+Pure functions. A server is "blind" while every health check fails with a local error. A cluster
+member that has lost its peers must also decide whether to trust its own checks: if its own network
+is at fault, nodes seem to fail one by one, and to recover one by one.
 """
 
 from collections import Counter
@@ -13,12 +13,16 @@ from typing import NamedTuple
 from rrdns.health.state import TargetState
 from rrdns.model.targets import Reason, Verdict
 
-# Packets that were lost in a trouble are sent again after one and two seconds.
+# Results are unreliable for this long after an outage, because TCP retransmits lost packets after
+# one and two seconds.
 _CALM_SECONDS = 3.0
 
 
 class Light(Enum):
-    """How much a server sees: no node, the first ones again, or all that there are."""
+    """The stage of recovery from a possible network outage.
+
+    DARK: all targets are down. DAWN: a check has passed again. DAY: all verdicts are confirmed.
+    """
 
     DARK = auto()
     DAWN = auto()
@@ -26,9 +30,10 @@ class Light(Enum):
 
 
 class Sight(NamedTuple):
-    """What a server sees since a time, in the seconds of the targets' states.
+    """The stage of recovery from an outage, with a time on the monotonic clock.
 
-    DARK: no check that ended later passed. DAWN: then the first one did.
+    For DARK, `since` is when the last failed check ended. Otherwise it is when the first check
+    passed again.
     """
 
     light: Light
@@ -36,17 +41,17 @@ class Sight(NamedTuple):
 
 
 class Blindness(NamedTuple):
-    """Since when a server cannot check any target, in the seconds of their states, and why."""
+    """Since when (monotonic seconds) and why this server cannot run any health check."""
 
     since: float
     why: str
 
 
 def blindness(before: Blindness | None, states: Collection[TargetState]) -> Blindness | None:
-    """Return why a server is blind after new results, None if it is not.
+    """Return since when and why this server cannot run health checks; None if it can.
 
-    It is once all checks fail on this machine, until one of them gets an answer: a silence may have
-    the same cause.
+    The condition starts when all checks fail with a local error. It lasts until a target responds:
+    a timeout does not end it, because it may have the same cause.
     """
     last = [(state.last, state.last_at or 0.0) for state in states if state.last is not None]
     reasons = Counter(one.text or "" for one, _ in last if one.reason is Reason.LOCAL)
@@ -58,9 +63,10 @@ def blindness(before: Blindness | None, states: Collection[TargetState]) -> Blin
 
 
 def look(before: Sight, states: Collection[TargetState]) -> Sight:
-    """Return the sight after new results.
+    """Return the stage of recovery from an outage, updated with the current states.
 
-    It is DAY when a check of each target that began well after DAWN has confirmed its verdict.
+    DAY is reached once each target's verdict is confirmed by a check that started at least
+    _CALM_SECONDS after DAWN.
     """
     if is_nothing_up(states):
         return Sight(Light.DARK, max((state.last_at or 0.0 for state in states), default=0.0))
@@ -77,7 +83,7 @@ def look(before: Sight, states: Collection[TargetState]) -> Sight:
 
 
 def is_nothing_up(states: Collection[TargetState]) -> bool:
-    """Return whether all targets that are checked are down: then answers have all, or fallbacks."""
+    """Return whether all checked targets are down, so that DNS fails open or uses fallbacks."""
     return all(state.verdict is Verdict.DOWN for state in states if state.last is not None)
 
 
@@ -87,7 +93,7 @@ def _passed_at(state: TargetState) -> float:
 
 
 def _is_open(state: TargetState, since: float) -> bool:
-    """Return whether no check that began after a time has confirmed the target's verdict yet."""
+    """Return whether the verdict still awaits confirmation by a check begun after `since`."""
     if state.last is None:
         return False
     began = (state.last_at or 0.0) - sum(state.last.seconds.values())

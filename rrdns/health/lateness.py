@@ -1,4 +1,4 @@
-"""Lateness: whether the event loop ran late, and which probe results that makes invalid.
+"""Detects stalls of the event loop, and the probe results that a stall invalidates.
 
 Times are arguments, in seconds of one monotonic clock.
 """
@@ -12,7 +12,7 @@ LATE_SECONDS: Final = 0.25
 
 
 class Pulse:
-    """Detects from regular beats, BEAT_SECONDS apart, when the event loop was late."""
+    """Detects event loop stalls from a heartbeat that is due every BEAT_SECONDS."""
 
     def __init__(self, now: float) -> None:
         self._due = now + BEAT_SECONDS

@@ -1,4 +1,4 @@
-"""Signs of load: a node that is full says 421 to some checks, and passes others in between.
+"""Detects overload: a node at capacity replies 421 to some checks, and passes others.
 
 Pure functions over a frozen value; docs/health.md states the rules. Times are arguments, in seconds
 of one monotonic clock. `selection/` compares the nodes of a host.
@@ -9,17 +9,18 @@ from typing import Final, NamedTuple
 from rrdns.model.targets import ProbeResult, Reason
 
 _SERVICE_NOT_AVAILABLE: Final = 421
-# A target that passed no check for longer is broken rather than full.
+# A target that has passed no check for this long counts as broken rather than overloaded.
 _FULL_SECONDS: Final = 60.0
-# So long a 421 counts as a sign of load, once the target has recovered from it.
+# A target still counts as recently busy for this long after recovering from a 421.
 _BUSY_SECONDS: Final = 300.0
 
 
 class Load(NamedTuple):
     """The 421 replies of one target.
 
-    `is_refusing`: its last check got one. `passed_at` is the time of its last passing check since
-    its first 421, or just before that. `recovered_at` is when a pass last followed a 421.
+    `is_refusing`: the last check got a 421. `passed_at` is the time of the last passing check, or
+    of the first 421 if the target was up until then. `recovered_at` is when a passing check last
+    followed a 421.
     """
 
     is_refusing: bool = False
@@ -40,7 +41,7 @@ IDLE: Final = Load()
 
 
 def observe(load: Load, result: ProbeResult, now: float, *, was_up: bool) -> Load:
-    """Return the record after a result of the fast check; it is IDLE when nothing is left of it."""
+    """Return the load record after a fast-check result; IDLE if no recent 421 remains."""
     if load.recovered_at is not None and now - load.recovered_at > _BUSY_SECONDS:
         load = load._replace(recovered_at=None)
     if result.reason is Reason.BUSY and result.code == _SERVICE_NOT_AVAILABLE:

@@ -1,4 +1,4 @@
-"""The agenda: when each target or zone is looked at next, and the order when many are due.
+"""A schedule of when each target or zone is checked next, and in which order if many are due.
 
 Times are arguments, in seconds of one monotonic clock. There is no randomness in here.
 """
@@ -11,7 +11,7 @@ from typing import Final, Generic, NamedTuple, TypeVar
 
 _SLOTS_PER_SECOND: Final = 10
 _TOGETHER: Final = 32
-# Cancelled plans that are never too many.
+# The heap may hold this many cancelled entries beyond one per live entry before it is compacted.
 _SPARE: Final = 100
 
 Key = TypeVar("Key")
@@ -27,14 +27,14 @@ class _Plan(NamedTuple, Generic[Key]):
 class Agenda(Generic[Key]):
     """The next start of every target.
 
-    Of the due targets the urgent ones come first, and then those that have waited longest. No
-    target waits for ever, because each ordinary probe leads to only a few urgent ones.
+    Among due targets, urgent ones come first, then those that have waited longest. No target
+    starves, because each ordinary probe leads to only a few urgent ones.
     """
 
     def __init__(self) -> None:
         self._plans: dict[Key, _Plan[Key]] = {}
-        # Cancelled plans stay in the heap, and are skipped when their time comes. They go earlier
-        # where they are most of it: a zone may be planned for next week, every second.
+        # Cancelled entries stay in the heap and are skipped when due. `plan` compacts the heap when
+        # they dominate it, because a zone may be rescheduled every second for a time next week.
         self._ahead: list[_Plan[Key]] = []
         self._urgent: deque[_Plan[Key]] = deque()
         self._others: deque[_Plan[Key]] = deque()
@@ -42,7 +42,7 @@ class Agenda(Generic[Key]):
         self._numbers = itertools.count()
 
     def plan(self, key: Key, at: float, *, urgent: bool = False) -> None:
-        """Plan a target's next start, in place of the one it has."""
+        """Schedule a target's next start, replacing any earlier entry."""
         self.forget(key)
         plan = self._plans[key] = _Plan(at, next(self._numbers), urgent, key)
         self._load[_slot(at)] += 1
@@ -61,13 +61,14 @@ class Agenda(Generic[Key]):
                 del self._load[slot]
 
     def place(self, earliest: float, latest: float, random_sample: float) -> float:
-        """Return a time within these limits; `random_sample` is 0 to 1, at random.
+        """Choose a start time between `earliest` and `latest`; `random_sample` is in [0, 1).
 
-        Some targets start at the same moment, because probes that wake the process one by one take
-        twice the CPU time. Where that many are planned at all moments, starts are spread.
+        Starts are batched into time slots, because probes that wake the process one by one take
+        twice the CPU time. If all slots are full, the start goes to a random point in the emptiest.
 
-        Narrow limits are those of short intervals, as when a change is being confirmed. These start
-        between the moments of the others, so that a verdict does not wait behind routine probes.
+        A window shorter than a slot means a short interval, as when a state change is being
+        confirmed. Such a probe starts between the batches, so that it does not wait behind routine
+        probes.
         """
         if (latest - earliest) * _SLOTS_PER_SECOND < 1:
             between = (math.ceil(earliest * _SLOTS_PER_SECOND - 0.5) + 0.5) / _SLOTS_PER_SECOND

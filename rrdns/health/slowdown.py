@@ -1,4 +1,4 @@
-"""Checks a target less often while it limits the checker's rate.
+"""Backs off the health checks of a target that rate-limits the checker.
 
 Times are arguments, in seconds of one monotonic clock.
 """
@@ -8,7 +8,8 @@ from typing import Final
 
 from rrdns.model.targets import ProbeResult, Reason
 
-# Intervals grow up to this, and longer ones double once. A dead node must still be noticed.
+# Backoff stops at this interval, so that a dead node is still detected. A configured interval of
+# more than half of it is doubled once.
 _LONGEST_INTERVAL_SECONDS: Final = 15.0
 _RECOVERY_SECONDS: Final = 300.0
 
@@ -25,7 +26,10 @@ class Slowdown:
 def next_slowdown(
     before: Slowdown | None, result: ProbeResult, now: float, interval_seconds: float
 ) -> Slowdown | None:
-    """Return the slowdown after a result: a limit doubles it, five minutes without one halve it."""
+    """Return the backoff after a result, or None for the normal interval.
+
+    A rate-limit reply doubles the factor, and five minutes without one halve it.
+    """
     if result.reason is Reason.RATE_LIMITED:
         factor = 1 if before is None else before.factor
         if factor == 1 or interval_seconds * factor < _LONGEST_INTERVAL_SECONDS:

@@ -1,7 +1,7 @@
 """The state machine of one target: results in, verdicts out.
 
-Pure functions over a frozen value. Times are arguments, in seconds of one monotonic clock. The room
-`prober/` makes the results, and `selection/` decides what a verdict means for the answers.
+Pure functions over a frozen value. Times are arguments, in seconds of one monotonic clock. The
+package `prober/` produces the results, and `selection/` decides what a verdict means for DNS.
 """
 
 from collections.abc import Mapping
@@ -21,8 +21,8 @@ from rrdns.model.targets import (
     Verdict,
 )
 
-# How many replies a probe may wait for after the greeting, with the fallback to HELO and the TLS
-# handshake. The steps are in `smtp/`, which stands on the same floor.
+# The most replies that a probe waits for after the greeting, counting the fallback to HELO and the
+# TLS handshake. Must match `smtp/steps.py`, which is in the same layer and cannot be imported.
 _REPLIES = {
     Check.NONE: 0,
     Check.TCP: 0,
@@ -32,15 +32,16 @@ _REPLIES = {
     Check.RCPT: 4,
 }
 _INTERVALS_BEFORE_LAPSE = 3
-# A rate limit hides a node for the rest of its window, usually a minute, and one slowed interval.
+# Extra validity of a verdict while the node rate-limits probes: the limit's window, usually a
+# minute, plus one backed-off interval.
 _RATE_LIMIT_SECONDS = 90.0
 
 
 @dataclass(frozen=True, slots=True)
 class Fit:
-    """How a target's certificates fit one host (name, TLSA records), in results in a row.
+    """Consecutive matches or mismatches of a target's certificate with one host's name and TLSA.
 
-    `is_out`: the target has left the answers of this host.
+    `is_out`: the target is removed from this host's DNS answers.
     """
 
     matches: int = 0
@@ -70,15 +71,15 @@ class CheckState:
 class TargetState:
     """The state of one target.
 
-    `verdict` combines all checks. `slow` has the checks beside the fast one, and `fast` is the
-    fast check's own verdict if it differs. `refused_samples` are those that the target has ever
-    refused. The counts and results here are the fast check's.
+    `verdict` combines all checks. `slow` has the transaction, agent and command checks, and `fast`
+    is the fast check's own verdict if it differs. `refused_samples` are the test messages that the
+    target has ever refused. The counts and results here are the fast check's.
 
-    `since` is when the verdict last changed; `successes` and `failures` count results in a row (one
-    of them is 0); `last` and `last_at` are the latest result and its time, local trouble included;
-    `renewed_at` is the time of the latest result that counted, None before one and after a lapse.
-    `added_by_reload` holds until the first verdict. `fits` is by host, where `verify` or
-    `dane: require` applies.
+    `since` is when the verdict last changed. `successes` and `failures` count consecutive results
+    (one of them is 0). `last` and `last_at` are the latest result and its time, including local
+    errors. `renewed_at` is the time of the latest result that counted; None before the first and
+    after the verdict expired. `added_by_reload` is set until the first verdict. `fits` has the
+    certificate matches by host, where `verify` or `dane: require` applies.
     """
 
     verdict: Verdict
@@ -110,7 +111,7 @@ class TargetState:
 
     @property
     def unfit(self) -> frozenset[str]:
-        """The hosts whose answers the target has left for its certificate."""
+        """The hosts whose DNS answers exclude the target because of a certificate mismatch."""
         return frozenset(host for host, fit in self.fits.items() if fit.is_out)
 
 
@@ -129,18 +130,19 @@ def step(
 ) -> TargetState:
     """Return the state after one more result; docs/health.md has all transitions.
 
-    From unknown, one success makes a target up. `rise` successes in a row bring a target up that is
-    down, and `fall` failures in a row take any target down. Trouble of this machine (the reason
-    `local`) becomes the last result and changes nothing else. A rate limit also slows the probes.
+    From unknown, one success makes a target up. `rise` consecutive successes bring up a target that
+    is down, and `fall` consecutive failures take any target down. A local error (reason `local`) is
+    stored as the last result and changes nothing else. A rate limit also slows the probes.
 
-    A certificate that is not valid for a host counts for that host alone: after
-    `fall` of them in a row the target leaves its answers, after `rise` matches it is back.
+    A certificate that is not valid for a host affects only that host: `fall` consecutive mismatches
+    remove the target from the host's answers, and `rise` matches restore it.
     """
     if result.reason is Reason.LOCAL:
         return replace(state, last=result, last_at=now)
     slowdown = next_slowdown(state.slowdown, result, now, settings.interval_seconds)
     if result.reason is Reason.RATE_LIMITED:
-        # A new target must not stay out for as long as the limit hides it.
+        # Clear `added_by_reload`, or a new target would stay out of DNS for as long as the rate
+        # limit lasts.
         state = replace(state, last=result, last_at=now, slowdown=slowdown, added_by_reload=False)
         return with_fast_verdict(state, state.fast_verdict, now)
     passed = result.ok or result.is_unfit
@@ -172,18 +174,18 @@ def _fits(
         validity = validity or dict.fromkeys(before)
         for host, records in result.tlsa:
             validity[host] = bool(records) and validity.get(host) is not False
-    found = {}
+    fits = {}
     for host, is_valid in validity.items():
         fit = before.get(host, Fit())
         if is_valid is None:
-            found[host] = fit
+            fits[host] = fit
         elif is_valid:
             matches = fit.matches + 1
-            found[host] = Fit(matches, 0, fit.is_out and matches < settings.rise)
+            fits[host] = Fit(matches, 0, fit.is_out and matches < settings.rise)
         else:
             mismatches = fit.mismatches + 1
-            found[host] = Fit(0, mismatches, fit.is_out or mismatches >= settings.fall)
-    return found
+            fits[host] = Fit(0, mismatches, fit.is_out or mismatches >= settings.fall)
+    return fits
 
 
 def _verdict(state: TargetState, settings: ProbeSettings) -> Verdict:
@@ -214,7 +216,7 @@ def lapse(state: TargetState, now: float, settings: ProbeSettings) -> TargetStat
     holds_seconds = lapse_seconds(settings) + (_RATE_LIMIT_SECONDS if state.slowdown else 0.0)
     if state.renewed_at is None or now - state.renewed_at <= holds_seconds:
         return state
-    # The results before such a long pause say nothing about those after it.
+    # Reset the counters: results from before such a long gap are not consecutive with the next.
     state = replace(state, successes=0, failures=0, renewed_at=None, fits={})
     return with_fast_verdict(state, Verdict.UNKNOWN, now)
 
@@ -241,7 +243,7 @@ def next_interval_seconds(state: TargetState, settings: ProbeSettings) -> float:
     return slowed_seconds(settings.interval_seconds, state.slowdown)
 
 
-# Each publish and each scrape asks for that of all targets.
+# A lookup table for speed: every publish and metrics scrape calls `health` for all targets.
 _HEALTHS = {verdict: Health(verdict.value) for verdict in Verdict}
 
 

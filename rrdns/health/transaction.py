@@ -16,7 +16,7 @@ from rrdns.model.targets import (
 
 # A transaction reaches STARTTLS only if the node demanded it in its reply to MAIL FROM or RCPT TO.
 PHASES: Final = ("starttls", "mail", "rcpt", "data", "message")
-# These fast checks do not see every failure before MAIL FROM, so the transaction check counts it.
+# These fast checks miss some failures before MAIL FROM, so the transaction check counts those.
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
 # rspamd sends this both for greylisting and for a failed scanner.
 _RSPAMD_SOFT_REJECT: Final = "4.7.1 Try again later"
@@ -79,7 +79,11 @@ def _counts(result: ProbeResult, settings: TransactionSettings, fast_check: Chec
 def _may_be_greylisting(
     result: ProbeResult, settings: TransactionSettings, refused_before: Collection[Sample]
 ) -> bool:
-    """Return whether rspamd deferred a sample that it may have no scanner for."""
+    """Return whether rspamd's soft reject of a sample may be mere greylisting.
+
+    rspamd sends the same reply when a scanner fails. That is assumed only for a sample that the
+    node has refused before, which proves that it has a scanner for it.
+    """
     if result.phase != "message" or result.text != _RSPAMD_SOFT_REJECT:
         return False
     deferred = settings.samples[len(result.refused) + len(result.accepted)]

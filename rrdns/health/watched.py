@@ -1,4 +1,4 @@
-"""One target as the scheduler sees it: its state, and how that ages.
+"""The scheduler's record of one target: its state, and when that state expires.
 
 Times are arguments, in seconds of one monotonic clock.
 """
@@ -12,31 +12,34 @@ from rrdns.health.slowdown import slowed_seconds
 from rrdns.health.state import TargetState, lapse, lapse_seconds, unprobed_state
 from rrdns.model.targets import Check, ProbeResult, Reason, Target, Verdict
 
-# So long after a verdict has lapsed, all deadlines of a probe have passed, also that of QUIT.
+# A probe counts as hung when it runs this much longer than a verdict is valid. By then all its
+# deadlines have passed, including that of QUIT.
 _HUNG_SECONDS: Final = 5.0
-# After this time, void results of one target in a row count in spite of their cause.
+# Results are discarded because of event loop stalls for at most this long; then they count again.
 _BLIND_SECONDS: Final = 10.0
 _SOON_BLIND_SECONDS: Final = 2.0
-# A target that is down must greet within this share of the timeout, or it would flap at the limit.
+# To recover, a down target must greet within this fraction of the timeout. Otherwise a node whose
+# greeting takes about as long as the timeout would flap.
 _RETURN_SHARE: Final = 0.95
-# An overdue probe is noticed a little late, and the second one is to start within `fast_interval`.
+# A probe is overdue after this fraction of `fast_interval`. The margin covers the timer's delay, so
+# that the second probe still starts within `fast_interval`.
 _OVERDUE_SHARE: Final = 0.8
 
-# The text of a result that this machine's own firewall made.
+# The error text for a connection that this machine's own firewall rejected.
 REFUSED_HERE: Final = "this machine's own firewall refuses the packets"
-# When the last check began that passed, over IPv6 (True) and IPv4.
+# The start time of the latest passing check, by address family: True for IPv6, False for IPv4.
 Passed = dict[bool, float]
 
 
 @dataclass(slots=True, eq=False)
 class Watched:
-    """A target, its users as text, and its state.
+    """A target, the nodes that use it (as log text), and its state.
 
-    `quiet_since` is the time of the last event of a probe, without the time that the target waited
-    for its turn. `holds_seconds` is how long a verdict holds without a result. `failed_by` are the
-    reasons of its failures so far. `void_since` is when its results began to be void,
-    `refused_since` when this machine's own firewall began to refuse it. `passed_probe_started` is
-    when the latest probe started that passed.
+    `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
+    `holds_seconds` is how long a verdict is valid without a new result. `failed_by` are the failure
+    reasons seen so far. `void_since` is since when results have been discarded because of event
+    loop stalls, `refused_since` since when the local firewall has rejected the probes.
+    `passed_probe_started` is the start time of the latest passing probe.
     """
 
     target: Target
@@ -86,11 +89,12 @@ class Watched:
         return is_up and late_seconds > sum(state.last.seconds.values())
 
     def judged(self, result: ProbeResult, now: float, passed: Passed) -> ProbeResult:
-        """Return a result as it counts, and note in `passed` if it passed.
+        """Return the result, reclassified if necessary; record a success in `passed`.
 
-        A firewall of this machine that refuses every node keeps the server from checking. One that
-        lets others through refuses this node for a reason: so kube-proxy does if nobody is behind
-        an address.
+        A rejection by the local firewall is a local error while it affects every node. If other
+        nodes pass, it means that this node is unreachable: kube-proxy rejects connections to a
+        service without endpoints. A down target whose greeting only just beats the timeout gets a
+        timeout.
         """
         is_ipv6 = ":" in self.target.probed
         if result.reason is not Reason.LOCAL or result.text != REFUSED_HERE:
@@ -113,7 +117,7 @@ class Watched:
         return self.state.fast_verdict is Verdict.DOWN and result.seconds.get("banner", 0) > limit
 
     def excuses_lateness(self, now: float, *, is_late: bool) -> bool:
-        """Return whether a result is void because the event loop was late.
+        """Return whether to discard a result because the event loop was stalled.
 
         If the loop is late for too long, results count again, because there are no better ones.
         """
@@ -125,7 +129,7 @@ class Watched:
         return now - self.void_since <= _BLIND_SECONDS
 
     def is_blind(self, now: float) -> bool:
-        """Return whether results have been void for some time."""
+        """Return whether results have been discarded for seconds because of event loop stalls."""
         return self.void_since is not None and now - self.void_since > _SOON_BLIND_SECONDS
 
     def is_stuck(self, now: float) -> bool:
@@ -141,7 +145,7 @@ class Watched:
         return probing_seconds > self.holds_seconds + _HUNG_SECONDS
 
     def excuse(self, stall_seconds: float, now: float) -> None:
-        """Do not count a time in which nothing could be probed as age."""
+        """Deduct an event loop stall from the age of the verdict and of the last result."""
         self.quiet_since = min(now, self.quiet_since + stall_seconds)
         if (renewed_at := self.state.renewed_at) is not None:
             self.state = replace(self.state, renewed_at=min(now, renewed_at + stall_seconds))
