@@ -36,7 +36,7 @@ def read_chain(ders: Sequence[bytes]) -> Chain:
     return Chain(_names(ders[0]) if ders else (), *min(found, default=(None, None)))
 
 
-# How a certificate begins that is not in PEM form: a sequence of more than 255 octets.
+# The first bytes of a DER certificate: an ASN.1 SEQUENCE of more than 255 bytes.
 _DER = b"\x30\x82"
 
 
@@ -59,11 +59,12 @@ def key_digest(pem: bytes) -> bytes:
     return sha256(key.public_bytes(serialization.Encoding.DER, form)).digest()
 
 
-# The library does not document its exceptions, and the bytes come from the peer.
+# The functions below catch Exception: cryptography does not document its exceptions, and the bytes
+# come from the peer.
 
 
 def _validity(der: bytes) -> tuple[float, float] | None:
-    """Return when a certificate expires, and for how many seconds it was made."""
+    """Return a certificate's expiry time and total lifetime in seconds; None if unreadable."""
     with suppress(Exception):
         read = x509.load_der_x509_certificate(der)
         end = read.not_valid_after_utc

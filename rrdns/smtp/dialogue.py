@@ -1,10 +1,10 @@
 """The SMTP dialogue of a probe, without I/O: bytes in, events out.
 
-This room has no socket, no clock and no logging. The owner of the socket passes what it read to
-`Dialogue.receive` (or `receive_eof`) and carries out the returned events in order. It is also
-responsible for deadlines, by `Dialogue.phase`, and for the TLS handshake. No input raises: bytes
-that are not SMTP end the dialogue with the reason `protocol`. `rrdns.smtp.steps` has the table of
-replies and next steps.
+This package has no socket, no clock and no logging. The caller passes received bytes to
+`Dialogue.receive` (or `receive_eof`) and acts on the returned events in order. It is also
+responsible for deadlines, by `Dialogue.phase`, and for the TLS handshake. No input raises an
+exception: bytes that are not SMTP end the dialogue with the reason `protocol`. `rrdns.smtp.steps`
+has the table of replies and next steps.
 """
 
 import re
@@ -192,7 +192,8 @@ class Dialogue:
         detail = "" if after else f"{code} is no reply to this"
         phase = None if reason is Reason.OK else self.phase
         judged = Judged(ProbeResult(reason, phase, code, text), detail)
-        # These steps leave a transaction open, and a peer that closes with 421 reads no RSET.
+        # Ending at RCPT or DATA leaves a transaction open, so send RSET first, unless the peer is
+        # closing the connection (421).
         is_open = self._step in (Step.RCPT, Step.DATA) and code != 421
         self._leave(Step.RSET if is_open else Step.QUIT)
         return [judged]
@@ -242,6 +243,6 @@ class Dialogue:
 
 
 def printable(line: bytes) -> str:
-    """Return the start of a peer's line, safe for logs and terminals: other octets become ``?``."""
+    """Return the start of a peer's line, safe for logs: unprintable bytes become ``?``."""
     line = line[:_MAX_TEXT_CHARACTERS].partition(b"\n")[0].removesuffix(b"\r")
     return line.translate(_TABS_TO_SPACES).translate(_PRINTABLE).decode("ascii").strip()

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from rrdns.model.targets import ProxyProtocol
 
 _SIGNATURE: Final = b"\r\n\r\n\0\r\nQUIT\n"
-# Version 2, LOCAL: a connection of the balancer's own, such as a check; no addresses follow.
+# Version 2 with the command LOCAL, which is meant for health checks and carries no addresses.
 _LOCAL: Final = b"\x20\0\0\0"
 
 
@@ -20,7 +20,7 @@ class End(NamedTuple):
 
 
 def header(version: ProxyProtocol, ours: End, theirs: End) -> bytes:
-    """Return what comes before all else: b"" for no proxy protocol."""
+    """Return the PROXY header to send first on a connection; b"" if the protocol is off."""
     if version is ProxyProtocol.V1:
         family = "TCP6" if ":" in ours.address else "TCP4"
         ends = f"{ours.address} {theirs.address} {ours.port} {theirs.port}"

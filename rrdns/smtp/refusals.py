@@ -1,4 +1,4 @@
-"""Recognizes refusals that concern the checker and say nothing about the node.
+"""Recognizes rate limiting and greylisting, which say nothing about a node's health.
 
 SMTP has no reply code for them, so they are recognized by the texts of common servers.
 """
@@ -7,7 +7,8 @@ import re
 from typing import Final
 
 _RATE_LIMIT: Final = re.compile(
-    # Postfix's anvil and Exim's smtp_accept_max_per_host name the client. A full server does not.
+    # Postfix's anvil and Exim's smtp_accept_max_per_host name the client ("from ..."). The reply of
+    # an overloaded server does not, and must not match.
     r"\btoo (?:many|much) [a-z ]+ from\b"
     # postscreen_client_connection_count_limit
     r"|^4\.7\.0 (?:\S+ )?Error: too many connections$"

@@ -48,7 +48,8 @@ def _gtube_body() -> list[str]:
 
 
 def _eicar_body(nonce: bytes) -> list[str]:
-    # rspamd caches the verdict on each attachment, which would hide a dead virus scanner.
+    # Pad with random white space to make each attachment unique: rspamd caches scan results, which
+    # would hide a dead virus scanner.
     bits = int.from_bytes(nonce)
     blanks = "".join(" \t"[bits >> position & 1] for position in range(_EICAR_BLANKS))
     attachment = ("".join(_EICAR_PARTS) + blanks).encode("ascii")

@@ -84,7 +84,7 @@ _STARTTLS: Final[Table] = {
     (Step.EHLO, 250): Step.STARTTLS,
     (Step.HELO, 250): Step.STARTTLS,
     (Step.STARTTLS, 220): Step.HANDSHAKE,
-    # A 421 is about the server and not about TLS.
+    # A 421 means that the server is unavailable, not that TLS is broken.
     (Step.STARTTLS, 421): Reason.BUSY,
     (Step.STARTTLS, 4): Reason.TLS,
     (Step.STARTTLS, 5): Reason.TLS,
@@ -104,7 +104,7 @@ _RCPT: Final[Table] = {
     (Step.RCPT, 4): Reason.BUSY,
     (Step.RCPT, 5): Reason.REJECTED,
 }
-# The transaction check. It enters the rows of STARTTLS only if the node demands TLS.
+# The table of the transaction check. Its STARTTLS rows are reached only if the node demands TLS.
 TO_RCPT: Final[Table] = {
     **_STARTTLS,
     **_RCPT,

@@ -19,7 +19,7 @@ _TRANSACTION_STEPS: Final = frozenset({Step.MAIL, Step.RCPT, Step.DATA, Step.MES
 
 
 class TransactionDialogue(Dialogue):
-    """Goes up to MAIL FROM, with a recipient up to RCPT TO, and with a message to its end.
+    """An SMTP dialogue that ends after MAIL FROM, RCPT TO or the message, whichever is given.
 
     Any 2xx or 5xx reply to the message is the result `ok`, with that code.
     """

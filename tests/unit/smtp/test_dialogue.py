@@ -104,7 +104,7 @@ def test_phases_of_rcpt() -> None:
     assert phases == ["ehlo", "mail", "rcpt", "quit", "quit", "quit"]
 
 
-def test_every_line_is_told_for_the_transcript() -> None:
+def test_every_line_is_reported_for_the_transcript() -> None:
     events, _ = run(Check.EHLO, [b"220-a\r\n220 \x1b[2Jb\n", b"250 c\r\n", b"221 d\r\n"])
     lines = [event.text for event in events if isinstance(event, Received)]
     assert lines == ["220-a", "220 ?[2Jb", "250 c", "221 d"]

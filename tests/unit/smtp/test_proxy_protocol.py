@@ -1,4 +1,4 @@
-"""The octets of HAProxy's PROXY protocol."""
+"""The header bytes of HAProxy's PROXY protocol."""
 
 import pytest
 
