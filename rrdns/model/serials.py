@@ -2,7 +2,7 @@
 
 A zone's serial is the Unix time of its last change. So among several servers, the one that changed
 last has the newest serial, whatever each served before. A zone may already have a serial ahead of
-the clock, such as 2026122301. That serial becomes its `floor`, a lower bound that shifts the zone's
+the clock, such as 2026122301. That serial becomes its `minimum`, a lower bound that shifts the zone's
 time-based serials by the same offset on all servers.
 """
 
@@ -39,9 +39,9 @@ def following(last: int, wanted: int) -> int:
     return wanted if wanted and is_newer(wanted, last) else (last + 1 & _MASK) or 1
 
 
-def at_time(unix: int, floor: int) -> int:
-    """Return the serial for a change at Unix time `unix`, shifted by the lower bound `floor`."""
-    return unix + max(floor - _EPOCH, 0) & _MASK
+def at_time(unix: int, minimum: int) -> int:
+    """Return the serial for a change at Unix time `unix`, shifted by the lower bound `minimum`."""
+    return unix + max(minimum - _EPOCH, 0) & _MASK
 
 
 def at_time_after(last: int, unix: int) -> int:
@@ -56,11 +56,11 @@ def at_time_after(last: int, unix: int) -> int:
     return following(last, unix + steps * _STEP & _MASK)
 
 
-def floor_above(last: int, floor: int, unix_now: int) -> int:
+def floor_above(last: int, minimum: int, unix_now: int) -> int:
     """Return a zone's lower bound for serials, raised if needed to exceed the served `last`.
 
-    If `last` is at most a day ahead, `floor` is returned unchanged: the clock will catch up.
+    If `last` is at most a day ahead, `minimum` is returned unchanged: the clock will catch up.
     """
-    if is_newer(last, at_time(unix_now + _LEAD_SECONDS, floor)):
+    if is_newer(last, at_time(unix_now + _LEAD_SECONDS, minimum)):
         return (last // _STEP + 1) * _STEP
-    return floor
+    return minimum

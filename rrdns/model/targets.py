@@ -14,12 +14,12 @@ from rrdns.model.rrtypes import AAAA, A
 
 
 def endpoint_text(address: str, port: int) -> str:
-    """Return an address and a port as a URL has them."""
+    """Return "address:port", with an IPv6 address in brackets as in a URL."""
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
 class Family(StrEnum):
-    """An address family, with the word for it in metrics and the API."""
+    """An address family; the value is its name in metrics and the API."""
 
     IPV4 = "ipv4"
     IPV6 = "ipv6"
@@ -47,7 +47,7 @@ class Check(StrEnum):
 
 
 class ProxyProtocol(StrEnum):
-    """Which header of HAProxy's PROXY protocol a node wants before all else."""
+    """The version of HAProxy's PROXY protocol header that a node expects, if any."""
 
     NONE = "none"
     V1 = "v1"
@@ -55,9 +55,9 @@ class ProxyProtocol(StrEnum):
 
 
 class Dane(StrEnum):
-    """What a certificate counts for that fits none of a host's TLSA records (RFC 7672).
+    """How to treat a certificate that matches none of a host's TLSA records (RFC 7672).
 
-    OFF: none are compared. WARN: a mismatch is told. REQUIRE: it is a failure of the probe.
+    OFF: do not compare. WARN: report a mismatch. REQUIRE: a mismatch fails the probe.
     """
 
     OFF = "off"
@@ -85,7 +85,7 @@ class Sample(StrEnum):
 class TransactionSettings:
     """The transaction check; `timeout_seconds` is for each reply.
 
-    `is_implicit`: the configuration does not mention it, so only a 4xx to MAIL FROM fails it.
+    `is_implicit`: the check is on by default, not configured, so only a 4xx to MAIL FROM fails it.
     """
 
     interval_seconds: float = 30.0
@@ -99,7 +99,7 @@ class TransactionSettings:
 
 @dataclass(frozen=True, slots=True)
 class AgentSettings:
-    """The agent check; without an interval it has that of the fast check."""
+    """Settings of the agent check; the interval defaults to that of the fast check."""
 
     port: int = 2599
     interval_seconds: float | None = None
@@ -108,7 +108,7 @@ class AgentSettings:
 
 @dataclass(frozen=True, slots=True)
 class CommandSettings:
-    """The command check; without an interval it has that of the fast check."""
+    """Settings of the command check; the interval defaults to that of the fast check."""
 
     arguments: tuple[str, ...] = ()
     interval_seconds: float | None = None
@@ -127,7 +127,8 @@ class ProbeSettings:
     rise: int = 3
     damping: bool = True
     connect_timeout_seconds: float = 2.0
-    # Not 10 s: that is how long a node's greeting takes when its resolver is silent.
+    # Just under 10 s, the delay of a node's greeting when its DNS resolver does not respond. Such a
+    # node must fail consistently instead of flapping.
     banner_timeout_seconds: float = 9.5
     command_timeout_seconds: float = 5.0
     helo: str | None = None
@@ -143,7 +144,7 @@ class ProbeSettings:
 
     @property
     def slow_checks(self) -> dict[CheckKind, float]:
-        """The checks beside the fast one, each with its interval in seconds."""
+        """The enabled transaction, agent and command checks, with their intervals in seconds."""
         return {
             kind: settings.interval_seconds or self.interval_seconds
             for kind, settings in (
@@ -156,7 +157,7 @@ class ProbeSettings:
 
 
 class TargetKey(NamedTuple):
-    """The identity of a target: a reload that keeps it keeps the target's state."""
+    """The identity of a target; its state survives a reload that leaves the key unchanged."""
 
     address: str
     port: int
@@ -174,11 +175,11 @@ class TlsaRecords(NamedTuple):
 class Target:
     """One address that is probed, shared by all hosts that use it; `address` in canonical text.
 
-    `server_name` is the host name by which senders know the address, as text without the final
-    dot: the probe sends it as SNI and verifies certificates against it. None if there is none.
-    `check_address` is where the probes go instead of `address`, such as behind a NAT. `tlsa` has
-    the records of the hosts that answer with the address, where the probe is to compare them.
-    `other_names` are the further host names that `verify` covers, each with its own connection.
+    `server_name` is the host name by which senders know the address, without the final dot, or
+    None. The probe sends it as SNI and verifies certificates against it. `check_address` is probed
+    instead of `address`, for example behind a NAT. `tlsa` has the TLSA records to compare
+    certificates with, for each host that returns the address. `other_names` are the further host
+    names that `verify` covers, each with its own connection.
     """
 
     address: str
@@ -189,7 +190,7 @@ class Target:
     other_names: tuple[str, ...] = ()
 
     def __hash__(self) -> int:
-        # The settings have many fields, and hardly differ.
+        # Hash only the address: the settings are slow to hash and rarely differ.
         return hash(self.address)
 
     @cached_property
@@ -209,7 +210,7 @@ class Target:
 
     @cached_property
     def packed(self) -> bytes:
-        """The address as RDATA of A or AAAA: 4 or 16 octets."""
+        """The address as RDATA of A or AAAA: 4 or 16 bytes."""
         return ipaddress.ip_address(self.address).packed
 
 
@@ -236,7 +237,7 @@ class Reason(StrEnum):
 
     @property
     def is_failure(self) -> bool:
-        """Whether it counts against the target."""
+        """Whether a result with this reason counts as a failure of the target."""
         return self not in _NO_FAILURES
 
 
@@ -246,7 +247,7 @@ _NO_FAILURES: Final = frozenset(
 
 
 class Caution(StrEnum):
-    """A warning about a check that takes no target out; docs/health.md explains each."""
+    """A health check warning that does not remove the target from DNS; see docs/health.md."""
 
     RATE_LIMITED = "rate_limited"
     GREYLISTED = "greylisted"
@@ -262,9 +263,9 @@ class Caution(StrEnum):
 class TlsSession:
     """A target's TLS session: the protocol's version and the cipher, by OpenSSL's names.
 
-    `names` are the names in the target's own certificate. `earliest_expiry` is when that
-    or another certificate on its verified path expires, in unix seconds; None if there is none.
-    `lifetime_seconds` is for how long that one is valid in all.
+    `names` are the names in the target's own certificate. `earliest_expiry` is the earliest expiry
+    on its verified path, in unix seconds; None if unknown. `lifetime_seconds` is the total validity
+    period of the certificate that expires then.
     """
 
     version: str | None
@@ -278,11 +279,11 @@ class TlsSession:
 class ProbeResult:
     """The result of one probe: the phase that failed, and the seconds of each phase it reached.
 
-    `code` and `text` are the code and the first line of the last reply, or `text` is the error of
-    TLS; None if there was neither. `tls` is set if the peer showed certificates. `tlsa` has each
-    host whose TLSA records were compared, with those that the peer's certificates fit. `verified`
-    has each host name that `verify` covers, and whether its certificate is valid (None: no answer).
-    `refused` and `accepted` are the samples of a transaction check.
+    `code` and `text` are the code and first line of the last reply, or `text` is a TLS error; None
+    if there was neither. `tls` is set if the peer sent certificates. `tlsa` lists each host whose
+    TLSA records were compared, with the records that matched. `verified` lists each host name that
+    `verify` covers, and whether its certificate is valid (None: not determined). `refused` and
+    `accepted` are the samples of a transaction check.
     """
 
     reason: Reason
@@ -297,7 +298,7 @@ class ProbeResult:
     accepted: tuple[Sample, ...] = ()
 
     def measured(self, seconds: Mapping[str, float], tls: TlsSession | None) -> "ProbeResult":
-        """Return the result with these values; each probe does, and `replace` is much slower."""
+        """Return a copy with these timings and TLS session; much faster than `replace`."""
         return ProbeResult(
             self.reason,
             self.phase,
@@ -323,7 +324,7 @@ class ProbeResult:
 
 
 class Outcome(NamedTuple):
-    """The result of a transaction, agent or command check as it counts, and its warning."""
+    """The classified result of a transaction, agent or command check, and any warning."""
 
     result: ProbeResult
     caution: Caution | None = None
@@ -341,9 +342,10 @@ class Verdict(StrEnum):
 class Health(StrEnum):
     """The effective state of a target, as selection sees it.
 
-    PENDING is a target that a reload added and that has no verdict yet: it stays out while its
-    host has a healthy address in its family. UNKNOWN counts as healthy. UNFIT is for one host
-    alone: the target's certificate is not valid for its name, or fits none of its TLSA records.
+    PENDING: added by a reload and without a verdict yet; not returned in DNS while its host has
+    another healthy address of that family. UNKNOWN counts as healthy. UNFIT applies to one host
+    only: the target's certificate is not valid for that host's name, or matches none of its TLSA
+    records.
     """
 
     UP = "up"
@@ -367,7 +369,8 @@ class Override:
     reason: str = ""
 
 
-# How many votes take an address out: any, majority, all, or a number.
+# How many down votes of cluster members remove an address from DNS: any, majority, all, or a
+# number.
 Quorum = str | int
 ANY: Final = "any"
 MAJORITY: Final = "majority"

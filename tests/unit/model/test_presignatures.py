@@ -9,7 +9,7 @@ def named(count: int) -> dict[Name, bytes]:
     return {from_text(f"d{number}.test."): b"\0seal %d" % number for number in range(count)}
 
 
-def test_seals_are_found_by_name_and_changed() -> None:
+def test_presignatures_are_found_by_name_and_changed() -> None:
     put = named(300)
     presignatures = NO_PRESIGNATURES.changed(put)
     assert len(presignatures) == 300
@@ -24,7 +24,7 @@ def test_seals_are_found_by_name_and_changed() -> None:
     assert (presignatures.get(one), presignatures.get(other)) == (put[one], put[other])
 
 
-def test_many_seals_are_spread_and_blocks_are_shared() -> None:
+def test_many_presignatures_are_spread_and_blocks_are_shared() -> None:
     put = named(1500)
     presignatures = NO_PRESIGNATURES.changed(put)
     assert len(presignatures.blocks) == 16
@@ -35,7 +35,7 @@ def test_many_seals_are_spread_and_blocks_are_shared() -> None:
     assert same.count(False) == 1
 
 
-def test_a_name_with_the_hash_of_another_has_no_seal() -> None:
+def test_a_name_with_the_hash_of_another_has_no_presignature() -> None:
     name, other = from_text("a.test."), from_text("b.test.")
     presignatures = NO_PRESIGNATURES.changed({name: b"x"})
     hashed = hash(other) & module._UNSIGNED

@@ -45,12 +45,12 @@ def test_a_serial_is_the_time_unless_somebody_gave_one_that_is_beyond_it() -> No
     assert at_time(NOW, _END) == (_END + NOW - 1_735_689_600) % (1 << 32)
 
 
-def test_a_floor_is_made_of_what_is_far_ahead_alone() -> None:
+def test_only_a_serial_far_ahead_raises_the_minimum() -> None:
     assert floor_above(NOW + 3600, 0, NOW) == 0
     assert floor_above(DATED + 5, DATED, NOW) == DATED
     # Servers that served nearly the same get the same one.
-    floor = floor_above(DATED, 0, NOW)
-    assert floor == floor_above(DATED + 100, 0, NOW) > DATED
+    minimum = floor_above(DATED, 0, NOW)
+    assert minimum == floor_above(DATED + 100, 0, NOW) > DATED
 
 
 def test_a_serial_that_is_ahead_stays_ahead_by_the_same() -> None:
