@@ -1,4 +1,4 @@
-"""Nodes: their addresses, and how each is probed."""
+"""Builds nodes and their health check targets from the configuration."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -45,7 +45,8 @@ def probe_settings(base: ProbeSettings, model: ProbeModel | None) -> ProbeSettin
     transaction = base.transaction
     if transaction is not None and transaction.is_implicit:
         transaction = None
-        # A configuration that names a check has said how far to go.
+        # An explicit `check` sets the depth of the probe, so it turns off the default transaction
+        # check.
         if "check" in values:
             values.setdefault("transaction", None)
     if "transaction" in values:
@@ -72,7 +73,10 @@ def _may_greet(helo: str) -> bool:
 
 
 class Targets:
-    """All nodes and targets of a configuration; one target with two settings is an error."""
+    """Builds and validates the nodes and targets of a configuration.
+
+    It is an error to use the same address, port and check with different settings.
+    """
 
     def __init__(self, report: Report, health: HealthModel) -> None:
         self.report = report
@@ -109,9 +113,9 @@ class Targets:
     def _check_addresses(
         self, path: tuple[str, ...], model: NodeModel
     ) -> Mapping[str, Sequence[str]]:
-        """Return where a node's roles are checked instead of at their own addresses."""
-        found = {} if model.health is None else model.health.check_address
-        for role, addresses in found.items():
+        """Validate and return a node's `check_address`: the addresses to probe, by role."""
+        by_role = {} if model.health is None else model.health.check_address
+        for role, addresses in by_role.items():
             own = model.roles.get(role)
             if own is None:
                 message = f"this node has no role {role}: it has {', '.join(model.roles)}"
@@ -119,10 +123,10 @@ class Targets:
             elif len(own) != len(addresses):
                 message = f"{role} has {len(own)} addresses: name one to check for each of them"
                 self.report.error(self.report.at(*path, role), message)
-        return found
+        return by_role
 
     def own(self, path: tuple[str, ...], model: HostModel) -> tuple[Target, ...]:
-        """Return the targets of a host with addresses of its own."""
+        """Return the targets of a host that lists `addresses` instead of using nodes."""
         zone, label = path[1], path[-1]
         name = f"{label}.{zone}" if label not in ("", "@") else zone
         settings = _for_node(self._settings((*path, "health"), model.health), name.rstrip("."))
@@ -140,7 +144,7 @@ class Targets:
             self._check_samples((*path, "transaction"), model.transaction, settings.transaction)
         if model is None or settings.check is not Check.RCPT or settings.recipient is not None:
             return settings
-        # An error in `health` is reported once, at its own place.
+        # Report only where one of these keys is written, not again at each node that inherits it.
         keys = [key for key in ("check", "recipient") if key in model.model_fields_set]
         if keys:
             message = "the check rcpt needs a recipient: an address that takes mail here"
@@ -151,7 +155,7 @@ class Targets:
     def _check_samples(
         self, path: tuple[str, ...], model: TransactionModel, settings: TransactionSettings
     ) -> None:
-        # A problem in `health` is reported once, at its own place.
+        # Report only where one of these keys is written, not again at each node that inherits it.
         keys = [key for key in ("samples", "recipient") if key in model.model_fields_set]
         if not settings.samples or not keys:
             return

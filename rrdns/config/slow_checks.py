@@ -86,7 +86,7 @@ def command_forms(value: Any, read: Read) -> Any:
     try:
         return read({"run": value})
     except SchemaError as error:
-        # The file has no key `run` that the errors could point to.
+        # In the short form the file has no key `run`, so remove it from the error paths.
         raise SchemaError(each._replace(path=each.path[1:]) for each in error.findings) from None
 
 
