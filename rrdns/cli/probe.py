@@ -1,4 +1,4 @@
-"""The verb that probes a node once, as the server does, and shows the dialogue."""
+"""The command `rrdns probe`: checks a node once, as the server does, and shows the dialogue."""
 
 import asyncio
 import ipaddress
@@ -66,7 +66,7 @@ def probe(path: str, node: str) -> None:
 
 
 def _checked(path: str) -> Checked:
-    """Return what the configuration has checked; a server may know where the file is broken."""
+    """Return the configured targets; if the file is invalid, get them from the running server."""
     try:
         return checked(load(path, tolerant=True).config)
     except RrdnsError as error:
@@ -102,7 +102,7 @@ def _find_node(config: Checked, name: str) -> list[Subject]:
 
 
 def _refused_samples(path: str) -> RefusedSamples:
-    """Return the samples that each address has ever refused, if a running server can say."""
+    """Return the samples that each address has ever refused; empty without a running server."""
     try:
         status = client.fetch(client.find_server(path, warn=False), "/api/v1/status")
     except RrdnsError:
