@@ -71,7 +71,7 @@ class SerialFile:
             "followed": serials.is_followed,
             "members": {**serials.members},
             "gone": {to_text(name): serial for name, serial in serials.gone.items()},
-            "floors": [_floors(serials.zones), _floors(serials.profiles)],
+            "floors": [_minimums(serials.zones), _minimums(serials.profiles)],
             "signing": [_signing(serials.zones), _signing(serials.profiles)],
         }
         written_at = time.time()
@@ -109,7 +109,7 @@ class SerialFile:
             "followed": changed.is_followed,
             "members": {**changed.members},
             "gone": gone | dict.fromkeys(map(to_text, returned)),
-            "floors": [_floors(changed.zones), _floors(changed.profiles)],
+            "floors": [_minimums(changed.zones), _minimums(changed.profiles)],
             "signing": [_signing(changed.zones), _signing(changed.profiles)],
         }
         version, self._version = self._version, None
@@ -141,11 +141,11 @@ class SerialFile:
         is_outdated = log.read_error is not None
         catalog = document["catalog"]
         # Files written by older releases lack these keys.
-        floors, signing = document.get("floors", ({}, {})), document.get("signing", (None, None))
+        minimums, signing = document.get("floors", ({}, {})), document.get("signing", (None, None))
         gone = document.get("gone", {})
         return Serials(
-            _from_json(document["zones"], floors[0], signing[0]),
-            _from_json(document["profiles"], floors[1], signing[1]),
+            _from_json(document["zones"], minimums[0], signing[0]),
+            _from_json(document["profiles"], minimums[1], signing[1]),
             None if catalog is None else (int(catalog[0]), int(catalog[1])),
             {from_text(name): int(serial) for name, serial in gone.items()},
             {str(name): int(number) for name, number in document.get("members", {}).items()},
@@ -190,7 +190,7 @@ def _to_json(entries: Mapping[str, Numbered]) -> dict[str, list[int | str]]:
     return {name: [each.serial, each.contents, each.addresses] for name, each in entries.items()}
 
 
-def _floors(entries: Mapping[str, Numbered]) -> dict[str, int]:
+def _minimums(entries: Mapping[str, Numbered]) -> dict[str, int]:
     return {name: each.floor for name, each in entries.items() if each.floor}
 
 
@@ -199,14 +199,14 @@ def _signing(entries: Mapping[str, Numbered]) -> dict[str, str]:
 
 
 def _from_json(
-    entries: Mapping[str, Any], floors: Mapping[str, Any], signing: Mapping[str, Any] | None
+    entries: Mapping[str, Any], minimums: Mapping[str, Any], signing: Mapping[str, Any] | None
 ) -> dict[str, Numbered]:
     return {
         name: Numbered(
             int(serial),
             str(contents),
             str(addresses),
-            int(floors.get(name, 0)),
+            int(minimums.get(name, 0)),
             None if signing is None else str(signing.get(name, "")),
         )
         for name, (serial, contents, addresses) in entries.items()

@@ -1,4 +1,4 @@
-"""The file of verdicts: with it, a restarted server leaves out dead nodes from the beginning."""
+"""Saves health verdicts, so that a restarted server excludes dead nodes from the start."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -17,7 +17,7 @@ Entry = Mapping[str, Any]
 class VerdictFile:
     """The file health.json of a state directory.
 
-    Times outside are monotonic seconds, in the file unix seconds.
+    Times in the states are monotonic seconds; in the file they are unix seconds.
     """
 
     def __init__(self, directory: Path) -> None:
@@ -43,7 +43,7 @@ class VerdictFile:
     def restore(self, monotonic_now: float, unix_now: float) -> dict[TargetKey, TargetState]:
         """Return the verdicts that are at most five minutes old, and all refused samples.
 
-        Verdicts keep the time of their last probe and become too old like any other verdict.
+        Restored verdicts keep the time of their last probe, and expire like any other verdict.
         """
 
         def make(document: Entry) -> dict[TargetKey, TargetState]:

@@ -64,9 +64,9 @@ def test_a_full_disk_takes_a_change_whole_or_not_at_all(files: ListFiles, tmp_pa
     files.replace("api", [before])
     (path,) = (tmp_path / "sources").iterdir()
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
-    for room in range(len(change)):
-        # The kernel writes what has room, and refuses the rest, as it does for a full disk.
-        resource.setrlimit(resource.RLIMIT_FSIZE, (path.stat().st_size + room, hard))
+    for free_bytes in range(len(change)):
+        # The kernel writes up to the limit and refuses the rest, as it does on a full disk.
+        resource.setrlimit(resource.RLIMIT_FSIZE, (path.stat().st_size + free_bytes, hard))
         try:
             with pytest.raises(OSError, match="too large"):
                 files.append("api", change)
