@@ -33,7 +33,7 @@ static unsigned char *messages;
 static size_t *starts, message_count, message_next;
 static unsigned long long sent, answered, good;
 static unsigned *latencies, expected;
-static size_t latency_count, latency_room;
+static size_t latency_count, latency_capacity;
 static int kernel_times;
 
 static unsigned char out[BATCH][OCTETS], in[BATCH][OCTETS];
@@ -65,9 +65,9 @@ static void read_messages(const char *path) {
 }
 
 static void note(ns_t took) {
-    if (latency_count == latency_room) {
-        latency_room = latency_room ? latency_room * 2 : 1 << 20;
-        latencies = realloc(latencies, latency_room * sizeof *latencies);
+    if (latency_count == latency_capacity) {
+        latency_capacity = latency_capacity ? latency_capacity * 2 : 1 << 20;
+        latencies = realloc(latencies, latency_capacity * sizeof *latencies);
         if (!latencies) fail("memory");
     }
     latencies[latency_count++] = took > 0xffffffffu ? 0xffffffffu : (unsigned)took;
@@ -224,9 +224,9 @@ int main(int count, char **words) {
     server.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     struct peer *peers = calloc(sockets, sizeof *peers);
     for (unsigned i = 0; i < sockets; i++) {
-        int one = 1, room = 4 << 20;
+        int one = 1, buffer_bytes = 4 << 20;
         peers[i].fd = socket(AF_INET, SOCK_DGRAM, 0);
-        setsockopt(peers[i].fd, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
+        setsockopt(peers[i].fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof buffer_bytes);
         if (kernel_times) setsockopt(peers[i].fd, SOL_SOCKET, SO_TIMESTAMPNS, &one, sizeof one);
         if (connect(peers[i].fd, (struct sockaddr *)&server, sizeof server)) fail("connect");
         peers[i].sent_at = calloc(IDS, sizeof *peers[i].sent_at);

@@ -23,12 +23,12 @@ static struct iovec parts[BATCH];
 static struct mmsghdr headers[BATCH];
 
 static int bound(unsigned short port) {
-    int one = 1, room = RECEIVE_OCTETS, fd = socket(AF_INET, SOCK_DGRAM, 0);
+    int one = 1, buffer_bytes = RECEIVE_OCTETS, fd = socket(AF_INET, SOCK_DGRAM, 0);
     struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(port)};
     own.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &one, sizeof one);
-    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof room))
-        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof buffer_bytes))
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof buffer_bytes);
     if (bind(fd, (struct sockaddr *)&own, sizeof own)) {
         perror("bind");
         exit(1);

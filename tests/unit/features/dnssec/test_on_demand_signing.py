@@ -67,7 +67,7 @@ def _asked(snapshot: Snapshot) -> dict[bytes, bytes | None]:
     return task.take_asked()
 
 
-def test_it_counts_the_seals_that_it_makes() -> None:
+def test_it_counts_the_presignatures_that_it_makes() -> None:
     on_demand = OnDemandSigner(compile_table(signed(PLAIN, ["wild"]), 1))
     Task(SNAPSHOT).take_asked()
     assert on_demand.made == 0
@@ -76,7 +76,7 @@ def test_it_counts_the_seals_that_it_makes() -> None:
         assert on_demand.made == 1
 
 
-def test_a_seal_is_made_once_and_handed_on() -> None:
+def test_a_presignature_is_made_once_and_handed_on() -> None:
     (name, presignature), *others = _asked(SNAPSHOT).items()
     assert (name, others) == (APEX, [])
     assert presignature == Task(SNAPSHOT).presignature(APEX)

@@ -11,7 +11,7 @@ from rrdns.model.presignatures import NO_PRESIGNATURES
 NAMES = [from_text(f"d{number}.test.") for number in range(3)]
 
 
-def test_valid_seals_survive_a_restart(tmp_path: Path) -> None:
+def test_valid_presignatures_survive_a_restart(tmp_path: Path) -> None:
     file = PresignatureFile(tmp_path)
     assert not file.load(0)
     ends = {name: (100 * number).to_bytes(4, "big") for number, name in enumerate(NAMES)}

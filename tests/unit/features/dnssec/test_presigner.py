@@ -23,7 +23,7 @@ def missing(snapshot: Snapshot, presignatures: Presignatures) -> set[Name]:
     return set(Task(snapshot).missing(snapshot.domains, lambda: presignatures))
 
 
-def test_a_seal_is_made_anew_for_new_keys_records_and_windows() -> None:
+def test_a_presignature_is_made_again_for_new_keys_records_and_windows() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}), ["wild"])
     assert missing(snapshot, NO_PRESIGNATURES) == set(snapshot.domains) - {OTHER}
     presignatures = presigned(snapshot).presignatures
@@ -54,13 +54,13 @@ def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
     assert set(Task(left).useless(snapshot.presignatures)) == set(snapshot.domains) - {OTHER}
 
 
-def test_a_seal_has_a_signature_for_each_set() -> None:
+def test_a_presignature_has_a_signature_for_each_set() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}))
     # SOA, DNSKEY, MX, CNAME, TXT; and the chain: apex, www, x.y.
     assert len(Task(snapshot).presignature(NAME)) == 16 + 8 * SIGNATURE_OCTETS
 
 
-def test_many_seals_may_be_made_elsewhere() -> None:
+def test_many_presignatures_may_be_made_elsewhere() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}))
     task = Task(snapshot)
     signer = snapshot.signed["default"].signer
@@ -77,7 +77,9 @@ def test_many_seals_may_be_made_elsewhere() -> None:
     assert signer.made - before == 2 * made > 0
 
 
-def test_seals_for_those_who_ask_are_kept_up_to_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_presignatures_for_those_who_ask_are_kept_up_to_a_bound(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     snapshot = signed(make_snapshot(CONFIG, {}), ["wild"])
     task = Task(snapshot)
     task.take_asked()

@@ -25,7 +25,9 @@ TABLE = compile_table(SNAPSHOT, 1)
 
 @pytest.mark.parametrize("slot", [UDP4, TCP4])
 @pytest.mark.untraced
-def test_a_sealed_domain_is_answered_as_the_responder_does(make_executor: Maker, slot: int) -> None:
+def test_a_presigned_domain_is_answered_as_the_responder_does(
+    make_executor: Maker, slot: int
+) -> None:
     executor = make_executor(TABLE)
     for apex in APEXES:
         for prefix in ("", "x.y.", "y.", "absent.", "a.b.absent.", "z.x.y."):
@@ -72,7 +74,7 @@ def test_the_rest_is_left_to_the_responder(make_executor: Maker, name: str, rrty
     assert make_executor(TABLE).execute(make_query(name, rrtype, tail=DO), UDP4) is None
 
 
-def test_a_seal_of_other_records_is_of_no_use(make_executor: Maker) -> None:
+def test_a_presignature_of_other_records_is_of_no_use(make_executor: Maker) -> None:
     executor = make_executor(TABLE)
     packet = make_query("customer.test.", "MX", tail=DO)
     assert executor.execute(packet, UDP4) is not None

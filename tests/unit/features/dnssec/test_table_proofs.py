@@ -62,7 +62,7 @@ def test_what_a_wildcard_gives_is_proved(make_executor: Maker) -> None:
             assert said == expected(packet, SNAPSHOT, TCP4), (name, rrtype)
 
 
-def test_domains_without_seals_stay_with_the_responder(make_executor: Maker) -> None:
+def test_domains_without_presignatures_stay_with_the_responder(make_executor: Maker) -> None:
     executor = make_executor(TABLE)
     for name in ("customer.test.", "x.customer.test."):
         assert executor.execute(make_query(name, "TXT", tail=DO), UDP4) is None
