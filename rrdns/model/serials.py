@@ -2,7 +2,7 @@
 
 A zone's serial is the Unix time of its last change. So among several servers, the one that changed
 last has the newest serial, whatever each served before. A zone may already have a serial ahead of
-the clock, such as 2026122301. That serial becomes its `minimum`, a lower bound that shifts the zone's
+the clock, such as 2026122301. That serial becomes its `floor`, a lower bound that shifts the zone's
 time-based serials by the same offset on all servers.
 """
 

@@ -160,7 +160,7 @@ async def test_verdicts_lapse_while_there_is_no_checker(
     def fails() -> CheckerProcess:
         raise OSError(11, "no more processes")
 
-    monkeypatch.setattr(module, "hire_checker", fails)
+    monkeypatch.setattr(module, "spawn_checker", fails)
     monkeypatch.setattr(module, "_LOOK_SECONDS", 0.01)
     monkeypatch.setattr(module, "_AGAIN_SECONDS", 0.01)
     monkeypatch.setattr(module, "lapse", _lapse)
