@@ -5,10 +5,10 @@
 
 PYTHON ?= python3
 BIN := .venv/bin
-# What runs rrdns is there; and what develops it.
+# Stamp files: the runtime libraries are installed; the development tools are installed.
 RUNS := .venv/.runs
 STAMP := .venv/.installed
-# Wheels only, and nothing but what was built here has no hash: no build fetches what is not pinned.
+# Install only wheels with pinned hashes, and build rrdns itself without fetching anything.
 LOCKED := install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes
 BUILT := --quiet --disable-pip-version-check --no-build-isolation --no-deps --no-index
 
@@ -22,7 +22,7 @@ UPGRADE ?=
 # The duration of `make cuts`, `make fuzz` and `make fuzz-native`.
 SECONDS ?= 60
 
-# `make install` as root: where to, and what; WHEEL is one that was built here or elsewhere.
+# The destination of `make install`. WHEEL names a prebuilt wheel to install.
 PREFIX ?= /opt/rrdns
 DESTDIR ?=
 WHEEL ?=
@@ -36,7 +36,7 @@ ZSH ?= site-functions
 INSTALLED = $(DESTDIR)$(PREFIX)/.venv
 SHARE = $(DESTDIR)$(LOCAL)/share
 
-# What the extensions are built of; where one changes they are built anew.
+# The sources of the extensions, which are rebuilt when one of them changes.
 NATIVE := $(wildcard $(foreach at,rrdns/*/_* rrdns/*/*/_* rrdns/*/native/* rrdns/*/*/native/*,$(at).pyx $(at).pxd $(at).pxi))
 
 .DEFAULT_GOAL := help
@@ -130,7 +130,7 @@ dist: setup ## build into dist/ the sdist, and a wheel for each Python from 3.11
 	done
 
 wheel: ## build a wheel for PYTHON=python3 into build/wheel
-	@# What an earlier build left in build/lib* would be packed too.
+	@# Files that an earlier build left in build/lib* would end up in the wheel.
 	rm -rf build/wheel build/lib*
 	$(PYTHON) -m venv --clear build/python
 	build/python/bin/pip $(LOCKED) -r requirements/build.txt
@@ -150,7 +150,7 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	  fish/fish/vendor_completions.d/rrdns.fish; do \
 	  $(INSTALLED)/bin/python -m rrdns completion $${shell%%/*} >$(SHARE)/$${shell#*/} || exit; \
 	done
-	@# With a DESTDIR it will stand elsewhere than where it was made.
+	@# Remove DESTDIR from the paths in the environment, which will run from PREFIX.
 	find $(INSTALLED)/bin $(INSTALLED)/pyvenv.cfg -type f \
 	  -exec sed -i 's|$(DESTDIR)$(PREFIX)|$(PREFIX)|g' {} +
 	ln -sfn $(PREFIX)/.venv/bin/rrdns $(DESTDIR)$(LOCAL)/bin/rrdns
@@ -163,7 +163,7 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 
 deb: ## build a Debian package of rrdns with all its libraries into dist/
 	rm -rf build/debian
-	@# What pip would compile here has to be compiled again for the place where it will stand.
+	@# Bytecode from pip would name the build directory, so deploy/debian/pack compiles it.
 	PIP_COMPILE=0 $(MAKE) install DESTDIR=$(CURDIR)/build/debian PREFIX=/usr/lib/rrdns LOCAL=/usr \
 	  UNITS=/usr/lib/systemd/system ZSH=vendor-completions EXTRAS="$(ALL_EXTRAS)" \
 	  PYTHON="$$(readlink -f /usr/bin/python3)"

@@ -1,4 +1,4 @@
-"""A start imports nothing that a small configuration does not need: that is most of its time."""
+"""A small server does not import heavy libraries at its start, where imports take most time."""
 
 import subprocess
 import sys
@@ -14,7 +14,7 @@ from rrdns.service.cold_start import load_or_recall
 load_or_recall(sys.argv[1])
 print(*sys.modules)
 """
-# Each is imported by the function that uses it.
+# Each of these is imported on first use.
 LATE = {
     "aiohttp",
     "cryptography",

@@ -1,7 +1,7 @@
 """A new kind of source is one module, and one line in `schema.py`: here is one as an example."""
 
 from pathlib import Path
-from typing import Self
+from typing import Self, get_args
 
 import pytest
 from support.stages.service import Stage, set_up
@@ -101,3 +101,8 @@ async def test_its_mistakes_are_told_with_their_place(tmp_path: Path, item: str,
         with pytest.raises(ConfigError) as caught:
             load(stage.path)
         assert f"rrdns.yaml:{said}" in str(caught.value)
+
+
+def test_the_keys_of_a_kind_are_known_before_a_configuration_uses_it() -> None:
+    stand_in, _ = get_args(schema.Item.model_fields["url"].annotation)
+    assert "url" in stand_in.model_fields

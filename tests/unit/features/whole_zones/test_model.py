@@ -5,6 +5,8 @@ from pathlib import Path
 from support.worlds.configurations import OF_FILES
 
 from rrdns.config.files.loader import load
+from rrdns.config.files.reading import Stamp
+from rrdns.features.whole_zones.model import KnownFile
 from rrdns.model.names import from_text
 from rrdns.model.zone_map import packed_zones
 
@@ -34,3 +36,13 @@ def test_a_file_that_did_not_change_keeps_its_zone(tmp_path):
     assert list(one) == [from_text("shop.test")]
     assert all(other[apex] is data for apex, data in one.items())
     assert again.known.earlier.apexes == first.known.earlier.apexes
+
+
+def test_a_file_was_written_when_it_or_an_included_file_last_changed() -> None:
+    blank = Stamp(*[0] * len(Stamp._fields))
+    stamps = (
+        ("/zone", blank._replace(changed_ns=1_000_000_000)),
+        ("/included", blank._replace(changed_ns=2_500_000_000)),
+        ("/missing", None),
+    )
+    assert KnownFile(b"", stamps).written_at == 2.5
