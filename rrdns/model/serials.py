@@ -2,7 +2,7 @@
 
 A zone's serial is the Unix time of its last change. So among several servers, the one that changed
 last has the newest serial, whatever each served before. A zone may already have a serial ahead of
-the clock, such as 2026122301. That serial becomes its `floor`, a lower bound that shifts the zone's
+the clock, such as 2026122301. That serial becomes its `lower_bound`, which shifts the zone's
 time-based serials by the same offset on all servers.
 """
 
@@ -56,7 +56,7 @@ def at_time_after(last: int, unix: int) -> int:
     return following(last, unix + steps * _STEP & _MASK)
 
 
-def floor_above(last: int, minimum: int, unix_now: int) -> int:
+def lower_bound_above(last: int, minimum: int, unix_now: int) -> int:
     """Return a zone's lower bound for serials, raised if needed to exceed the served `last`.
 
     If `last` is at most a day ahead, `minimum` is returned unchanged: the clock will catch up.

@@ -33,7 +33,7 @@ class Soa:
 
     With `rname_in_zone`, `rname` is a prefix to which the apex is appended, so that all domains of
     a profile can share one SOA. `is_serial_given` means that an operator configured the serial as a
-    lower bound. `floor` keeps that bound after the serial has advanced (see `serials`).
+    lower bound. `lower_bound` keeps that bound after the serial has advanced (see `serials`).
     """
 
     mname: Name
@@ -46,7 +46,7 @@ class Soa:
     minimum_seconds: int
     ttl_seconds: int
     is_serial_given: bool = False
-    floor: int = field(default=0, repr=False, compare=False)
+    lower_bound: int = field(default=0, repr=False, compare=False)
 
     @property
     def negative_ttl_seconds(self) -> int:

@@ -123,7 +123,7 @@ class SerialSaves:
         if records is not contents.rrsets:
             digest = serials.digest(contents)
             self._digests[name] = contents.rrsets, digest
-        return Numbered(contents.soa.serial, digest, addresses, contents.soa.floor, signing)
+        return Numbered(contents.soa.serial, digest, addresses, contents.soa.lower_bound, signing)
 
 
 def _seen(snapshot: Snapshot) -> Mapping[Name, Zone]:

@@ -191,7 +191,7 @@ def _to_json(entries: Mapping[str, Numbered]) -> dict[str, list[int | str]]:
 
 
 def _minimums(entries: Mapping[str, Numbered]) -> dict[str, int]:
-    return {name: each.floor for name, each in entries.items() if each.floor}
+    return {name: each.lower_bound for name, each in entries.items() if each.lower_bound}
 
 
 def _signing(entries: Mapping[str, Numbered]) -> dict[str, str]:

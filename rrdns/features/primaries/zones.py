@@ -280,7 +280,7 @@ def _build_zone(
 
 def _terms(profile: Profile, overlay: Collection[str]) -> object:
     """Return the parts of a profile that affect its zones, for comparison (no serial)."""
-    soa = replace(profile.contents.soa, serial=0, floor=0, is_serial_given=False)
+    soa = replace(profile.contents.soa, serial=0, lower_bound=0, is_serial_given=False)
     return soa, profile.contents.rrsets, overlay
 
 

@@ -15,7 +15,7 @@ from rrdns.model.rrtypes import AAAA, NS, SOA, A
 from rrdns.model.serials import at_time, is_newer
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
-from rrdns.table.serials.numbering import floor_of
+from rrdns.table.serials.numbering import lower_bound_of
 
 Owned = tuple[Prefix, RRset]
 
@@ -34,7 +34,7 @@ def soa_of(place: Place) -> RRset:
     """
     soa = place.contents.soa
     if place.signed is not None:
-        since = at_time(place.signed.signer.since(place.apex), floor_of(place.contents))
+        since = at_time(place.signed.signer.since(place.apex), lower_bound_of(place.contents))
         soa = replace(soa, serial=since) if is_newer(since, soa.serial) else soa
     return RRset(SOA, soa.ttl_seconds, (soa.rdata(place.apex),))
 

@@ -13,7 +13,7 @@ from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
 from rrdns.table.serials import numbering as serials
 from rrdns.table.serials.membership import Lasts, Membership, overtaken
-from rrdns.table.serials.numbering import Numbered, floor_of
+from rrdns.table.serials.numbering import Numbered, lower_bound_of
 
 _NEWS_SECONDS = 10
 
@@ -100,9 +100,11 @@ def is_ahead(snapshot: Snapshot, name: Name, held: int, unix_now: int) -> bool:
         contents = place.contents
         serial = serial_of(soa_of(place).rdatas[0])
         is_whole = isinstance(contents.rrsets, PackedSets)
-        floor = floor_of(contents)
-        is_news = contents.hosts and is_newer(serial, at_time(unix_now - _NEWS_SECONDS, floor))
-        latest = serial if is_whole or is_news else at_time(unix_now, floor)
+        lower_bound = lower_bound_of(contents)
+        is_news = contents.hosts and is_newer(
+            serial, at_time(unix_now - _NEWS_SECONDS, lower_bound)
+        )
+        latest = serial if is_whole or is_news else at_time(unix_now, lower_bound)
     return is_newer(held, serial) and is_newer(held, latest)
 
 

@@ -15,7 +15,7 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zone_map import other_names, packed_zones
 from rrdns.model.zones import Contents, Profile
-from rrdns.table.serials.numbering import changed, floor_of
+from rrdns.table.serials.numbering import changed, lower_bound_of
 
 # The last serial is remembered individually for at most this many removed names.
 MOST_GONE = 20_000
@@ -143,7 +143,7 @@ def _last(served: Snapshot, apex: Name, contents: Contents) -> int:
     serial = contents.soa.serial
     holder = apex if apex in served.zones else served.domains[apex].name
     signed = served.signed.get(holder)
-    since = 0 if signed is None else at_time(signed.signer.since(apex), floor_of(contents))
+    since = 0 if signed is None else at_time(signed.signer.since(apex), lower_bound_of(contents))
     return since if signed is not None and is_newer(since, serial) else serial
 
 

@@ -16,7 +16,7 @@ from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, Prefix, suffix_offsets, to_text
 from rrdns.model.packed_zones import PackedSets
 from rrdns.model.rrtypes import AAAA, A
-from rrdns.model.serials import at_time, at_time_after, floor_above, following, is_newer
+from rrdns.model.serials import at_time, at_time_after, following, is_newer, lower_bound_above
 from rrdns.model.shards import differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
 from rrdns.model.zone_map import own_zones, with_own
@@ -29,27 +29,27 @@ Answers = Mapping[HostKey, HostAnswer]
 class Numbered:
     """The saved state of a zone: its last served serial, and digests of the data it stood for.
 
-    `addresses` is empty if transfers were off. `floor` is the lower bound of its time-based serials
-    (see `floor_of`). `signing` is None in files of older releases.
+    `addresses` is empty if transfers were off. `lower_bound` applies to its time-based serials
+    (see `lower_bound_of`). `signing` is None in files of older releases.
     """
 
     serial: int
     contents: str
     addresses: str = ""
-    floor: int = 0
+    lower_bound: int = 0
     signing: str | None = None
 
 
-def floor_of(contents: Contents) -> int:
+def lower_bound_of(contents: Contents) -> int:
     """Return the lower bound for a zone's time-based serials: a configured serial, or else 0."""
     soa = contents.soa
-    return soa.floor or (soa.serial if soa.is_serial_given else 0)
+    return soa.lower_bound or (soa.serial if soa.is_serial_given else 0)
 
 
-def with_serial(contents: Contents, serial: int, floor: int | None = None) -> Contents:
+def with_serial(contents: Contents, serial: int, lower_bound: int | None = None) -> Contents:
     """Return the same contents under another serial."""
-    floor = floor_of(contents) if floor is None else floor
-    return replace(contents, soa=replace(contents.soa, serial=serial, floor=floor))
+    lower_bound = lower_bound_of(contents) if lower_bound is None else lower_bound
+    return replace(contents, soa=replace(contents.soa, serial=serial, lower_bound=lower_bound))
 
 
 # --- contents ---------------------------------------------------------------------------------
@@ -62,30 +62,30 @@ def fresh(contents: Contents, unix_now: int | None) -> Contents:
     """
     if unix_now is None or isinstance(contents.rrsets, PackedSets):
         return contents
-    return with_serial(contents, at_time(unix_now, floor_of(contents)))
+    return with_serial(contents, at_time(unix_now, lower_bound_of(contents)))
 
 
-def changed(contents: Contents, last: int, unix_now: int | None, floor: int = 0) -> Contents:
-    """Return changed contents with a serial newer than `last`; `floor` is the previous lower bound.
+def changed(contents: Contents, last: int, unix_now: int | None, lower_bound: int = 0) -> Contents:
+    """Return changed contents with a serial newer than `last`; `lower_bound` is the previous one.
 
     `unix_now` is None if transfers are off. The serial is then the time of the newest file.
     """
-    floor = max(floor, floor_of(contents))
+    lower_bound = max(lower_bound, lower_bound_of(contents))
     is_whole = isinstance(contents.rrsets, PackedSets)
-    return with_serial(contents, *_next(contents.soa.serial, last, floor, unix_now, is_whole))
+    return with_serial(contents, *_next(contents.soa.serial, last, lower_bound, unix_now, is_whole))
 
 
 def _next(
-    serial: int, last: int, floor: int, unix_now: int | None, is_whole: bool
+    serial: int, last: int, lower_bound: int, unix_now: int | None, is_whole: bool
 ) -> tuple[int, int]:
     """Return the serial after `last` and its lower bound; `serial` is the contents' own serial."""
     # Keep a whole zone's own serial if possible, because its owner compares it with the served one.
     if unix_now is None or (is_whole and is_newer(serial, last)):
-        return following(last, serial), floor
+        return following(last, serial), lower_bound
     if is_whole:
-        return at_time_after(last, unix_now), floor
-    floor = floor_above(last, floor, unix_now)
-    return following(last, at_time(unix_now, floor)), floor
+        return at_time_after(last, unix_now), lower_bound
+    lower_bound = lower_bound_above(last, lower_bound, unix_now)
+    return following(last, at_time(unix_now, lower_bound)), lower_bound
 
 
 @lru_cache(1024)
@@ -104,10 +104,10 @@ def renewed(new: Contents, old: Contents, unix_now: int | None) -> Contents:
         # The zone is complete again, with a serial at least as new as the last one served.
         return new
     if not _say_the_same(new, old) or (soa.is_serial_given and is_newer(soa.serial, serial)):
-        return changed(new, serial, unix_now, old.soa.floor)
+        return changed(new, serial, unix_now, old.soa.lower_bound)
     if _hosts(new) == _hosts(old) and replace(soa, serial=serial) == old.soa:
         return old
-    return with_serial(new, serial, max(floor_of(new), old.soa.floor))
+    return with_serial(new, serial, max(lower_bound_of(new), old.soa.lower_bound))
 
 
 def renewed_octets(new: bytes, old: Contents, unix_now: int | None) -> bytes:
@@ -180,15 +180,15 @@ def restored(new: Contents, known: Numbered, unix_now: int | None, *, in_doubt: 
 
     `in_doubt` means that newer serials may have been served after `known` was saved.
     """
-    serial, floor = known.serial, max(known.floor, floor_of(new))
+    serial, lower_bound = known.serial, max(known.lower_bound, lower_bound_of(new))
     if new.is_partial:
         return with_serial(new, serial)
     # An owner's own serial is the same on all servers, whatever was served since.
     is_owners = isinstance(new.rrsets, PackedSets) and new.soa.serial == serial
     is_raised = new.soa.is_serial_given and is_newer(new.soa.serial, serial)
     if digest(new) != known.contents or is_raised or (in_doubt and not is_owners):
-        return changed(new, serial, unix_now, floor)
-    return with_serial(new, serial, floor)
+        return changed(new, serial, unix_now, lower_bound)
+    return with_serial(new, serial, lower_bound)
 
 
 # --- addresses --------------------------------------------------------------------------------
@@ -271,7 +271,9 @@ def resigned(snapshot: Snapshot, served: Snapshot | None, unix_now: int) -> Mapp
     updated = {}
     for apex, zone in own_zones(snapshot.zones).items():
         signed, contents = snapshot.signed.get(apex), zone.contents
-        since = 0 if signed is None else at_time(signed.signer.since(apex), floor_of(contents))
+        since = (
+            0 if signed is None else at_time(signed.signer.since(apex), lower_bound_of(contents))
+        )
         if signed is not None and is_newer(since, contents.soa.serial):
             updated[apex] = replace(zone, contents=with_serial(contents, since))
         elif served is not None and served.signed.get(apex) is not signed and apex in served.zones:

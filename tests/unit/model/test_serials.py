@@ -5,9 +5,9 @@ import pytest
 from rrdns.model.serials import (
     at_time,
     at_time_after,
-    floor_above,
     following,
     is_newer,
+    lower_bound_above,
     newest,
 )
 
@@ -46,11 +46,11 @@ def test_a_serial_is_the_time_unless_somebody_gave_one_that_is_beyond_it() -> No
 
 
 def test_only_a_serial_far_ahead_raises_the_minimum() -> None:
-    assert floor_above(NOW + 3600, 0, NOW) == 0
-    assert floor_above(DATED + 5, DATED, NOW) == DATED
+    assert lower_bound_above(NOW + 3600, 0, NOW) == 0
+    assert lower_bound_above(DATED + 5, DATED, NOW) == DATED
     # Servers that served nearly the same get the same one.
-    minimum = floor_above(DATED, 0, NOW)
-    assert minimum == floor_above(DATED + 100, 0, NOW) > DATED
+    minimum = lower_bound_above(DATED, 0, NOW)
+    assert minimum == lower_bound_above(DATED + 100, 0, NOW) > DATED
 
 
 def test_a_serial_that_is_ahead_stays_ahead_by_the_same() -> None:

@@ -12,7 +12,7 @@ from rrdns.store.serials import SerialFile, Serials
 from rrdns.table.serials.numbering import Numbered
 
 KEPT = Serials(
-    {"example.com.": Numbered(7, "ab", "cd", floor=3, signing="gh")},
+    {"example.com.": Numbered(7, "ab", "cd", lower_bound=3, signing="gh")},
     {"default": Numbered(8, "ef", signing="")},
     (9, 1 << 90),
     {from_text("gone.test"): 5},
@@ -37,7 +37,8 @@ def test_a_change_is_a_line_beside_the_file(
     # There is nothing yet that a line could change.
     assert not file.append(Serials(), (), ())
     many = {
-        f"shop{number}.test.": Numbered(number, "ab", floor=2, signing="") for number in range(3)
+        f"shop{number}.test.": Numbered(number, "ab", lower_bound=2, signing="")
+        for number in range(3)
     }
     file.save(Serials({**many, **KEPT.zones}, gone={back: 4}, is_complete=True))
     written = file.path.read_bytes()
