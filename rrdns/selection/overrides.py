@@ -48,7 +48,7 @@ class OverrideRequest:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """The override of one place after a request, None if it has none now."""
+    """The override of one node or role before and after a change; None means no override."""
 
     place: Place
     was: Override | None
@@ -60,9 +60,10 @@ class OverrideResult:
     """The result of a request.
 
     `not_kept` is the reason if the overrides are not on disk and a restart would lose them.
-    `warnings` has one line for each host that has too few healthy addresses because of it.
-    `not_shared` is why the other servers of a cluster do not have it yet. `unlike` are other name
-    servers that answer otherwise, and `name_servers` the names of all, where nobody asks them.
+    `warnings` has one line for each host that the request left with too few healthy addresses.
+    `not_shared` is the reason if the cluster does not have the change yet. `unlike` lists the peers
+    whose answers differ. If no peers are compared, `name_servers` lists the servers on which the
+    operator has to repeat the request.
     """
 
     changes: tuple[Change, ...]
@@ -80,10 +81,10 @@ def place_text(place: Place) -> str:
 
 
 def known_roles(config: Config) -> dict[str, tuple[str, ...]]:
-    """Return the roles of each node, and of each host with addresses of its own."""
+    """Return the roles by node name; a host with directly listed addresses counts as a node."""
     found = {node.name: tuple(node.roles) for node in config.nodes}
     for host in config.hosts():
-        # Either all members of a host are its own addresses, or none.
+        # The first member is enough: a host lists either addresses or nodes, never both.
         for member in host.members[:1]:
             if member.node == to_text(host.name).removesuffix("."):
                 roles = found.get(member.node, ())
@@ -99,8 +100,8 @@ def carried_out(
 ) -> dict[Place, Override]:
     """Return the overrides after a request; `roles` are the roles in the configuration.
 
-    One for a whole node replaces those of its roles. Overrides of nodes that have left
-    the configuration can still be lifted. Raises NoSuchNodeError.
+    An override for a whole node replaces the overrides of its roles. Overrides of nodes that have
+    left the configuration can still be lifted. Raises NoSuchNodeError.
     """
     if request.state is None:
         return _without(overrides, _matching(request.pattern, _with_overridden(roles, overrides)))
@@ -146,7 +147,7 @@ def _with_overridden(
 
 def _matching(pattern: str, roles: Mapping[str, Sequence[str]]) -> list[Place]:
     name, slash, role = pattern.partition("/")
-    # The names of hosts with addresses of their own have no final dot.
+    # A host with directly listed addresses is known by its name without the final dot.
     wanted = name.removesuffix(".")
     nodes = [node for node in roles if fnmatchcase(node, wanted)]
     if not nodes:
@@ -238,9 +239,9 @@ def idle(overrides: Overrides, config: Config) -> list[Place]:
 
 
 def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
-    """Yield a line for each address that an override took out in `old` and none does in `new`.
+    """Yield a warning for each address that is overridden as down in `old` but not in `new`.
 
-    This happens if a node was renamed or lost the role: its override is kept, without an effect.
+    This happens if a node was renamed or lost the role: its override remains, but has no effect.
     """
     gone = set(idle(overrides, new)) - set(idle(overrides, old))
     if not any(overrides[place].state is Verdict.DOWN for place in gone):

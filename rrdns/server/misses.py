@@ -1,4 +1,4 @@
-"""Answers queries without an entry in the table, by the responder."""
+"""Handles misses: queries that have no precomputed reply in the table."""
 
 import logging
 import time
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from rrdns.features.dnssec.on_demand_signing import OnDemandSigner
     from rrdns.features.secondaries.requests import Answer, Report
 
-# Called with what sends a reply, once that is made.
+# A deferred reply: call it with a send function, which gets the reply once it is ready.
 Later = Callable[[Callable[[bytes], None]], None]
 
 _log = logging.getLogger("rrdns.server")
@@ -33,14 +33,18 @@ _COMPLAINT_SECONDS = 60.0
 
 
 class Misses:
-    """Answers packets by the responder and counts them; nothing that a packet does raises here.
-    `count` is the number of misses and `truncated` that of the replies sent with TC; `answered`
-    counts replies by (type label, RCODE, slot), `dropped` the packets without one by reason.
-    `transferred` counts what secondaries asked for by (kind, result), and `on_transfer` is told of
-    each with the client's packed address. `on_notify` is told of a zone that has changed,
-    as such a client says, and why that does not count. `is_busy` tells whether a client must wait
-    with another transfer. `is_signed`: the last reply went to a client that showed a key;
-    `is_owed`: or it has a zone that the client may transfer, or signatures that are kept.
+    """Builds and counts replies to queries that miss the table; a bad packet never raises.
+
+    `count` is the number of misses and `truncated` that of the replies sent with TC. `answered`
+    counts replies by (type label, RCODE, slot), `dropped` unanswered packets by reason, and
+    `transferred` secondaries' requests by (kind, result).
+
+    `on_transfer` gets each transfer's report and the client's packed address. `on_notify` gets a
+    NOTIFY's zone, its sender, and the reason if it is ignored. `is_busy` returns whether a client
+    has reached the limit on transfers.
+
+    `is_signed` is true if the last reply was signed with TSIG. `is_owed` is also true if that reply
+    was a permitted transfer or has new DNSSEC signatures that are cached.
     """
 
     def __init__(self, snapshot: Snapshot, rotation: Rotation) -> None:
@@ -70,11 +74,9 @@ class Misses:
     def answer(
         self, packet: bytes, slot: int, client: bytes = bytes(4), cookie_time: int = 0
     ) -> bytes | None:
-        """Return the reply to a packet from a packed address, or None for silence.
+        """Return the reply to a packet, or None if it is dropped or deferred (see `take_later`).
 
-        None also where it takes its time: see `take_later`.
-
-        `cookie_time` goes into cookies, in unix seconds.
+        `client` is the sender's packed address. `cookie_time` is the Unix time for DNS cookies.
         """
         self.count += 1
         query = scan(packet)
@@ -111,15 +113,15 @@ class Misses:
         return reply
 
     def take_rest(self) -> Iterator[bytes] | None:
-        """Return the messages that follow the last reply, None where that is all.
+        """Return the remaining messages of the last reply, or None if there are none.
 
-        Only a transfer over TCP has any. They are made when they are asked for.
+        Only a zone transfer over TCP has any. They are built lazily.
         """
         rest, self._rest = self._rest, None
         return rest
 
     def take_later(self) -> Later | None:
-        """Return what answers the last packet when that is carried out, None where nothing is."""
+        """Return the deferred reply to the last packet (a DNS UPDATE), or None if it has none."""
         later, self._later = self._later, None
         return later
 
@@ -169,7 +171,7 @@ class Misses:
         return first
 
     def _messages(self, found: "Answer", client: bytes) -> Iterator[bytes]:
-        """Yield the messages of an answer, signed where the query was; then note how it ended."""
+        """Yield an answer's messages, with TSIG if the query had it; then record the outcome."""
         report, ended = found.report, False
         try:
             for message in found.messages:

@@ -1,4 +1,4 @@
-"""The log's lines about transfers that failed: one for each, but no flood of them."""
+"""Rate-limited logging of refused and failed zone transfers."""
 
 import ipaddress
 import logging
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns.server")
 
-# Anybody can ask for a transfer, as often as a network carries it.
+# The most lines logged per window: any client can request transfers at any rate.
 _LINES = 10
 _WINDOW_SECONDS = 10.0
 _WORDS = {
@@ -32,14 +32,14 @@ _WORDS = {
 
 
 class Refusals:
-    """Writes the lines of one thread."""
+    """Logs refused transfers, with a rate limit; each thread needs its own instance."""
 
     def __init__(self) -> None:
         self._began_at = float("-inf")
         self._count = 0
 
     def tell(self, report: "Report", client: bytes) -> None:
-        """Write why a client did not get a zone, unless there were too many lines lately."""
+        """Log why a client's transfer failed, unless the rate limit has been reached."""
         now = time.monotonic()
         if now - self._began_at >= _WINDOW_SECONDS:
             if self._count > _LINES:

@@ -25,12 +25,12 @@ from rrdns.server.tcp_transfers import Transfers
 
 _log = logging.getLogger("rrdns.server")
 
-# So little of a client that pipelines is answered in a turn: a hundred queries, and then another's.
+# Small, so that a pipelining client gets about 100 queries answered before others have a turn.
 _RECEIVE_OCTETS = 4 * 1024
 _LAST_OCTETS = 64 * 1024
 _WRITE_HIGH_OCTETS = 64 * 1024
 _PLANS_A_TURN = 16
-# No query needs more. What is behind them in a longer message is not looked at.
+# No valid query is longer; the rest of a longer message is ignored.
 _QUERY_OCTETS = 4096
 _SWEEP_SECONDS = 1.0
 CLOSE_SECONDS = 1.0
@@ -40,8 +40,8 @@ _prefix = struct.Struct("!H").pack
 class Begun(NamedTuple):
     """A connection in the middle of a transfer, as `TcpServer.take_over` gets it.
 
-    `unsent` are octets for the client, then the message `first` follows, and the messages of
-    `rest`. `unread` was received and not looked at.
+    The client must get the bytes `unsent`, then the message `first`, then the messages of `rest`.
+    `unread` has the bytes that were received but not yet parsed.
     """
 
     unsent: bytes
@@ -53,7 +53,7 @@ class Begun(NamedTuple):
 class TcpServer:
     """Accepts connections on several sockets, answers them, and limits their number.
 
-    Owns `executor`, and thereby a rotation that no UDP loop steps.
+    It has its own `executor`, so its address rotation is independent of the UDP loops'.
     """
 
     def __init__(self, limits: Limits, executor: Executor) -> None:
@@ -84,15 +84,15 @@ class TcpServer:
 
     @property
     def progress(self) -> int | None:
-        """A number that grows at least once a second; None where no thread of its own serves."""
+        """A liveness counter for servers with their own thread; None here, as this has none."""
         return None
 
     def set_limits(self, limits: Limits) -> None:
-        """Take new limits; connections over them are cut when the next ones come."""
+        """Set new limits; excess connections are closed only when new ones arrive."""
         self.limiter.limits = limits
 
     async def start(self, listeners: Sequence[tuple[socket.socket, int]]) -> None:
-        """Begin to accept on bound, listening sockets, each with the slot of its family."""
+        """Start accepting on listening sockets, each paired with its (transport, family) slot."""
         loop = asyncio.get_running_loop()
         for listener, slot in listeners:
             server = await loop.create_server(
@@ -114,7 +114,8 @@ class TcpServer:
             self._sweeper.cancel()
             with contextlib.suppress(asyncio.CancelledError):
                 await self._sweeper
-        # The first turn of the event loop finds what has arrived, the second reads it: all of it.
+        # Enlarge the buffer to read all pending queries at once. The event loop needs one iteration
+        # to poll and one to read.
         self.buffer = memoryview(bytearray(_LAST_OCTETS))
         await asyncio.sleep(0)
         await asyncio.sleep(0)
@@ -122,7 +123,7 @@ class TcpServer:
         await asyncio.sleep(0)
 
     def publish(self, table: Any) -> None:
-        """Answer from `table`, in the form of the executor's kind, from now on."""
+        """Answer from `table` from now on; it must be prepared for this type of executor."""
         self.executor.adopt(table)
         self.misses.adopt(self.executor.table)
 
@@ -140,7 +141,7 @@ class TcpServer:
         self.limiter.shed(count)
 
     def note_fault(self, packet: bytes) -> None:
-        """Report the current exception, which cost this packet its answer."""
+        """Count and log the current exception, which left this packet unanswered."""
         self.limiter.cuts["error"] += 1
         self.misses.complain(packet)
 
@@ -194,11 +195,12 @@ class _Connection(asyncio.BufferedProtocol):
         self._work()
 
     def _work(self) -> None:
-        """Answer the whole messages that have come, until the client must read first.
+        """Answer the complete messages received so far, until the write buffer is full.
 
-        After a number of misses the next one, and what comes behind it, waits for its turn.
+        After `MISSES_AT_ONCE` table misses, the remaining messages wait while other clients are
+        served.
         """
-        # The hot path of TCP: what only a miss or a write can change is asked for after those.
+        # Hot path: `_may_go_on` is checked again only after a write, not for each query.
         server, data, slot, client = self._server, self._pending, self._slot, self._client
         execute = server.executor.execute
         start = written = misses = 0
@@ -248,13 +250,13 @@ class _Connection(asyncio.BufferedProtocol):
         return not (self._waits_for_client or self._waits_for_turn or self._transport.is_closing())
 
     def _wait_for_turn(self) -> None:
-        """Pause until everything else has had its turn."""
+        """Pause this connection until other work on the event loop has had its turn."""
         self._waits_for_turn = True
         self._transport.pause_reading()
         self._server.turns.wait(self._take_turn)
 
     def _wait(self, answer_later: Later) -> None:
-        """Pause until an answer that takes its time is there."""
+        """Pause this connection until a deferred reply is ready."""
         self._waits_for_turn = True
         self._transport.pause_reading()
         loop = asyncio.get_running_loop()
@@ -280,8 +282,8 @@ class _Connection(asyncio.BufferedProtocol):
                 self._transport.resume_reading()
 
     def _write(self, replies: list[bytes]) -> None:
-        # Only a finished query counts as activity: a peer that sends an octet now and then is as
-        # idle as one that sends none.
+        # Only a completed query counts as activity, so a client cannot avoid the idle timeout by
+        # trickling bytes.
         self._server.limiter.active(self)
         self._transport.write(b"".join(replies))
 
@@ -298,12 +300,12 @@ class _Connection(asyncio.BufferedProtocol):
         self._go_on()
 
     def is_busy(self) -> bool:
-        """Return whether it waits for an answer, or its client reads a transfer: it is not idle."""
+        """Return whether a reply is pending or the client is reading a transfer (so not idle)."""
         return self._waits_for_turn or self._server.transfers.is_taking(self._transport)
 
     def eof_received(self) -> bool:
-        # A half-closed connection has got every answer it will get, but for transfers: the
-        # transport writes what is left and closes.
+        # Keep a half-closed connection open only for unfinished transfers. Otherwise the transport
+        # flushes its buffer and closes.
         return self._server.transfers.finish(self._transport)
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002

@@ -1,1 +1,1 @@
-"""The composition root: it puts the parts together and publishes tables."""
+"""The composition root: connects the server's components and publishes answer tables."""

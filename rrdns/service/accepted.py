@@ -1,4 +1,4 @@
-"""Keeps the last accepted configuration for the day on which a start finds a broken one."""
+"""Saves the last accepted configuration, as a fallback if the next start finds a broken one."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
@@ -18,15 +18,15 @@ from rrdns.store.accepted import AcceptedFile
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 
-# What is copied on an average: it takes less than a tenth of a core.
+# Average rate limits for copying, which keep it below a tenth of a CPU core.
 _FILES_PER_SECOND = 500
 _OCTETS_PER_SECOND = 5_000_000
-# The start waits this long for the verification of the old archive; the first write waits for all.
+# How long startup waits for the old archive to be verified. The first write waits until it is.
 _VERIFY_SECONDS = 0.5
 
 
 class AcceptedConfiguration(Component):
-    """Keeps the files of each configuration that is accepted, in the background."""
+    """Copies the files of each accepted configuration to the state directory, in the background."""
 
     def __init__(
         self,
@@ -43,11 +43,11 @@ class AcceptedConfiguration(Component):
         self._saver: BackgroundSaver | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Keep the configuration in force, and each one after it."""
+        """Start saving the active configuration and every later one."""
         if (file := self._state_directory.file(AcceptedFile)) is not None:
             verified = asyncio.wrap_future(start_thread(file.verify))
             await asyncio.wait([verified], timeout=_VERIFY_SECONDS)
-            # A reload says which files it read once its configuration is in force.
+            # A reload updates its list of files only after activation, so wait for it to end.
             take = partial(self._take, file)
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)
@@ -59,14 +59,14 @@ class AcceptedConfiguration(Component):
         self.adopt(self._publisher.config)
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - its files are what counts
-        """Look soon whether other files were accepted."""
+        """Schedule a check of whether the configuration files need to be saved again."""
         if self._saver is not None:
             self._saver.note_change()
 
     def _take(self, file: AcceptedFile) -> Callable[[], None] | None:
-        """Return what copies the files in force, if they are other ones."""
+        """Return a function that saves the active files, or None if there is nothing new."""
         files, saver = self._reloads.files, self._saver
-        # To compare a hundred thousand files takes milliseconds.
+        # Try identity first: comparing 100,000 file stamps takes milliseconds.
         if saver is None or self._reloads.state.stale or files is self._kept or files == self._kept:
             return None
         config, counts, sources = self._publisher.config, self._reloads.counts, self._domain_lists
@@ -77,7 +77,7 @@ class AcceptedConfiguration(Component):
 
         def write() -> None:
             copied = [name for name, found in files.items() if not (found and found.is_listing)]
-            # All other files are copied for each change, such as many whole zones.
+            # Each save copies every file except the domain lists, so pause in proportion.
             octets = sum(each.octets for name, each in files.items() if each and name not in lists)
             saver.pause_seconds = len(copied) / _FILES_PER_SECOND + octets / _OCTETS_PER_SECOND
             self._kept = {}

@@ -1,4 +1,4 @@
-"""Reads what was kept of accepted files, where those of today are broken."""
+"""Reads the saved copies of configuration and zone files when the current files are broken."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -15,9 +15,9 @@ from rrdns.store.lists import kept_list
 
 
 def with_kept_zones(loaded: Loaded) -> Loaded:
-    """Return a configuration in which the zones of broken files are as they were accepted.
+    """Return the configuration with each broken zone file replaced by its last accepted copy.
 
-    The files were other ones then, and their profiles are those of today.
+    The copies are loaded with the current profiles.
     """
     from rrdns.features.whole_zones.replacing import with_last_good
 
@@ -32,20 +32,20 @@ def with_kept_zones(loaded: Loaded) -> Loaded:
         reader = _KeptZones(accepted, shown)
         before = load(path, tolerant=True, recall=kept_list, reader=reader, known=known)
     except RrdnsError:
-        # The configuration was good a moment ago.
+        # Unexpected, as the same configuration has just loaded. Go on without the copies.
         return loaded
     return replace(loaded, config=with_last_good(loaded.config, before.config, broken))
 
 
 class KeptFiles(Reader):
-    """Reads what was kept instead of what is on the disk."""
+    """Reads the saved copies of the last accepted configuration instead of the real files."""
 
     def __init__(self, accepted: Accepted) -> None:
         super().__init__()
         self._accepted = accepted
 
     def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
-        """Return the copy of a file, with the stamp of the present one: a change is seen then."""
+        """Return a file's saved copy with the real file's stamp, so that later edits are seen."""
         found = self._accepted.files.get(str(Path(path).absolute()))
         if found is None:
             return None, SourceFile(path, failure="no copy of it was kept")
@@ -53,15 +53,15 @@ class KeptFiles(Reader):
         return stamp(path), SourceFile(path, in_utf_8(data), mtime)
 
     def find(self, pattern: str) -> list[str]:
-        """Return the kept files that a pattern finds."""
+        """Return the paths of the saved files that match a glob pattern."""
         wanted = str(Path(pattern).absolute())
         return sorted(path for path in self._accepted.files if Path(path).match(wanted))
 
 
 class _KeptZones(KeptFiles):
-    """Finds the kept copies of some zone files, and reads all other files as they are.
+    """Reads saved copies of the broken zone files, and all other files from disk.
 
-    `shown` has the names of these files for messages, by their absolute ones.
+    `shown` maps the absolute paths of these zone files to the paths used in messages.
     """
 
     def __init__(self, accepted: Accepted, shown: Mapping[str, str]) -> None:
@@ -74,5 +74,5 @@ class _KeptZones(KeptFiles):
         return super().read(path) if is_kept else Reader.read(self, path)
 
     def find(self, pattern: str) -> list[str]:
-        """Return the kept files that a pattern finds."""
+        """Return the display paths of the saved files that match a glob pattern."""
         return sorted(self._shown[path] for path in super().find(pattern))

@@ -25,15 +25,15 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns")
 
-_CHECK_SECONDS = 2.0  # twice what an idle UDP loop waits
+_CHECK_SECONDS = 2.0  # twice the receive timeout of an idle UDP loop
 
 
 class Answers(Component):
-    """The loops and connections that serve the bound sockets, from the tables that are published.
+    """Runs the UDP loops and the TCP server, which answer queries from the published table.
 
-    `executor` is native or python. `healthy` is false after two looks in a row at which a loop had
-    made no progress. Whenever all have, `on_progress` is called, every two seconds. Raises
-    StartError if the configured executor is missing.
+    `executor` is "native" or "python". The loops are checked every two seconds: `on_progress` is
+    called if all made progress, and `healthy` becomes false after two failed checks in a row.
+    Raises StartError if the configured executor is not available.
     """
 
     def __init__(self, publisher: Publisher, on_progress: Callable[[], None]) -> None:
@@ -57,7 +57,8 @@ class Answers(Component):
         self._close_miss_scheduler: Callable[[], None] = lambda: None
         self._on_notify: Callable[[Name, bytes, str | None], None] = lambda *_: None
         self._on_update: Callable[[Update, Callable[[int], None]], None] | None = None
-        # TCP and misses run here, because clients can keep an event loop busy with them.
+        # TCP and queries that miss the table get their own event loop, so that clients cannot
+        # overload the main one.
         self._loop_thread = EventLoopThread("dns", self._tcp.shed)
         self._limit_tcp()
 
@@ -88,7 +89,7 @@ class Answers(Component):
 
     async def _stop(self) -> None:
         self._loop_thread.call(self._close_miss_scheduler)
-        # All at once: each takes up to a second under a flood.
+        # Signal all loops before waiting for any: under a flood each takes up to a second to stop.
         for loop in self._loops:
             loop.ask_to_stop()
         await self._loop_thread.run(self._tcp.close())
@@ -99,22 +100,24 @@ class Answers(Component):
         """Use the limits of this configuration."""
         self._limit_tcp()
         if config.limits == self._configured:
-            # New ones would have no accounts, and a list or a zone may change every second.
+            # Rebuilding the limits would reset the clients' rate counters, and a domain list or
+            # zone may bring a new configuration every second.
             return
         self._configured, self._limits = config.limits, self._kind.limits(config.limits)
         for loop in self._loops:
             loop.set_limits(self._limits)
 
     def set_capacity(self, connections: int) -> None:
-        """Allow no more connections over TCP than this, whatever the configuration says."""
+        """Cap the number of TCP connections, overriding the configured limit."""
         self._tcp_connections = connections
         self._limit_tcp()
 
     def _limit_tcp(self) -> None:
         config = self._publisher.config
         secondaries = () if config.transfers is None else config.transfers.secondaries
-        # A secondary may take dozens of zones at a time, each over a connection of its own. But a
-        # network may be the whole internet, with a key.
+        # Exempt secondaries from the per-client limits: one may open dozens of connections to
+        # transfer zones. Entries without a port are not exempt, because such a network may be the
+        # whole internet, restricted only by a TSIG key.
         known = (each.network for each in secondaries if each.port is not None)
         allowed = replace(
             config.limits,
@@ -126,35 +129,35 @@ class Answers(Component):
             self._loop_thread.call(self._tcp.set_limits, allowed)
 
     def make_ready(self, table: Table) -> None:
-        """Do most of the work for publishing a similar table; for any thread."""
+        """Precompute data so that publishing a similar table is fast; safe in any thread."""
         self._kind.make_ready(table)
 
     def publish(self, table: Table) -> None:
-        """Answer from `table`, from the next receive on."""
+        """Make all UDP loops and the TCP server answer from `table`."""
         self._table = self._kind.prepare(table)
         for loop in self._loops:
             loop.publish(self._table)
-        # Last, because this thread may have to wait for the one that it wakes.
+        # TCP goes last: waking its thread may block this one, which would delay the UDP loops.
         self._loop_thread.call(self._tcp.publish, self._table)
 
     def tell_transfers(self, listener: Callable[["Report", bytes], None]) -> None:
-        """Have `listener` called with how each transfer ended, and the client's packed address."""
+        """Register a callback for each zone transfer's report and the client's packed address."""
         self._tcp.misses.on_transfer = listener
 
     def tell_notifies(self, listener: Callable[[Name, bytes, str | None], None]) -> None:
-        """Have `listener` called with a zone that has changed, as a client with this address says.
+        """Register a callback for NOTIFY messages; it is called from other threads.
 
-        The third argument is the reason if that counts for nothing.
-        The calls come from other threads.
+        Its arguments are the zone, the sender's packed address, and the reason for ignoring the
+        message (None if it is valid).
         """
         self._tcp.misses.on_notify = self._on_notify = listener
         for loop in self._loops:
             loop.misses.on_notify = listener
 
     def tell_updates(self, listener: Callable[["Update", Callable[[int], None]], None]) -> None:
-        """Have `listener` called with each update, and with what answers it.
+        """Register a callback for DNS UPDATE messages; it is called from other threads.
 
-        The calls come from other threads.
+        Its arguments are the update and a function that sends the reply, given an RCODE.
         """
         self._tcp.misses.on_update = self._on_update = listener
         for loop in self._loops:
@@ -165,11 +168,11 @@ class Answers(Component):
         self._loop_thread.call(self._tcp.shed, count)
 
     def troubles(self) -> Iterable[str]:
-        """Describe what keeps the loops from making progress."""
+        """Return an error message if a serving loop is stuck."""
         return () if self.healthy else ("a loop makes no progress",)
 
     def traffic(self) -> TrafficCounts:
-        """Return the totals since the start."""
+        """Return the traffic counters, accumulated since startup."""
         return traffic(self._loops, self._tcp)
 
     def _progress(self) -> list[int]:
@@ -184,7 +187,8 @@ class Answers(Component):
             after = self._progress()
             had_moved = has_moved
             has_moved = all(now > then for now, then in zip(after, before, strict=True))
-            # After a pause of the whole process a look may come before the loops have their turn.
+            # Tolerate one failure: after the process was suspended, this check may run before the
+            # loops do.
             self.healthy = has_moved or had_moved
             if has_moved:
                 self._on_progress()

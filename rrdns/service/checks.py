@@ -1,4 +1,4 @@
-"""The checks of all targets: the first round, and the verdicts that survive a restart."""
+"""Runs the health checks of all targets, and saves their verdicts across restarts."""
 
 import asyncio
 import contextlib
@@ -17,16 +17,16 @@ from rrdns.store.verdicts import VerdictFile
 from rrdns.web.words import since_text
 
 _FIRST_ROUND_SECONDS = 5.0
-# A changed verdict is saved soon, and the times of the last probes now and then.
+# Interval for saving the times of the last checks. A changed verdict is saved sooner.
 _SAVE_SECONDS = 15.0
 
 
 class NodeChecks(Component):
-    """Checks the targets of the configuration in force, and publishes changed verdicts.
+    """Runs health checks on the active configuration's targets, and publishes changed verdicts.
 
-    `open_file` returns the file to keep verdicts in, None to keep none. The first round ends early
-    when `stopping` is set. `concurrency` bounds the checks under way at once. `spawn` returns the
-    process that checks.
+    `open_file` returns the file for saving verdicts, or None to save nothing. Setting `stopping`
+    ends the first round early. `concurrency` limits the number of simultaneous checks. `spawn`
+    starts the process that runs them.
     """
 
     def __init__(
@@ -66,7 +66,7 @@ class NodeChecks(Component):
         self._watch(added_by_reload=True)
 
     def troubles(self) -> Iterable[str]:
-        """Describe what keeps the checks from giving results. Nodes that are down do not count."""
+        """Yield the errors that prevent health checks from running. A down node is not one."""
         yield from self.checks.troubles()
         if blind := self.checks.blind:
             since = time.time() - (time.monotonic() - blind.since)

@@ -1,7 +1,7 @@
-"""A cold start: the configuration as it is, or the last accepted one where that is refused.
+"""Loads the configuration at startup, falling back to the last accepted one if it is refused.
 
-A name server that stays away because of a typing error takes the mail of all domains with it, and
-the configuration that was in force a moment ago was fine. The same goes for an export that failed.
+A name server that fails to start because of a typo or a failed export stops the mail of all
+domains, so it is better to serve the previous configuration.
 """
 
 import logging
@@ -24,7 +24,7 @@ from rrdns.store.lists import kept_list
 
 _log = logging.getLogger("rrdns")
 
-# In all the ways in which YAML and JSON may have it, because the rest of the file may be broken.
+# Finds `state_directory` in any YAML or JSON notation, in a file that may be too broken to parse.
 _STATE_DIRECTORY = re.compile(
     r"""^[^#\n]*?(?<![\w-])["']?state_directory["']?\s*:\s*"""
     r"""(?:[&!]\S*\s+)*(?:[>|][-+0-9]*[ \t]*\n\s*)?"""
@@ -34,17 +34,17 @@ _STATE_DIRECTORY = re.compile(
 
 
 def kept_zones(directory: Path) -> Known:
-    """Return the cached whole zones of a state directory; only `zone_files` leads to a call."""
+    """Return the whole zones cached in a state directory; called only if `zone_files` is set."""
     from rrdns.features.whole_zones import service
 
     return service.kept_zones(directory)
 
 
 def load_or_recall(path: str) -> Loaded:
-    """Load a configuration for a cold start, or the last accepted one where it is refused.
+    """Load the configuration at startup, or the last accepted one if it is refused.
 
-    It is refused where it is broken, and where it lost most zones or domains since. Raises what
-    refuses it where nothing was kept of it.
+    A configuration is refused if it is invalid or has lost most of its zones or domains. The load
+    error is raised if there is no saved configuration to fall back to.
     """
     try:
         loaded = load(path, tolerant=True, recall=kept_list, kept=kept_zones)
@@ -56,16 +56,17 @@ def load_or_recall(path: str) -> Loaded:
     accepted, problems = lost_since_accepted(path, loaded)
     if accepted is None or not problems:
         return with_kept_zones(loaded) if loaded.broken_zones else loaded
-    # Why they are missing, if a directory cannot be read.
+    # Include errors that explain the loss, such as an unreadable directory.
     own = (each for each in loaded.problems if each.file == path)
     why = [each for each in own if each.severity is Severity.ERROR]
     return replace(accepted, stale="\n".join(map(str, (*why, *problems))))
 
 
 def lost_since_accepted(path: str, loaded: Loaded) -> tuple[Loaded | None, list[Problem]]:
-    """Return the last accepted configuration, and why the present one may not replace it.
+    """Return the last accepted configuration, and errors if `loaded` has lost too much of it.
 
-    It is loaded only if so much is missing that zones or domains may be lost.
+    Returns (None, []) without loading it unless the saved counts suggest that too many zones or
+    domains are gone.
     """
     sources, state = loaded.config.sources, loaded.config.server.state_directory
     if state is None or not sources.keep:
@@ -78,7 +79,7 @@ def lost_since_accepted(path: str, loaded: Loaded) -> tuple[Loaded | None, list[
 
 
 def last_accepted(config: Config) -> Config | None:
-    """Return the configuration that was in force before this start, None if nothing is known."""
+    """Return the configuration that was active before this start, or None if none was saved."""
     state = config.server.state_directory
     found = None if state is None else _recall(config.path, [Path(state)])
     return None if found is None else found.config
@@ -94,7 +95,7 @@ def _recall(path: str, directories: Iterable[Path]) -> Loaded | None:
             except RrdnsError as error:
                 _log.warning("event=restore_failed directory=%s: %s", directory, error)
                 continue
-            # These are copies, beside the stamps of what is there now.
+            # Drop the parse cache: it pairs the saved copies with the stamps of the real files.
             loaded = replace(loaded, known=Known())
             user = _writer(accepted.owner)
             if user is not None:
@@ -106,9 +107,9 @@ def _recall(path: str, directories: Iterable[Path]) -> Loaded | None:
 
 
 def _writer(owner: int) -> str | None:
-    """Return whom a server has to become that starts as root: the user who kept the files.
+    """Return the name of the user to switch to, given the uid that owns the saved files.
 
-    The text is empty where it need not change, None stands for a user without a name.
+    Returns "" if the server is not root or the owner is root, and None if the uid has no name.
     """
     if os.geteuid() != 0 or owner == 0:
         return ""
@@ -119,7 +120,7 @@ def _writer(owner: int) -> str | None:
 
 
 def _state_directories(path: Path) -> Iterator[Path]:
-    """Yield where state may be kept, as far as a broken configuration still tells."""
+    """Yield the candidates for the state directory of a configuration that may not parse."""
     try:
         text = in_utf_8(path.read_bytes()).decode(errors="replace")
     except OSError:
@@ -128,6 +129,6 @@ def _state_directories(path: Path) -> Iterator[Path]:
     if named is not None:
         yield path.parent / next(filter(None, named.groups()), "").strip()
     else:
-        # systemd names those that it made for us.
+        # systemd lists the unit's state directories in this variable, separated by colons.
         made = os.environ.get("STATE_DIRECTORY", DEFAULT_STATE_DIRECTORY)
         yield from map(Path, made.split(":"))

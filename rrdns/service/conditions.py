@@ -1,4 +1,4 @@
-"""Flap damping and the signs of load in a running server."""
+"""Tracks flap damping and load indicators of the targets in a running server."""
 
 import logging
 import time
@@ -19,7 +19,7 @@ _log = logging.getLogger("rrdns.health")
 
 
 class TargetConditions(Component):
-    """Keeps the conditions of all targets by this server's own checks, and has them published.
+    """Tracks which targets are flapping or overloaded, from this server's own health checks.
 
     `on_change` is called before changed conditions are published.
     """
@@ -34,7 +34,7 @@ class TargetConditions(Component):
         publisher.listen(self._on_publish)
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - its index has the targets
-        """Follow the targets of this configuration; those that stay keep their holds."""
+        """Track this configuration's targets; those that remain keep their damping state."""
         if self._publisher.index.targets is not self._targets:
             self._targets = self._publisher.index.targets
             self._settings = {target.key: target.settings for target in self._targets}

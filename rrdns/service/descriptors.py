@@ -1,4 +1,4 @@
-"""Divides the open files among clients and checks, with a reserve for operators."""
+"""Divides file descriptors between TCP clients and health checks, with a reserve for operators."""
 
 from collections.abc import Callable
 from contextlib import AsyncExitStack
@@ -12,16 +12,17 @@ from rrdns.service.publisher import Publisher
 
 
 def capacity_for(config: Config) -> Capacity:
-    """Raise the limit of open files for a configuration; return what it allows."""
+    """Raise the open-file limit for a configuration; return how many connections and checks fit."""
     server = config.server
     loops = len(server.listen) * (server.udp_workers or cores())
     return share(config.limits.tcp_connections, config.probe_concurrency, loops)
 
 
 class Descriptors(Component):
-    """Tells `on_capacity` what each configuration may use, and looks after the main event loop.
+    """Budgets file descriptors for each configuration, and passes the result to `on_capacity`.
 
-    `shed` closes a number of idle connections where the loop has no descriptor left for operators.
+    `shed(n)` closes n idle TCP connections. It is called when the main event loop has no descriptor
+    left for an operator's request.
     """
 
     def __init__(
@@ -36,14 +37,14 @@ class Descriptors(Component):
         self._wishes: object = None
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Divide the open files, and reserve some."""
+        """Compute the first descriptor budget, and reserve spare descriptors."""
         self.adopt(self._publisher.config)
         self._spare.start()
         stack.callback(self._spare.stop)
 
     def adopt(self, config: Config) -> None:
-        """Divide the open files again if this configuration wants others."""
-        # Zones and lists change every second, and too few files are worth one warning.
+        """Recompute the descriptor budget if the relevant settings have changed."""
+        # Zones and lists may change every second; do not repeat a warning about a low limit.
         wishes = config.server, config.limits, config.probe_concurrency
         if wishes != self._wishes:
             self._wishes = wishes

@@ -1,4 +1,4 @@
-"""The digest of what is answered, for pages that are made in several threads."""
+"""A digest of the served answers, shared by the threads that handle HTTP requests."""
 
 import threading
 
@@ -7,7 +7,7 @@ from rrdns.table.digest import AnswersDigest
 
 
 class SharedDigest:
-    """Makes it only if somebody asks: it takes a second with a million domains."""
+    """Computes the digest on demand, under a lock: it takes a second with a million domains."""
 
     def __init__(self) -> None:
         self._digest = AnswersDigest()

@@ -1,6 +1,7 @@
-"""Requests for domains, over the API and from `rrdns domain`: kept, answered, then acknowledged.
+"""Handles requests to add and remove domains, from the API and from `rrdns domain`.
 
-Requests that arrive while others are carried out are combined: one write, one publish.
+A change is saved, then published, then acknowledged. Requests that arrive in the meantime are
+batched into one write and one publish.
 """
 
 import asyncio
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
 
-# What is left out of one zone may be thousands of records.
+# The most warnings shown for one zone; thousands of its records may have been skipped.
 _TOLD = 20
 # The source of domains whose whole zone comes from a file.
 ZONE_FILES = "zone_files"
@@ -45,7 +46,7 @@ class _Request:
 
 
 class Domains:
-    """Carries out requests for the list of the API, and shows the lists of all sources."""
+    """Changes the API's domain list on request, and gives read access to all sources' lists."""
 
     def __init__(
         self,
@@ -60,13 +61,13 @@ class Domains:
         # Set when the feature `primaries` is loaded.
         self.primaries = primaries
         self._waiting: list[_Request] = []
-        # What `all` returned last, and for which configuration and lists.
+        # Cache for `all`: the configuration, the lists, and the result for them.
         self._all: tuple[ref[Config], Lists, tuple[DomainMap, Lists]] | None = None
 
     def all(self) -> tuple[DomainMap, Lists]:
-        """Return all domains, and those of each source in the order in which they count.
+        """Return all domains, and the list of each source in order of precedence.
 
-        With a hundred thousand whole zones the first call takes seconds; any thread may make it.
+        Safe in any thread. With 100,000 whole zones the first call takes seconds.
         """
         config, lists, known = self._publisher.config, self._domain_lists.lists, self._all
         if known is not None and known[0]() is config and known[1] is lists:
@@ -88,7 +89,7 @@ class Domains:
         return domains.changed(whole, ()), {**lists, **more}
 
     def zone(self, name: Name) -> WholeState | None:
-        """Return how the whole zone of a domain is, None if it has none."""
+        """Return the status of a domain's whole zone, or None if it has no whole zone."""
         config = self._publisher.config
         if self.primaries is None:
             state = _state_of_zone_file(config, name)
@@ -107,7 +108,7 @@ class Domains:
     async def accept(self, source: str) -> None:
         """Accept the list of a source that was held back.
 
-        Raises NoListError where none was, or where it cannot be taken.
+        Raises NoListError if no list of this source is held back, or if the reload is refused.
         """
         if await self._domain_lists.accept(source):
             return
@@ -121,17 +122,17 @@ class Domains:
             raise NoListError("\n".join(done.errors))
 
     async def add(self, names: Sequence[str], profile: str | None) -> ListChange:
-        """Give domains a profile, and return once they are on the disk and answered.
+        """Add domains with a profile, and return once the change is saved and served.
 
-        Without a profile it is that of the configuration's item for them, or the only one. Raises
-        UnfitChangeError, NoListError, or NotKeptError.
+        `profile` defaults to the only profile, or else to the one in the configuration's `api`
+        item. Raises UnfitChangeError, NoListError, or NotKeptError.
         """
         self._check_item()
         config = self._publisher.config
         if profile is None and len(config.profiles) == 1:
             profile = next(iter(config.profiles))
         if profile is None:
-            # A panel that names none goes on when the configuration gets a second one.
+            # API clients that name no profile must keep working when a second one is added.
             items = (each.profile for each in config.sources.others if each.name == API)
             profile = next(items, "default")
         if profile not in config.profiles:
@@ -140,7 +141,7 @@ class Domains:
         return await self._request(names, profile)
 
     async def remove(self, names: Sequence[str]) -> ListChange:
-        """Remove domains from the list, and return once that is on the disk and answered.
+        """Remove domains from the API's list, and return once that is saved and served.
 
         Raises NoListError or NotKeptError.
         """
@@ -176,7 +177,7 @@ class Domains:
                 request.done.set_result(change)
 
     def _keep(self, requests: Sequence[_Request]) -> tuple[list[ListChange], DomainMap]:
-        """Return the changes by the requests, and save them."""
+        """Save the requests' changes; return each request's result and the new API list."""
         config, lists = self._publisher.config, self._domain_lists.lists
         taken = taken_by(config.zones)
         ahead: dict[Name, Profile | None] = {}
@@ -187,7 +188,8 @@ class Domains:
                 raise UnfitChangeError(f"a reload has just removed the profile {request.profile}")
             found.append(read_change(request.names, profile, API, lists, taken, ahead))
             if profile is None and self._domain_lists.left_out:
-                # Domains that a zone hides would come back with its end.
+                # Also remove listed domains that a configured zone hides, or they would reappear
+                # when that zone is removed.
                 ahead |= dict.fromkeys(parse_texts(request.names).names)
             ahead.update(found[-1].changed)
         put = {name: profile for name, profile in ahead.items() if profile is not None}

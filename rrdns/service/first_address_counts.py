@@ -1,4 +1,4 @@
-"""Which addresses led the answers lately: counts since the start say little after a month."""
+"""Tracks how often each address came first in recent answers; lifetime totals hide changes."""
 
 import asyncio
 from collections import deque
@@ -15,20 +15,20 @@ Leads = Mapping[tuple[str, str], int]
 
 
 class RecentLeads(Component):
-    """Keeps the counts of leads of the last five minutes, one a minute."""
+    """Samples the counters of first addresses once a minute, and keeps the last five samples."""
 
     def __init__(self, traffic: Callable[[], TrafficCounts]) -> None:
         self._traffic = traffic
         self._samples: deque[Leads] = deque(maxlen=_SAMPLES)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Take samples until the end."""
+        """Start the task that takes the samples."""
         task = asyncio.create_task(self._run(), name="sample")
         stack.callback(task.cancel)
 
     @property
     def before(self) -> Leads:
-        """The counts of up to five minutes ago; none in the first minute."""
+        """The oldest sample of the counters, up to five minutes old; empty in the first minute."""
         return self._samples[0] if self._samples else {}
 
     async def _run(self) -> None:

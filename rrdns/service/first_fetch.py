@@ -1,6 +1,6 @@
-"""The first lists of a server that has kept none: they are in its first answers, if they come soon.
+"""Delays the first answers briefly until domain lists without a saved copy have been fetched.
 
-They are fetched while the other parts start and the nodes are checked for the first time.
+The fetches run while the other components start and the first health checks run.
 """
 
 import asyncio
@@ -14,18 +14,18 @@ from rrdns.service.component import Component
 if TYPE_CHECKING:
     from rrdns.features.domain_sources.polling import ListSource
 
-# As long as the first round of checks may take, which runs beside it; on a busy machine, a little
-# longer than that round.
+# The wait ends with the time limit of the first round of health checks, which runs concurrently. On
+# a busy machine it still lasts at least _LEAST_SECONDS after that round.
 _SECONDS = 5.0
 _LEAST_SECONDS = 1.0
 
 
 class FirstLists(Component):
-    """Starts after the checks and before the answers; `sources` are those that are fetched.
+    """Waits for the first fetch of new `sources`, after the health checks and before serving.
 
-    `may_take` is set when lists may come into force, because all parts that they concern have
-    started. `were_complete`: each source had a list at some time, before this start or since.
-    Before that, customers are missing.
+    `may_take` is set once fetched lists may be activated, because the components that they affect
+    have started. `were_complete` becomes true once every source has had a list, saved or fetched;
+    until then, customers' domains are missing.
     """
 
     def __init__(self, sources: Mapping[str, "ListSource"]) -> None:
@@ -41,7 +41,7 @@ class FirstLists(Component):
         self._look()
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - there is nothing to end
-        """Return when each new source was asked, or some seconds after the start of all parts."""
+        """Wait until each source without a list has been tried once, for a few seconds at most."""
         self.may_take.set()
         self._look()
         new = [each for name, each in self._sources.items() if name not in self._had]

@@ -1,7 +1,7 @@
-"""The lists of domains of all sources, and the one set of domains that they make.
+"""Merges the domain lists of all sources into the set of domains that is served.
 
-Every change of that set comes through here, one after the other: a reload, a list that was fetched,
-a request over the API. What is acknowledged is on the disk and answered.
+All changes to that set are serialized here: reloads, fetched lists and API requests. A change is
+acknowledged only after it is saved and served.
 """
 
 import asyncio
@@ -39,19 +39,19 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns.sources")
 
-# The longest wait of a reload for a new source, so that its domains are answered at once.
+# How long a reload waits for a new source's first list, so as to serve its domains at once.
 _FIRST_SECONDS = 5.0
-# How often lists are written again that the disk did not take.
+# The interval for retrying failed writes of lists.
 _AGAIN_SECONDS = 5.0
-# How often it is written down when lists were last known to be right.
+# The interval for saving when each list was last confirmed by its source.
 _NOTE_SECONDS = 60.0
 
 
 class _Fitted(NamedTuple):
-    """A source's list for a configuration, and how many domains that leaves out.
+    """A source's list without the domains that a configuration cannot use.
 
-    `late` is the whole list if it has to be written down anew. `text` is its saved form, including
-    the domains that are left out.
+    `left_out` counts those domains. `late` is the complete list if it has to be saved again. `text`
+    is its saved form, including the domains that are left out.
     """
 
     domains: DomainMap
@@ -61,11 +61,12 @@ class _Fitted(NamedTuple):
 
 
 class DomainLists(Component):
-    """Owns the lists of all sources; `lists` has them by name, in the order in which they count.
+    """Owns the domain lists of all sources; `lists` has them by name, in order of precedence.
 
-    `held_files` are the files whose last good list stays in force, each with the reason. Features
-    append to `completions` to give each loaded configuration the zones and records that do not come
-    from files. `files` returns the files that keep lists over a restart, or None.
+    `held_files` maps each domain file whose new content is held back to the reason; its last good
+    list stays active. Features append functions to `completions` to add zones and records that do
+    not come from files to each loaded configuration. `files` returns the on-disk store for lists,
+    or None.
     """
 
     def __init__(
@@ -87,7 +88,7 @@ class DomainLists(Component):
         self.first = FirstLists(self._following)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Use the last good lists, and start to fetch new ones; `first` waits for these."""
+        """Activate the saved lists and start fetching new ones; `self.first` waits for those."""
         self.kept_lists = KeptLists(self._make_files(), self._reread_api)
         stack.push_async_callback(self._close)
         for work in (self._note_good, self._keep_again):
@@ -123,7 +124,7 @@ class DomainLists(Component):
             await self.kept_lists.keep_again(self.lists, self._publisher.config)
 
     async def _reread_api(self) -> None:
-        """Use the API's file after a repair or restore; after a removal, save the list in force."""
+        """Reload the API's list after its file was repaired or restored; rewrite a removed file."""
         async with self.changing:
             config, was_unreadable = self._publisher.config, self.kept_lists.is_api_unreadable
             source = next((each for each in config.sources.others if each.name == API), None)
@@ -187,9 +188,9 @@ class DomainLists(Component):
     # --- the configuration and its files ------------------------------------------------------
 
     async def take_over(self, loaded: Loaded, *, accept: bool) -> None:
-        """Put a configuration in force, with the lists that it names.
+        """Activate a loaded configuration together with the lists of its sources.
 
-        Raises ConfigError where too many zones or domains would go, unless they are accepted.
+        Raises ConfigError if too many zones or domains would be lost, unless `accept` is true.
         """
         async with self.changing:
             config = loaded.config
@@ -227,12 +228,12 @@ class DomainLists(Component):
             for following in self._following.values():
                 following.look_again()
                 if profiles != config.profiles.keys():
-                    # Names that were odd for their profile may be right now.
+                    # Names that were rejected for an unknown profile may be valid now.
                     following.refresh()
         await self.kept_lists.keep_files(loaded, self.lists)
 
     async def _former_lists(self, sources: Sequence[Source]) -> dict[str, str]:
-        """Return the names that the lists of these sources have now, or have on the disk."""
+        """Map each source's name to the name of its existing list, in memory or on disk."""
         if not sources:
             return {}
         from rrdns.features.domain_sources.config import former_lists
@@ -242,13 +243,14 @@ class DomainLists(Component):
         return former_lists({**await self.kept_lists.digests(sources), **before}, sources)
 
     async def _list_for(self, source: Source, config: Config, former: str | None) -> _Fitted:
-        """Return the last good list of a source, which had the name `former`, or its first one."""
+        """Return a source's existing list, stored under the name `former`, or fetch its first."""
         taken = _taken(config)
         known = text = None
         is_late = former != source.name
         if former is not None:
             known = self.lists.get(former)
-            # Other sources are fetched anew after a reload, so theirs need not come from a file.
+            # Only the API's list needs its file to recover left-out domains: other sources are
+            # fetched again after a reload.
             if known is None or (source.name == API and self.left_out):
                 text = await self.kept_lists.text(former, config)
         if text is not None:
@@ -263,7 +265,7 @@ class DomainLists(Component):
             return _Fitted(NO_DOMAINS)
         from rrdns.features.domain_sources.fetcher import fetcher_for
 
-        # Its ListSource asks again, and tells what is wrong.
+        # Ignore errors here: the source's ListSource retries the fetch and reports them.
         with suppress(Exception):
             fetcher = await in_background(fetcher_for, source)
             if fetcher is not None:
@@ -277,7 +279,7 @@ class DomainLists(Component):
     async def _from_text(
         self, source: Source, config: Config, text: bytes, *, is_late: bool
     ) -> _Fitted:
-        """Return the list in a saved text; `is_late` if it has to be saved under a new name."""
+        """Parse a saved list; `is_late` means that it has to be saved under a new name."""
         self.first.note(source.name)
         domains, orphans = await in_background(read_list, text, config.profiles)
         if orphans:
@@ -295,7 +297,7 @@ class DomainLists(Component):
         read = partial(read_texts, texts, config.profiles, source.profile, _taken(config), known)
         new, odd = await in_background(read)
         async with self.changing:
-            # A reload may have come between.
+            # A reload may have changed the configuration while the list was parsed.
             config = self._publisher.config
             new = await in_background(fitted, new, config.profiles, _taken(config))
             if len(config.profiles) > 1:
@@ -320,7 +322,11 @@ class DomainLists(Component):
         return SourceState(held_back=why, odd=odd.count, first_odd=first)
 
     async def _take_some(self, source: Source, texts: "Texts") -> bool:
-        """Add domains to a list, or give them other profiles; return False where one is odd."""
+        """Apply a partial fetch that adds domains or changes their profiles.
+
+        Returns False and changes nothing if a name is invalid or conflicts with another source, or
+        if the source's list is held back.
+        """
         async with self.changing:
             config, lists = self._publisher.config, self.lists
             read = partial(read_texts, texts, config.profiles, source.profile)
@@ -335,7 +341,7 @@ class DomainLists(Component):
         async with self.changing:
             if source not in self._held:
                 return False
-            # A reload may have come between.
+            # A reload may have changed the configuration since the list was held back.
             config, new = self._publisher.config, self._held.pop(source)
             await self._replace(source, fitted(new, config.profiles, _taken(config)))
             following = self._following[source]
@@ -359,7 +365,7 @@ class DomainLists(Component):
     # --- one change ---------------------------------------------------------------------------
 
     async def enter(self, lists: Lists) -> None:
-        """Put lists in force; the caller holds `changing`."""
+        """Activate and publish these lists; the caller must hold the lock `changing`."""
 
         def make(config: Config) -> Config:
             domains = followed(DomainMap.of(config.domains), self.lists, lists)

@@ -1,7 +1,7 @@
-"""The overrides in force: applied at once, then saved, and removed when they expire.
+"""The active overrides: applied at once, then saved, and removed when they expire.
 
-The monotonic clock says when an override ends in a running server, and the calendar says it across
-a restart. So a clock that is set ends no override too early or too late.
+Expiry uses the monotonic clock while the server runs, and the wall clock across a restart. So
+setting the system clock does not shorten or prolong a running override.
 """
 
 import asyncio
@@ -45,11 +45,11 @@ from rrdns.store.saver import Saver
 
 _log = logging.getLogger("rrdns.overrides")
 
-# The longest wait for a disk that hangs; the override is already in force.
+# How long a request waits for a hung disk; the override is already active by then.
 _SAVE_SECONDS = 5.0
-# A publish takes milliseconds, and is tried again every second.
+# How long a request waits for its publish, which takes milliseconds and is retried every second.
 _PUBLISH_SECONDS = 5.0
-# Passes changes on to other servers; returns why they do not have them yet, None if they do.
+# Sends override changes to the cluster; returns None on success, else the reason for the failure.
 Share = Callable[[Sequence[Change]], Coroutine[None, None, str | None]]
 NOT_KEPT = "server.state_directory is not in use"
 
@@ -57,8 +57,8 @@ NOT_KEPT = "server.state_directory is not in use"
 class OperatorOverrides(Component):
     """Owns all overrides of the server.
 
-    `current` are those in force, a mapping that nobody changes in place. `open_file` returns the
-    file to keep them in, None to keep nothing.
+    `current` has the active overrides; the mapping is replaced, never mutated. `open_file` returns
+    the file to save them in, or None to save nothing.
     """
 
     def __init__(self, publisher: Publisher, open_file: Callable[[], OverrideFile | None]) -> None:
@@ -75,7 +75,7 @@ class OperatorOverrides(Component):
 
     @property
     def saved(self) -> Overrides:
-        """The overrides that a restart would find."""
+        """The overrides as last saved to disk, which a restart would restore."""
         return (None if self._saver is None else self._saver.saved) or {}
 
     # --- from start to stop -------------------------------------------------------------------
@@ -109,7 +109,7 @@ class OperatorOverrides(Component):
         return self._saver is not None and guard(self._saver.path).is_blocked
 
     async def _reread(self, file: OverrideFile, saver: Saver[Overrides]) -> None:
-        """Add the overrides of a repaired file to those in force, and save all."""
+        """Merge the overrides of a repaired file into the active ones, and save the result."""
         in_file = unexpired(await run_in_thread(file.load), time.time())
         restored = {
             place: override
@@ -129,7 +129,7 @@ class OperatorOverrides(Component):
             self._timer.cancel()
 
     def adopt(self, config: Config) -> None:
-        """Log the overrides whose places a configuration lacks."""
+        """Log a warning for each override whose node or role is not in this configuration."""
         for place in idle(self.current, config):
             _log.warning(
                 "event=override_idle %s: the configuration has no such node or role; it holds when"
@@ -141,9 +141,9 @@ class OperatorOverrides(Component):
     # --- changing -----------------------------------------------------------------------------
 
     async def override(self, request: OverrideRequest) -> OverrideResult:
-        """Carry out an operator's request; once this returns, answers follow it.
+        """Apply an operator's override request, and wait until the answers reflect it.
 
-        If they do not within some seconds, a warning says so. Raises NoSuchNodeError.
+        If that takes more than a few seconds, the result has a warning. Raises NoSuchNodeError.
         """
         publisher = self._publisher
         before, roles = publisher.table.snapshot, known_roles(publisher.config)
@@ -161,7 +161,7 @@ class OperatorOverrides(Component):
         return OverrideResult(changes, not_kept, warnings, not_shared)
 
     def follow(self, place: Place, override: Override | None, member: str) -> None:
-        """Put an override in force that was set at another server."""
+        """Apply an override that cluster member `member` has set, or lifted if it is None."""
         self._changed_places.add(place)
         after = {each: held for each, held in self.current.items() if each != place}
         if override is not None:
@@ -176,16 +176,16 @@ class OperatorOverrides(Component):
             self._saver.note_change()
 
     def left_seconds(self, place: Place) -> float | None:
-        """Return how long an override still holds, whatever the calendar says; None for no end."""
+        """Return the seconds until an override expires (monotonic clock); None if it never does."""
         deadline = self._deadlines.get(place)
         return None if deadline is None else deadline - asyncio.get_running_loop().time()
 
     async def carry_out(
         self, request: OverrideRequest, roles: Mapping[str, Sequence[str]]
     ) -> tuple[tuple[Change, ...], str | None]:
-        """Do what an operator wants at once, then keep it for a restart.
+        """Apply an operator's override request at once, then save the overrides.
 
-        Returns what changed, and why a restart would not find it, None where it would. Raises
+        Returns the changes, and the reason if they could not be saved (else None). Raises
         NoSuchNodeError.
         """
         after = carried_out(self.current, request, roles, time.time())
@@ -242,13 +242,13 @@ class OperatorOverrides(Component):
         if self._saver is not None:
             self._saver.note_change()
         if self.share is not None:
-            # So that an override that has ended here does not come back from etcd.
+            # Share the expiry, so that the override does not come back from etcd.
             self._tasks.start(self.share(ended), "share-overrides")
 
     # --- keeping ------------------------------------------------------------------------------
 
     async def _save(self) -> str | None:
-        """Save the overrides in force; return None on success, else the reason of the failure."""
+        """Save the active overrides; return None on success, else the reason for the failure."""
         if self._saver is None:
             return NOT_KEPT
         try:

@@ -16,8 +16,8 @@ class Privileges(Component):
         self._publisher = publisher
         self._reloads = reloads
 
-    async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - nothing leads back
-        """Change to that user, if one is configured. Raises StartError."""
+    async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - nothing to undo
+        """Switch to `server.user`, if it is set. Raises StartError."""
         server = self._publisher.config.server
         if server.user is not None:
             written = [str(Path(server.control).parent), *filter(None, [server.state_directory])]

@@ -1,8 +1,8 @@
 """The publisher: the only place where answers change.
 
-It owns the configuration in force, its index, and the table that everybody answers from. What
-changes an answer (a verdict, an override, a reload, a list of domains) ends here: a new snapshot, a
-new table, one swap.
+It owns the active configuration, its index, and the table that all queries are answered from. Every
+change (a verdict, an override, a reload, a domain list) leads to a new snapshot and a new table,
+which replaces the old one atomically.
 """
 
 import asyncio
@@ -33,7 +33,7 @@ _log = logging.getLogger("rrdns")
 
 _COALESCE_SECONDS = 0.1
 _RETRY_SECONDS = 1.0
-# The event loop may hang in the middle of a publish, and then nobody else can do it.
+# How long `stand_in` waits for the publish lock, which a hung event loop may be holding.
 _STAND_IN_SECONDS = 1.0
 
 _SERIALS = "the serials"
@@ -43,10 +43,10 @@ T = TypeVar("T")
 
 
 class Outlet(Protocol):
-    """The interface of the part that answers from published tables."""
+    """The interface of the component that answers queries from published tables."""
 
     def make_ready(self, table: Table) -> None:
-        """Do most of the work for publishing a similar table; called in any thread."""
+        """Precompute data so that publishing a similar table is fast; called in any thread."""
 
     def publish(self, table: Table) -> None:
         """Answer from this table from now on."""
@@ -54,12 +54,12 @@ class Outlet(Protocol):
 
 @dataclass(frozen=True)
 class Inputs:
-    """What a publisher asks the parts that decide about answers.
+    """The callbacks through which the publisher gets the state that determines answers.
 
-    Every snapshot asks `healths`, `conditions`, `unfit` and `overrides`. `settle` gives a new
-    configuration its serials, in a thread, and `number` each snapshot that is to be served; both
-    also get what is served now. `sign` does the same for signatures: in a thread for a new
-    configuration, which it may refuse; `signed` only adds those that there are.
+    `healths`, `conditions`, `unfit` and `overrides` are called for every snapshot. `settle` assigns
+    serials to a new configuration, in a thread, and `number` to each snapshot before it is served;
+    both also get the snapshot being served. `sign` signs a new configuration in a thread, and may
+    raise to refuse it. `signed` only adds existing signatures to a snapshot.
     """
 
     healths: Callable[[], Mapping[TargetKey, Health]] = dict
@@ -75,12 +75,12 @@ class Inputs:
 class Publisher:
     """Owns the state that determines answers, and publishes a new table after each change.
 
-    `config`, `index` and `table` are those in force; `seconds` is how long the last publish took,
-    `history` has the last hour's states. A part that decides about answers is one of the `inputs`,
-    and calls `note_change`. `adopt` has all parts use another configuration.
+    `config`, `index` and `table` are the active ones. `seconds` is how long the last publish took,
+    and `history` has the last hour's states. A component that affects answers provides one of the
+    `inputs`, and calls `note_change`. `adopt` passes a new configuration to all components.
 
-    A part that fails keeps no verdict from the answers: its last word holds, and it is asked again
-    every second. To be used on one event loop, but for `stand_in`.
+    If an input raises, its last value is used and it is retried every second, so health changes
+    still reach the answers. Except for `stand_in`, use this class on one event loop only.
     """
 
     def __init__(
@@ -111,9 +111,9 @@ class Publisher:
         self._all_published = asyncio.Event()
         self._retry: asyncio.TimerHandle | None = None
         self._trouble: str | None = None
-        # The parts whose last word holds, because they failed when they were asked.
+        # The inputs that raised on their last call; their previous values are used.
         self._failing: set[str] = set()
-        # The parts are made after this: nobody can be asked yet.
+        # The other components do not exist yet, so the first snapshot uses no inputs.
         first = self._snapshot(config, {}, index=self.index)
         self.table = compile_table(first, 0)
         self._numbered = self.table.snapshot
@@ -125,19 +125,19 @@ class Publisher:
     def listen(self, listener: Listener) -> None:
         """Call `listener` after each publish, with the old and the new table.
 
-        It must not block; what it raises is logged and harms nobody else.
+        It must not block. Its exceptions are logged and do not affect other listeners.
         """
         self._listeners.append(listener)
 
     def begin(self, outlet: Outlet | None = None) -> None:
-        """Publish for the first time, to the part that answers; before that, changes are noted."""
+        """Publish the first table to `outlet`; until then, changes are only recorded."""
         self._outlet = outlet
         self._begun = True
         self._publish(self.table)
         self._settling.settle()
 
     def note_change(self) -> None:
-        """Publish soon: the first change at once, those of the next 100 ms together at its end."""
+        """Publish a change at once, and batch further changes in the next 100 ms into one."""
         if self._begun and self._pause is None:
             self._publish(self.table)
             if self._pause is None:
@@ -147,9 +147,9 @@ class Publisher:
             self._all_published.clear()
 
     def stand_in(self) -> None:
-        """Answer by the present verdicts while the event loop hangs; for another thread.
+        """Publish the current health verdicts from another thread while the event loop hangs.
 
-        Nothing else changes: the event loop publishes them again when it runs.
+        Only the outlet gets the new table. The event loop publishes normally once it runs again.
         """
         if not self._begun or not self._swapping.acquire(timeout=_STAND_IN_SECONDS):
             return
@@ -168,11 +168,11 @@ class Publisher:
         await self._all_published.wait()
 
     async def revise(self, make: Callable[[Config], Config], *, is_quick: bool = False) -> None:
-        """Replace the configuration in force by what `make` returns for it.
+        """Replace the active configuration with `make(config)`, and publish the result.
 
-        `make` runs in a thread, one at a time; what it raises is raised here and changes nothing.
-        All parts adopt the new configuration before it is answered. `is_quick`: this takes less
-        time than a thread to start, and changes nothing that is signed.
+        `make` runs in a thread, one call at a time; if it raises, nothing changes. All components
+        adopt the new configuration before it is served. `is_quick` skips the thread, for changes
+        that take less time than starting one and affect no signed records.
         """
         async with self._revising:
             if is_quick:
@@ -186,7 +186,7 @@ class Publisher:
                 self._settling.settle()
 
     def troubles(self) -> Iterable[str]:
-        """Describe why changes are not published, or not as they should be."""
+        """Yield an error message for a failed publish, and one for each failing input."""
         if self._trouble is not None:
             yield self._trouble
         for part in sorted(self._failing):
@@ -218,7 +218,7 @@ class Publisher:
         return config, index, table
 
     def _present(self, like: Snapshot | None) -> Snapshot:
-        """Return a snapshot of the configuration in force, by what the parts say now."""
+        """Build a snapshot from the active configuration and the inputs, reusing `like`."""
         last = self.table.snapshot
         healths = self._ask("the checks", self._inputs.healths, lambda: last.healths)
         overrides = self._ask("the overrides", self._inputs.overrides, lambda: last.overrides)
@@ -246,7 +246,7 @@ class Publisher:
         )
 
     def _ask(self, part: str, question: Callable[[], T], last: Callable[[], T]) -> T:
-        """Return what a part says; if it fails, its last word."""
+        """Return `question()`; if it raises, mark the input as failing and return `last()`."""
         try:
             found = question()
         except Exception:
@@ -260,10 +260,9 @@ class Publisher:
         return found
 
     def _publish(self, like: Table) -> None:
-        """Publish what configuration and health say now; `like` is a table that spares work.
+        """Build and publish a table for the current state, reusing unchanged entries of `like`.
 
-        After a failure the last table still answers, and publishing is tried again. The caller of
-        `note_change` does not get the exception.
+        On failure the old table stays active, a retry is scheduled, and no exception is raised.
         """
         try:
             with self._swapping:
@@ -294,7 +293,7 @@ class Publisher:
         except Exception:
             if self._trouble is not None:
                 raise
-            # What is taken over from a table may be what is broken.
+            # The data reused from the old table may be the cause, so build from scratch.
             _log.exception("event=publish_impaired: the whole table is made anew")
             table = self._make(None)
         if table.snapshot.zones is not self.config.zones:
@@ -304,7 +303,7 @@ class Publisher:
             self._outlet.publish(table)
         self.table = table
         if _SERIALS not in self._failing:
-            # What happens until they work again counts as one change.
+            # While numbering fails, keep the old baseline, so that it catches up on all changes.
             self._numbered = table.snapshot
         self.seconds = time.perf_counter() - started
         for listener in self._listeners:

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns")
 
-# With this many zone files, a reload publishes changed profiles before it looks at the files.
+# From this many zone files on, a reload publishes changed profiles before it checks the files.
 MANY_FILES = 1000
 _LEVELS = {
     Severity.ERROR: logging.ERROR,
@@ -48,18 +48,18 @@ class _Everything:
         return True
 
 
-# Contains all names of files.
+# Pass this as `accept` to accept every domain file: it contains any name.
 EVERYTHING = _Everything()
 
 
 class Reloads(Component):
-    """Loads the configuration anew; `state` is how the last load ended.
+    """Reloads the configuration; `state` is the outcome of the last load.
 
-    `files` has the stamps of the files that the configuration in force was read from, `counts` what
-    was in them, `known` what the next reload can go by, but for the zones. `zone_files` and
-    `broken_zones` say how the files of whole zones are. `tell` notifies systemd. `load_features`
+    `files` has the stamps of the active configuration's files, and `counts` its numbers of zones
+    and domains. `known` caches parse results for the next reload, without the zones. `zone_files`
+    and `broken_zones` have the status of the zone files. `tell` notifies systemd. `load_features`
     is awaited with each loaded configuration before it becomes active. DNSSEC sets `key_troubles`,
-    which says why zones are not signed.
+    which returns the reasons why zones are not signed.
     """
 
     def __init__(
@@ -95,7 +95,7 @@ class Reloads(Component):
         self._watcher = Watcher(lambda: self.files, self._reload_watched)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Receive SIGHUP, also one that came while the server started, and watch the files."""
+        """Unblock SIGHUP, which delivers one sent during startup, and start watching files."""
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGHUP])
         self.adopt(self._publisher.config)
         stack.callback(self._watcher.set_watching, False)
@@ -105,7 +105,7 @@ class Reloads(Component):
         self._watcher.set_watching(config.server.watch)
 
     def take_kept_zones(self) -> Mapping[str, KnownFile]:
-        """Return the zone files that the start found in the cache, and free them here."""
+        """Return the zone files that startup found in the cache, and drop the reference to them."""
         kept, self._kept_zones = self._kept_zones, {}
         return kept
 
@@ -115,7 +115,7 @@ class Reloads(Component):
         return bool(self._tasks)
 
     async def settled(self) -> None:
-        """Return when no reload is under way: `files` and `state` are of one configuration then."""
+        """Wait until no reload is running, so that `files` and `state` are consistent."""
         async with self._under_way:
             return
 
@@ -126,7 +126,8 @@ class Reloads(Component):
     async def reload(self, accept: Container[str] = ()) -> Reloaded:
         """Reload; a refused configuration changes nothing.
 
-        The files that `accept` has are taken even where they lost their domains; see `EVERYTHING`.
+        Domain files named in `accept` are used even if they have lost too many domains. Pass
+        `EVERYTHING` to accept all.
         """
         async with self._under_way:
             self._tell(f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}")
@@ -163,7 +164,7 @@ class Reloads(Component):
         return lambda _, name: None if name in accept else self._domain_lists.lists.get(name)
 
     async def _put_profiles_first(self, accept: Container[str]) -> None:
-        """Answer with other records of profiles before a hundred thousand files are looked at."""
+        """Publish changed profiles early, because checking very many zone files is slow."""
         before, known = self._publisher.config, self._known_with_zones()
         path = before.path
         if len(known.files) < MANY_FILES or self.files.get(path) == await run_in_thread(
@@ -173,7 +174,7 @@ class Reloads(Component):
         from rrdns.features.whole_zones.profile_reload import load_without_files
 
         with suppress(RrdnsError):
-            # Whatever is wrong, the whole reload tells it.
+            # Errors can be ignored here: the full reload that follows reports them.
             recall = self._recall(accept)
             loaded = await in_background(partial(load_without_files, before, recall, known))
             if loaded is not None:
@@ -195,7 +196,8 @@ class Reloads(Component):
             config = with_last_good(loaded.config, before, loaded.broken_zones)
             loaded = replace(loaded, config=config)
             if loaded.known.earlier.terms != known.earlier.terms:
-                # These have the records that their profiles had before.
+                # The broken files' zones still have the old profiles' records, so rebuild them from
+                # the saved copies.
                 loaded = await in_background(partial(with_kept_zones, loaded))
         await self._domain_lists.take_over(loaded, accept=bool(accept))
         self.files = loaded.files
@@ -206,18 +208,18 @@ class Reloads(Component):
         return loaded
 
     def _known_with_zones(self) -> Known:
-        # Whole zones that did not change stay as they are, under their serials.
+        # Give the loader the active zones, so that unchanged ones are reused with their serials.
         earlier = replace(self.known.earlier, zones=self._publisher.config.zones)
         return replace(self.known, earlier=earlier)
 
     async def _tell_changes(self, before: Config, answered: Snapshot) -> list[str]:
-        """Log what is new in the configuration in force, and return the lines.
+        """Log how the active configuration differs from `before`, and return the lines.
 
-        `answered` is what was answered before.
+        `answered` is the snapshot that was served before the reload.
         """
         after, generation = self._publisher.config, self._publisher.table.generation
         _log.info("event=reloaded sha256=%s generation=%d", after.sha256[:12], generation)
-        # With a million domains it takes a while to compare them.
+        # Compare in the background: it is slow with a million domains.
         snapshot = self._publisher.table.snapshot
         has_lost = partial(_has_lost_its_key, old=answered, new=snapshot)
         lines = await in_background(changes, before, after, has_lost)
@@ -231,7 +233,7 @@ class Reloads(Component):
     # --- watched files ------------------------------------------------------------------------
 
     async def _reload_watched(self, changed: Sequence[str]) -> bool:
-        # A configuration without `watch` cancels the watcher, and must not cancel its own reload.
+        # Shield the reload: if it turns `watch` off, it cancels the watcher that started it.
         self._watched = asyncio.create_task(self._take_files(changed), name="reload")
         return await asyncio.shield(self._watched)
 
@@ -239,7 +241,7 @@ class Reloads(Component):
         return await self._take_zones(changed) or not (await self.reload()).refused
 
     async def _take_zones(self, changed: Sequence[str]) -> bool:
-        """Take the zones of changed files; return whether nothing else has changed."""
+        """Reload only the changed zone files; return False if a full reload is needed."""
         async with self._under_way:
             before, answered = self._publisher.config, self._publisher.table.snapshot
             found = await in_background(self._changed_zones, changed)
@@ -259,7 +261,7 @@ class Reloads(Component):
             return True
 
     def _changed_zones(self, changed: Sequence[str]) -> "Changed | None":
-        """Return what changed zone files have, None if all of the configuration has to be read."""
+        """Read the changed zone files; return None if a full reload is needed."""
         if not self.state.last_successful or (changed and not self.known.files):
             return None
         from rrdns.features.whole_zones.files import read_changed
@@ -301,12 +303,12 @@ def _lost_mta_sts_names(old: Config, new: Config) -> list[str]:
 
 
 def without_zones(known: Known) -> Known:
-    """Return what a reload can go by but for the zones: it takes those that are in force then."""
+    """Return the parse cache without its zones; a reload uses the active zones instead."""
     return replace(known, earlier=replace(known.earlier, zones={}), kept={})
 
 
 def log_problems(problems: Iterable[Problem]) -> None:
-    """Log the problems of a configuration that comes into force."""
+    """Log the problems of a configuration that is being activated."""
     for problem in problems:
         _log.log(_LEVELS[problem.severity], "event=config_problem %s", problem)
 

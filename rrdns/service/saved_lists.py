@@ -1,4 +1,4 @@
-"""The lists of domains on the disk, which a restart begins with."""
+"""Saves the domain lists to disk, so that a restart can serve them at once."""
 
 import asyncio
 import logging
@@ -23,11 +23,11 @@ _log = logging.getLogger("rrdns.sources")
 
 
 class KeptLists:
-    """Writes the lists down that a configuration wants to be kept; `files` is None without a disk.
+    """Saves domain lists if `sources.keep` is set; `files` is None without a state directory.
 
-    The list of the API is always kept, because it is nowhere else. What the disk does not take is
-    written again by `keep_again`, and so is a file that was lost. `reread` is called when the API's
-    file was repaired or replaced by another program, or removed while it was unreadable.
+    The API's list is always saved, because it exists nowhere else. `keep_again` retries failed
+    writes and rewrites lost files. `reread` is called when the API's file was repaired or replaced
+    by another program, or removed while it was unreadable.
     """
 
     def __init__(
@@ -38,7 +38,7 @@ class KeptLists:
         # The text of the API's list, while it has domains that the configuration leaves out.
         self._api_text: list[bytes] | None = None
         self._write_error: str | None = None
-        # Fetched lists that are newer than their files, and domain files that are not kept yet.
+        # The names of lists that still have to be saved, and the pending save of the domain files.
         self._late: set[str] = set()
         self._late_files: Callable[[], None] | None = None
         self._keeping_files = asyncio.Lock()
@@ -47,9 +47,9 @@ class KeptLists:
         return self._files if source == API or config.sources.keep else None
 
     async def digests(self, sources: Sequence[Source]) -> dict[str, str]:
-        """Return the digests of the sources whose lists are kept, by the names of these lists.
+        """Return the source digest stored with each saved list, by list name.
 
-        Lists that earlier releases called otherwise get the names of these sources.
+        Files that earlier releases saved under other names are renamed first.
         """
         files = self._files
         if files is None:
@@ -59,16 +59,16 @@ class KeptLists:
             for source in sources:
                 for former in source.former_names:
                     files.rename(former, source.name)
-            # A damaged file may not tell its name, but must be read to be reported.
+            # A damaged file may lack its header. List it anyway, so that it is read and reported.
             present = {source.name: b"" for source in sources if files.has(source.name)}
             return present | files.beginnings()
 
         return {name: digest_of(line) for name, line in (await in_background(read)).items()}
 
     async def text(self, source: str, config: Config) -> bytes | None:
-        """Return what was written of a list, None if there is nothing.
+        """Return the saved text of a list, or None if there is none.
 
-        Of the API's list it is all that can be read, even if the file is damaged.
+        If the API's file is damaged, the readable part is returned.
         """
         files = self._files_for(source, config)
         if files is None:
@@ -88,11 +88,11 @@ class KeptLists:
 
     @property
     def is_api_unreadable(self) -> bool:
-        """Whether the API's file awaits an operator, so that changes are refused."""
+        """Whether the API's file is unreadable; changes are refused until it is repaired."""
         return self._files is not None and self._files.guard(API).is_blocked
 
     def retain_api_text(self, text: bytes | None) -> None:
-        """Rewrite the API's file from this text, which has more than the domains in force."""
+        """Keep this text for rewrites of the API's file, as it includes left-out domains."""
         self._api_text = None if text is None else [text[: text.rfind(b"\n") + 1]]
 
     def _watch(self, files: ListFiles, source: str) -> None:
@@ -105,13 +105,13 @@ class KeptLists:
         return whole_text(domains, _digest(source, config))
 
     def files(self, config: Config, lists: Collection[str]) -> dict[str, str]:
-        """Return the files of domains whose lists are kept, with the names of these lists."""
+        """Map the absolute path of each domain file whose list is saved to the list's name."""
         directory = Path(config.path).parent
         kept = lists if self._files is not None and config.sources.keep else ()
         return {str((directory / name).absolute()): name for name in kept}
 
     async def keep_files(self, loaded: Loaded, lists: Collection[str]) -> None:
-        """Write down the files of domains, and forget all other lists but these."""
+        """Save copies of the domain files, and delete the saved lists that are no longer used."""
         files = self._files
         if files is None or not loaded.config.sources.keep:
             return
@@ -121,7 +121,7 @@ class KeptLists:
             for name, text in texts.items():
                 if files.read(name) != text:
                     files.replace(name, [text])
-            # What the API was told is nowhere else, and may be wanted again.
+            # `known` always includes the API's list, which exists nowhere else.
             files.forget_others(known)
 
         for name in texts:
@@ -139,7 +139,7 @@ class KeptLists:
     def keep_changes(
         self, source: str, changes: Changes, changed: DomainMap, config: Config
     ) -> bool:
-        """Write down a change of a list; return whether a restart would find it. Raises OSError."""
+        """Save a change to a list; return False if this list is not saved. Raises OSError."""
         files = self._files_for(source, config)
         if files is None:
             return False
@@ -156,7 +156,7 @@ class KeptLists:
     async def keep(
         self, source: str, domains: DomainMap, config: Config, changes: Changes | None = None
     ) -> None:
-        """Write down a list, or only its changes; a failure is logged."""
+        """Save a list, or only its `changes`; a failed write is logged and retried later."""
         files = self._files_for(source, config)
         if files is None or (source == API and self.is_api_unreadable):
             return
@@ -170,7 +170,7 @@ class KeptLists:
         self._report()
 
     async def keep_again(self, lists: Lists, config: Config) -> None:
-        """Write down what the disk did not take before; no list may change meanwhile."""
+        """Retry failed writes; the caller must prevent changes to the lists meanwhile."""
         await self._keep_files()
         self._late.intersection_update(lists)
         fetched = {source.name for source in config.sources.others}
@@ -182,26 +182,26 @@ class KeptLists:
         self._report()
 
     async def _keep_domain_file(self, name: str, domains: DomainMap) -> None:
-        """Replace the lost copy of a domain file by the domains in force."""
+        """Rewrite the lost copy of a domain file from the active domains."""
         files = self._files
         if files is None or await self._write(lambda: files.replace(name, as_lines(domains))):
             self._late.discard(name)
 
     def good_at(self, source: str) -> float | None:
-        """Return when a list was known to be right before the start, in unix seconds."""
+        """Return the saved Unix time at which the source last confirmed its list, if any."""
         return None if self._files is None else self._files.good_at(source)
 
     async def note_good(self, times: Mapping[str, float]) -> None:
-        """Write down when lists were last known to be right."""
+        """Save the time at which each source last confirmed its list."""
         if self._files is not None:
             await in_background(self._files.note_good, times)
 
     async def _write(self, work: Callable[[], object]) -> bool:
-        """Return whether the disk took it; the first failure is logged, and the end of all."""
+        """Run a write in a thread and return whether it worked; log first failure and recovery."""
         try:
             await in_background(work)
         except Exception as error:
-            # Also what nobody expects must not end the task that tries it again.
+            # Catch everything: an unexpected error must not end the task that retries.
             if self._write_error is None:
                 _log.error("event=lists_not_kept: a restart finds older ones: %s", error)
             self._write_error = getattr(error, "strerror", None) or repr(error)

@@ -1,4 +1,4 @@
-"""Writes down the serials that are served: after a change, those of the zones that changed."""
+"""Saves the served SOA serials, appending only those of changed zones where possible."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final, TypeAlias
@@ -18,15 +18,15 @@ from rrdns.table.serials.profile_members import members_after
 
 NOBODY: Final[Mapping[str, int]] = {}
 
-# A snapshot, the last serials of names that are gone, and whether the server ends with it.
+# A snapshot, the last serials of removed names, and whether this is the save at shutdown.
 Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool]
 
 
 class SerialSaves:
-    """Writes to one file; to be used by one thread at a time.
+    """Writes serials to one file; to be used by one thread at a time.
 
-    `known` are the members of profiles from before the start, and `members` those of a map of
-    domains (see `transfer.profilemembers`), once somebody has looked.
+    `known` summarizes which domains each profile had before the start. `members` pairs a domain map
+    with the same summary for it, and is None until `ZoneSerials` has computed that.
     """
 
     def __init__(self, file: SerialFile, known: Mapping[str, int] = NOBODY) -> None:
@@ -38,7 +38,7 @@ class SerialSaves:
         self._digests: dict[str, tuple[object, str]] = {}
 
     def save(self, served: Served) -> None:
-        """Write down what is served. Raises OSError."""
+        """Save the serials of a served snapshot. Raises OSError."""
         before, self._saved = self._saved, None
         if before is None or served[2] or not self._append(before, served):
             snapshot, gone, is_ending = served
@@ -46,7 +46,7 @@ class SerialSaves:
         self._saved = served
 
     def _append(self, before: Served, served: Served) -> bool:
-        """Write down the changes alone; return whether that is possible."""
+        """Append only the changed serials; return False if the file must be rewritten instead."""
         (old, had, _), (snapshot, gone, _) = before, served
         if (old.transfers is None) != (snapshot.transfers is None):
             return False
@@ -54,7 +54,7 @@ class SerialSaves:
         changed = dict.fromkeys(changed_zones(_seen(old), seen))
         signed: list[Name | str] = differing(old.signed, snapshot.signed)
         changed.update((holder, None) for holder in signed if isinstance(holder, bytes))
-        # The addresses of hosts change without their zone, if a start finds others.
+        # Always include zones with hosts: their addresses can change while the zone does not.
         changed.update(
             (apex, None) for apex, zone in own_zones(seen).items() if zone.contents.hosts
         )
@@ -78,7 +78,7 @@ class SerialSaves:
         for apex in apexes:
             name = to_text(apex)
             if apex in packed:
-                # There may be a hundred thousand of them.
+                # Avoid unpacking the zone: there may be 100,000 packed zones.
                 zones[name] = self._packed_entry(name, packed[apex])
                 continue
             contents = snapshot.zones[apex].contents
@@ -127,8 +127,9 @@ class SerialSaves:
 
 
 def _seen(snapshot: Snapshot) -> Mapping[Name, Zone]:
-    """Return the zones whose serials anybody can compare.
+    """Return the zones whose serials have to be saved.
 
-    Without secondaries nobody sees those of packed zones but in single answers.
+    Packed zones are included only if transfers are enabled, since otherwise no secondary compares
+    their serials.
     """
     return own_zones(snapshot.zones) if snapshot.transfers is None else snapshot.zones

@@ -46,7 +46,7 @@ def _open_journals(config: Config) -> "ZoneJournals":
 
 
 def resumed(config: Config) -> tuple[Config, Serials]:
-    """Return a configuration whose serials continue those from before the start, and these."""
+    """Return the configuration with serials that continue the saved ones, and the saved ones."""
     file, now = _file(config), int(time.time())
     known = Serials() if file is None else file.load()
     served = {from_text(name): entry.serial for name, entry in known.zones.items()}
@@ -57,11 +57,11 @@ def resumed(config: Config) -> tuple[Config, Serials]:
 
 
 class ZoneSerials(Component):
-    """Owns the serials, and the file in which a restart finds them.
+    """Assigns the SOA serials of all zones, and saves them for the next start.
 
-    The publisher asks it for each new configuration (`settled`, in a thread), and on the event loop
-    for each snapshot that is to be served (`numbered`). `known` is what `resumed` returned.
-    The feature `primaries` sets `left_seconds`, which returns the time until a zone expires.
+    The publisher calls `settled` for each new configuration, in a thread, and `numbered` for each
+    snapshot, on the event loop. `known` has the saved serials that `resumed` returned. The feature
+    `primaries` sets `left_seconds`, which returns the time until a zone expires.
     """
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
@@ -70,7 +70,7 @@ class ZoneSerials(Component):
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
             self._journals = _open_journals(publisher.config)
-        # Set from the start until the journals have started on it.
+        # The exit stack for the journals; set by `start`, and cleared once they have started.
         self._journal_stack: AsyncExitStack | None = None
         self._publisher = publisher
         self._file = _file(publisher.config)
@@ -78,16 +78,16 @@ class ZoneSerials(Component):
         self._gone = known.gone
         self._has_begun = False
         self._listing: Listing | None = None
-        # For the configuration that is being prepared.
+        # The catalog and removed names of the configuration being prepared; `adopt` activates them.
         self._next: Listing | None = None
         self._next_gone = self._gone
         # By name: the newest serials that secondaries have, where those are ahead of ours.
         self._held: dict[Name, int] = {}
-        # By profile: the serial that was served with other keys.
+        # By profile: a serial that the next one must exceed, as its keys or domains have changed.
         self._stale: dict[str, int] = {}
-        # What the configuration that is being prepared steps over.
+        # The entries of `_held` and `_stale` that the configuration being prepared accounts for.
         self._heeded: tuple[dict[Name, int], dict[str, int]] = {}, {}
-        # The serials of zones that need newer ones, because secondaries have others' versions.
+        # By zone: a serial to exceed, because a secondary got it from another server's version.
         self._outdone: dict[Name, int] = {}
         self._renumbering: asyncio.Task[None] | None = None
         self._saver: Saver[Served] | None = None
@@ -96,7 +96,7 @@ class ZoneSerials(Component):
         publisher.listen(self._on_publish)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Number the catalog, and write down what is served from now on."""
+        """Assign the catalog zone's serial, and start saving the served serials."""
         self._next = await asyncio.to_thread(self._first_listing, self._publisher.config)
         self._listing = self._next
         self._journal_stack = await stack.enter_async_context(AsyncExitStack())
@@ -126,19 +126,19 @@ class ZoneSerials(Component):
         now = await in_background(members, domains)
         if self._saves is not None:
             self._saves.members = domains, now
-        # A signed domain had the time of its signatures.
+        # A signed domain's serial was its signing time, so assume the latest possible one.
         last = int(time.time())
         served = {
             name: last if entry.signing else entry.serial for name, entry in known.profiles.items()
         }
         lost = dict(losers(known.members, now, served))
         if ROOT in self._gone:
-            # Of these names, nobody knows which profile they had.
+            # ROOT stands for removed domains whose profile is unknown.
             lost[""] = self._gone[ROOT]
         moved = maybe_moved(known.members, now, lost)
         before = newest(lost.values())
         if before is not None and before != self._gone.get(ROOT):
-            # A domain that comes back later may have been any of those that are gone.
+            # The removed domains' names are unknown, so any domain added later must exceed this.
             self._gone = self._next_gone = {**self._gone, ROOT: before}
             if self._saver is not None:
                 self._saver.note_change()
@@ -164,11 +164,11 @@ class ZoneSerials(Component):
     # --- for the publisher --------------------------------------------------------------------
 
     def settled(self, config: Config, served: Snapshot) -> Config:
-        """Return a configuration under the serials that it has after what is served now."""
+        """Return the configuration with serials that continue those of the `served` snapshot."""
         now = int(time.time())
         change = membership(served, config, self._gone)
         self._next_gone = change.gone
-        # They wait for the next one if this configuration is refused.
+        # Use copies: if this configuration is refused, the entries must remain for the next one.
         held, stale = self._heeded = self._held.copy(), self._stale.copy()
         change = with_held(change, config, held, stale)
         wanted = None if config.transfers is None else config.transfers.catalog
@@ -186,7 +186,7 @@ class ZoneSerials(Component):
         return config
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002
-        """Serve the catalog of the configuration that was settled last."""
+        """Activate the catalog and journals that the last call of `settled` prepared."""
         self._listing, self._gone = self._next, self._next_gone
         held, stale = self._heeded
         self._held = dict(self._held.items() - held.items())
@@ -209,7 +209,8 @@ class ZoneSerials(Component):
         else:
             known = self._known
             in_doubt = known.is_copy or not known.is_complete
-            # A crash loses what was served in the last second, and quick changes count ahead.
+            # A crash loses the last second's serials, and rapid changes push serials ahead of the
+            # clock. So skip ahead after an unclean shutdown.
             ahead = now if known.is_complete else now + _QUICK_CHANGES
             zones = serials.resumed(snapshot, known.zones, ahead, in_doubt=in_doubt)
             self._stale = _with_other_keys(snapshot, known.profiles)
@@ -231,14 +232,14 @@ class ZoneSerials(Component):
         return snapshot
 
     def note_held(self, name: Name, serial: int) -> bool:
-        """Take note of what a secondary has; return whether it would ignore our next version.
+        """Record a secondary's serial for a zone; return whether it would ignore our next one.
 
-        The very serial that we have belongs to another server's version. Then ours gets a newer one
-        at once.
+        A serial equal to ours belongs to another server's version of the zone, so ours is raised at
+        once.
 
-        A newer serial than ours may come from another server, which knows more. But no server can
-        be ahead of the time, unless something is wrong: a clock, a restored backup, a lost state.
-        The next configuration steps over it.
+        A newer serial than ours may come from a server with newer data. But a serial ahead of the
+        clock indicates a fault: a wrong clock, a restored backup or lost state. The next
+        configuration gets a serial above it.
         """
         snapshot = self._publisher.table.snapshot
         own = own_zones(snapshot.zones).get(name)
@@ -266,7 +267,7 @@ class ZoneSerials(Component):
             if self._journals is not None:
                 self._journals.note(new)
         if self._stale and (self._renumbering is None or self._renumbering.done()):
-            # All domains of a profile get a newer serial, which takes long.
+            # Raising the serials of all domains of a profile is slow, so do it in the background.
             self._renumbering = asyncio.create_task(self._publisher.revise(replace))
 
     def _end(self) -> None:
@@ -276,7 +277,7 @@ class ZoneSerials(Component):
 
 
 def _with_other_keys(snapshot: Snapshot, known: Mapping[str, Numbered]) -> dict[str, int]:
-    """Return the profiles that had other keys before the start, with their serials of then."""
+    """Return the saved serials of the profiles whose DNSSEC keys differ from the saved ones."""
     return {
         name: entry.serial
         for name, entry in known.items()

@@ -57,9 +57,9 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns")
 
-# After this time a background thread gives the interpreter to a waiting query.
+# The GIL switch interval: short, so that background threads barely delay queries.
 _SWITCH_SECONDS = 0.0005
-# With a second for the last lines of the log, the process ends within five.
+# The shutdown time limit. With a second to flush the log, the process exits within five.
 _STOP_SECONDS = 3.5
 
 
@@ -72,13 +72,14 @@ async def serve(
 ) -> None:
     """Run the server until SIGTERM or SIGINT; SIGHUP reloads.
 
-    `announce` is called with the line that tells the addresses once answers are served. `spawn`
-    returns the process that checks the nodes. Raises StartError where the server cannot start.
+    `announce` is called with the "ready" line, which lists the addresses, once queries are served.
+    `spawn` starts the health check process. Raises StartError if the server cannot start.
     """
     sys.setswitchinterval(_SWITCH_SECONDS)
     give_back_large_blocks()
     with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPoolExecutor() as threads:
-        # Threads that hang on a disk or a resolver would be waited for after this function.
+        # Own the executor, so that the wait for threads that hang on a disk or a resolver falls
+        # within the shutdown time limit.
         asyncio.get_running_loop().set_default_executor(threads)
         service = Service(loaded, SystemdNotifier() if notify else None, spawn, end_soon)
         # Keep no reference here, so that a reload can free the old configuration.
@@ -192,9 +193,9 @@ class Service:
             yield from component.components if isinstance(component, FeatureGroup) else [component]
 
     async def start(self, stack: contextlib.AsyncExitStack) -> str:
-        """Start all components; `stack` ends them.
+        """Start all components, and register their cleanup on `stack`.
 
-        Returns the line that tells the listening addresses. Raises StartError.
+        Returns the "ready" line with the listening addresses. Raises StartError.
         """
         actions = {
             signal.SIGTERM: self.stopping.set,
@@ -245,7 +246,7 @@ class Service:
     async def reload(self, *, accept: bool = False) -> Reloaded:
         """Load the configuration again; a refused one changes nothing.
 
-        With `accept` it may have lost zones and domains.
+        With `accept`, it is activated even if it has lost too many zones or domains.
         """
         done = await self.reloads.reload(EVERYTHING if accept else ())
         if accept and not done.refused:
@@ -253,7 +254,7 @@ class Service:
         return done
 
     async def override(self, request: OverrideRequest) -> OverrideResult:
-        """Carry out an operator's request; once this returns, answers follow it.
+        """Apply an operator's override request, and wait until the answers reflect it.
 
         Raises NoSuchNodeError.
         """
@@ -271,17 +272,20 @@ class Service:
         return done
 
     async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
-        """Ask other name servers what they answer: these, or those of the configuration."""
+        """Compare answers with `servers`, or with the configured peers if none are given."""
         peers = await self.features.require("peers")
         return list(await peers.compare(servers))
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
-        """Answer ACME challenges for a host; return who lacks the texts. Raises RrdnsError."""
+        """Serve ACME challenge TXT records for a host; return the servers that lack them.
+
+        Raises RrdnsError.
+        """
         acme = await self.features.require("acme")
         return list(await acme.set_texts(host, texts, seconds))
 
     async def try_alerts(self) -> Mapping[str, str | None]:
-        """Send a message about nothing to those who are told of alerts."""
+        """Send a test alert to each receiver; return its error, or None on success."""
         alerts = self.features.get("alerts")
         return {} if alerts is None else await alerts.test()
 
@@ -292,7 +296,7 @@ class Service:
         return None if dnssec is None else dnssec.rollovers
 
     def troubles(self) -> tuple[str, ...]:
-        """Describe what is stuck in the server itself. Nodes that are down do not count."""
+        """Return the server's own faults, which make `/healthz` fail. A down node is not one."""
         found = [trouble for each in self._components() for trouble in each.troubles()]
         found += [f"{name} goes by an older configuration: see the log" for name in self._unadopted]
         return (*found, *self.publisher.troubles())

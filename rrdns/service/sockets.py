@@ -9,7 +9,7 @@ from rrdns.service.publisher import Publisher
 
 
 class Sockets(Component):
-    """Holds the sockets of every endpoint in `bound`, with `udp_sockets` for UDP on each."""
+    """Binds the DNS sockets: `bound` has one TCP and `udp_sockets` UDP sockets per endpoint."""
 
     def __init__(self, publisher: Publisher, udp_sockets: int) -> None:
         self.bound: list[Bound] = []

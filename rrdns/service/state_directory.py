@@ -1,4 +1,4 @@
-"""The state directory, opened once for all parts that have files in it."""
+"""The state directory, opened once for all components that have files in it."""
 
 import logging
 from collections.abc import Callable
@@ -35,7 +35,7 @@ class StateDirectory(Component):
             self._hold(self.directory)
 
     def inspect(self) -> None:
-        """Lock the directory again if another one has taken its place; blocks."""
+        """Lock the state directory again if it was replaced on disk. This blocks."""
         if self.directory is not None and _identity(self.directory) not in (None, self._identity):
             _log.warning("event=state_directory_replaced directory=%s", self.directory)
             self._hold(self.directory)

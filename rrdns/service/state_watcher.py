@@ -19,7 +19,10 @@ _PATIENCE_SECONDS = 1.0
 
 
 class StateWatcher(Component):
-    """Starts after all parts that own state files, so it ends before their last writes."""
+    """Inspects the state files periodically.
+
+    It starts after the components that own state files, so it stops before their final writes.
+    """
 
     def __init__(self, state_directory: StateDirectory) -> None:
         self._state_directory = state_directory

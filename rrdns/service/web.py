@@ -1,6 +1,6 @@
-"""The pages over HTTP, and the control socket with the verbs that change things.
+"""The listeners for the read-only HTTP port and for the control socket, which takes commands.
 
-If one cannot be opened, DNS is served without it, and the error is logged and tried again.
+If one cannot be opened, DNS is served without it; the error is logged and binding is retried.
 """
 
 import asyncio
@@ -37,7 +37,8 @@ _log = logging.getLogger("rrdns")
 T = TypeVar("T")
 
 _RETRY_SECONDS = 5.0
-# The application is loaded by then, or an update of the program could leave parts that do not fit.
+# Import the web application after this time even without a client: after a package upgrade, a late
+# import could mix modules of two versions.
 _LOADED_SECONDS = 30.0
 _LOADING_DESCRIPTORS = 3
 
@@ -47,11 +48,11 @@ async def _run_here(work: Coroutine[Any, Any, T]) -> T:
 
 
 class Listener:
-    """One listener: its socket is bound as soon as possible, and served once a client comes.
+    """An HTTP listener that binds at once, but loads the web application only when needed.
 
-    The application takes a tenth of a start to import, and no answer needs it. `socket` is None
-    while it cannot be bound, such as for a busy port; `bind` is tried again then. `run_there` runs
-    a coroutine on the event loop that serves.
+    The import would take a tenth of the startup time, and DNS does not need it. `socket` is None
+    while binding fails, such as for a busy port; `bind` is then retried. `run_there` runs a
+    coroutine on the event loop that serves this listener.
     """
 
     def __init__(
@@ -67,12 +68,12 @@ class Listener:
         self._serve = serve
         self._run_there = run_there
         self._connections: Connections | None = None
-        # Whoever asks why there is no descriptor left must get an answer.
+        # Reserve descriptors for the import, so that status requests work when none are left.
         self._for_loading = Reserve(_LOADING_DESCRIPTORS)
         self._trouble = ""
 
     def start(self, stack: AsyncExitStack) -> None:
-        """Bind, and serve the first client; `stack` ends both."""
+        """Bind the socket and start waiting for the first client; `stack` gets the cleanup."""
         stack.push_async_callback(self._close)
         self._for_loading.hold()
         self._try()
@@ -96,7 +97,7 @@ class Listener:
                 _log.exception("event=not_listening what=%s", self._what)
                 await asyncio.sleep(_RETRY_SECONDS)
             else:
-                # What was free for us is for nobody else: a shortage has to show.
+                # Take the reserve back, so that the freed descriptors do not hide a shortage.
                 self._for_loading.hold()
                 return connections
 
@@ -124,7 +125,7 @@ async def _end(task: "asyncio.Task[None]") -> None:
 
 
 async def _client(sock: socket.socket) -> None:
-    """Wait until somebody connects, but not for ever."""
+    """Wait until a client connects, or for `_LOADED_SECONDS` at most."""
     loop, came, number = asyncio.get_running_loop(), asyncio.Event(), sock.fileno()
     loop.add_reader(number, came.set)
     try:
@@ -155,7 +156,7 @@ class Pages(Component):
         self._features = features
         self._publisher = publisher
         self._backend = backend
-        # The main event loop may hang, and must not be needed to say so.
+        # HTTP has its own event loop, so that it can report a hung main loop.
         self._loop_thread = EventLoopThread("http", lambda _: None)
         self._listening = Listener("http", self._bind, self._serve, self._loop_thread.run)
         self._host_name: HostName | None = None
@@ -163,7 +164,7 @@ class Pages(Component):
         self._known: frozenset[str] = frozenset()
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Listen, if there is an address."""
+        """Start the HTTP listener, if `server.http` is set."""
         if self._publisher.config.server.http is not None:
             self._host_name = HostName()
             self._main = asyncio.get_running_loop()
@@ -181,7 +182,7 @@ class Pages(Component):
 
     def _bind(self) -> socket.socket:
         endpoint = self._publisher.config.server.http
-        assert endpoint is not None  # noqa: S101 - `start` has looked
+        assert endpoint is not None  # noqa: S101 - checked by `start`
         return bind_tcp(endpoint)
 
     async def _serve(self, sock: socket.socket) -> "Connections":
@@ -197,7 +198,7 @@ class Pages(Component):
         return await serve(sock, known_hosts(self._names, app), Bounds())
 
     def _names(self) -> Collection[str]:
-        """Return this server's names: the machine's, those of the configuration, of its zones."""
+        """Return the names allowed in the Host header: the machine's and the configured ones."""
         config = self._publisher.config
         if config is not self._named:
             self._named, self._known = config, frozenset(_names_of(config))
@@ -206,9 +207,9 @@ class Pages(Component):
 
 
 def _names_of(config: Config) -> Iterator[str]:
-    """Yield the names that a configuration gives its servers.
+    """Yield `server.http_hosts` and the NS names of the configured zones and profiles.
 
-    Whole zones are their owners': what they write there names nobody here.
+    Whole zones are skipped: customers control their NS records, which are not to be trusted here.
     """
     yield from config.server.http_hosts
     found = [zone.contents for zone in own_zones(config.zones).values() if zone.whole is None]
@@ -220,7 +221,7 @@ def _names_of(config: Config) -> Iterator[str]:
 
 
 class ControlSocket(Component):
-    """Serves all verbs on the Unix socket `server.control`."""
+    """Serves the pages and all commands on the Unix socket `server.control`."""
 
     def __init__(self, publisher: Publisher, backend: "Control", features: RunningFeatures) -> None:
         self._features = features
@@ -228,7 +229,7 @@ class ControlSocket(Component):
         self._backend = backend
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Listen."""
+        """Start listening on the control socket."""
         Listener("control", self._bind, self._serve).start(stack)
 
     def _bind(self) -> socket.socket:

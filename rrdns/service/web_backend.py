@@ -1,4 +1,4 @@
-"""The server's interface for pages, which are made in another thread."""
+"""Gives the HTTP thread safe access to the state of the server."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,15 +14,14 @@ T = TypeVar("T")
 
 # A page waits this long for a main event loop that is stuck.
 _SECONDS = 10.0
-# Those who ask for health wait for a second or more.
+# Shorter than one second, the lowest timeout expected of a client that asks for `/healthz`.
 _HEALTH_SECONDS = 0.8
 
 
 class PageBackend(Backend):
     """Calls a backend on its own event loop from another thread, and waits for the result.
 
-    The wait is short: what is asked for is at hand there. Raises TimeoutError where the other loop
-    is stuck.
+    The wait is normally short, as the data is in memory. Raises TimeoutError if that loop is stuck.
     """
 
     def __init__(self, backend: Backend, loop: asyncio.AbstractEventLoop) -> None:
@@ -39,11 +38,11 @@ class PageBackend(Backend):
         return self._backend.state_files()
 
     def view(self) -> View:
-        """Return the present moment."""
+        """Return a view of the server's current state."""
         return self._ask(self._backend.view, _SECONDS)
 
     def troubles(self) -> tuple[str, ...]:
-        """Describe what is stuck in the server itself."""
+        """Return the server's own faults, including a hung main event loop."""
         try:
             return self._ask(self._backend.troubles, _HEALTH_SECONDS)
         except TimeoutError:
@@ -56,7 +55,7 @@ class PageBackend(Backend):
 
     @property
     def signed_zones(self) -> SignedZones | None:
-        """The signed zones; what is told of them is made anew for each request."""
+        """The backend of the DNSSEC routes, which builds its data for each request."""
         return self._backend.signed_zones
 
     def _ask(self, question: Callable[[], T], seconds: float) -> T:
