@@ -1,5 +1,5 @@
-"""HTTP: metrics, health, the status page and the API with its verbs.
+"""HTTP: metrics, health, the status page and the API with its commands.
 
-This room keeps no state of the server: it reads one View for each request. Verbs that change the
+This package keeps no server state: it reads one View for each request. Commands that change the
 server call the Backend, which `service/` implements.
 """

@@ -1,4 +1,4 @@
-"""The HTTP application: pages for all clients, and on the control socket also verbs.
+"""The HTTP application: pages for all clients, and on the control socket also commands.
 
 Handlers read one View for each request. They build large pages in slices and let the event loop do
 other work in between. `connections.py` reads the requests.
@@ -25,7 +25,7 @@ from rrdns.web.view import View
 if TYPE_CHECKING:
     from rrdns.web.exposition import Exposition
 
-# So many rows of a page take about a millisecond.
+# Rendering this many rows of a page takes about a millisecond.
 _TURN = 100
 
 Item = TypeVar("Item")
@@ -48,12 +48,12 @@ class Backend(Protocol):
         ...
 
     def troubles(self) -> tuple[str, ...]:
-        """Describe what is stuck in the server itself; cheaper than `view().troubles`."""
+        """Describe the server's internal faults, such as stalls; cheaper than `view().troubles`."""
         ...
 
     @property
     def domains(self) -> DomainBackend:
-        """What shows the filtered domains, and changes them."""
+        """The interface for listing and changing the filtered domains."""
         ...
 
     @property
@@ -65,7 +65,7 @@ class Backend(Protocol):
 def make_app(backend: Backend, *, control: bool = False) -> Routes:
     """Return the application; that for the control socket may change domains and keys."""
     routes = Routes()
-    # An operator sees what a command did, however large the page is.
+    # No caching on the control socket: an operator must see a command's effect at once.
     pages = _Pages(backend, Kept(0.0 if control else KEPT_SECONDS))
     routes["GET", "/"] = pages.page
     routes["GET", "/metrics"] = pages.metrics
@@ -88,20 +88,20 @@ class _Pages:
 
     @cached_property
     def _exposition(self) -> "Exposition":
-        # With its library, it is imported for those who ask for metrics.
+        # Imported late, so that prometheus_client is loaded only if metrics are requested.
         from rrdns.web.exposition import Exposition
 
         return Exposition()
 
     async def _view(self) -> View:
         view = self._backend.view()
-        # Once it is known, it is at hand.
+        # Compute the digest in a thread; later calls return the cached value.
         await asyncio.to_thread(view.digest)
         return view
 
     async def metrics(self, request: Request) -> Reply:
         accept = request.headers.get("accept", "")
-        # The library repeats a part of it in the reply's header.
+        # prometheus_client copies part of the Accept header into the response's header.
         accept = accept if accept.isascii() else ""
 
         async def make() -> Reply:
@@ -133,7 +133,7 @@ class _Pages:
 
     async def audit_document(self, _: Request) -> Reply:
         async def make() -> Reply:
-            # Up to 20,000 domains with findings.
+            # Use a thread: the report may have up to 20,000 domains with findings.
             return await asyncio.to_thread(
                 json_reply, audit_module.document(self._backend.view().audit)
             )

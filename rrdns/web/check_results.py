@@ -1,4 +1,4 @@
-"""The results of a target's checks as JSON and as metrics: which failed, what passed, warnings."""
+"""A target's health check results as JSON and metrics: failures, passes and warnings."""
 
 from collections.abc import Iterator
 from typing import Any

@@ -1,18 +1,18 @@
-"""What an operator has to know of, and how bad it is."""
+"""Problems that are reported to the operator, and their severity levels."""
 
 from enum import IntEnum
 from typing import NamedTuple
 
 
 class Level(IntEnum):
-    """How bad it is; the numbers are the exit codes of monitoring plugins."""
+    """A problem's severity; the numbers are the exit codes of monitoring plugins."""
 
     OK = 0
     WARNING = 1
     CRITICAL = 2
 
 
-# Whether somebody has to get up.
+# How urgently the operator must act, by severity.
 ADVICE = {
     Level.OK: "all is well",
     Level.WARNING: "can wait until morning",
@@ -21,7 +21,7 @@ ADVICE = {
 
 
 class Concern(NamedTuple):
-    """One thing to know, and how bad it is; OK is for what somebody did on purpose."""
+    """A message for the operator with its severity; OK marks a deliberate state."""
 
     level: Level
     text: str

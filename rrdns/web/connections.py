@@ -24,20 +24,21 @@ from rrdns.web.sockets import BACKLOG
 _log = logging.getLogger("rrdns.http")
 
 _MAX_HEAD_OCTETS = 32 * 1024
-# So much is parsed before other clients have their turn.
+# This many bytes are parsed before other clients get their turn.
 _READ_OCTETS = 16 * 1024
-# A page of many megabytes leaves in pieces, so that no client gets a copy of all of it.
+# Large responses are written in chunks, so that no client's buffer holds a full copy.
 _WRITE_OCTETS = 128 * 1024
 _CLOSE_SECONDS = 2.0
-# h11 quotes what it refuses.
+# Limits the length of error messages, because h11 quotes the invalid input.
 _WHY_LETTERS = 200
 
 
 class Bounds(NamedTuple):
-    """The limits of a listener that strangers reach.
+    """The limits for a listener that untrusted clients can reach.
 
-    `head_seconds` count from the start of a connection to the end of its first request's head,
-    `request_seconds` from there to the end of the next one. Prometheus asks each minute or sooner.
+    `head_seconds` runs from the start of a connection to the end of its first request's headers,
+    and `request_seconds` from there to the end of the next request. Prometheus scrapes at least
+    once a minute.
     """
 
     connections: int = 100
@@ -48,7 +49,7 @@ class Bounds(NamedTuple):
 async def serve(
     sock: socket.socket, handler: Handler, bounds: Bounds | None = None
 ) -> "Connections":
-    """Answer the clients of a socket that listens; without `bounds`, however many and slow."""
+    """Serve HTTP on a listening socket; without `bounds`, there are no limits or timeouts."""
     connections = Connections(handler, bounds)
     await connections.accept(sock)
     return connections
@@ -100,14 +101,14 @@ class Connections:
         self._timers[client] = later(seconds, self._cut, client) if seconds else None
 
     def _cut(self, client: "_Client") -> None:
-        """End a connection, but not its handler: an operator's change is never half done."""
+        """Close a connection but let its handler finish, so that no change is left half done."""
         if timer := self._timers.pop(client, None):
             timer.cancel()
         client.writer.transport.abort()
 
     async def _converse(self, client: "_Client") -> None:
         try:
-            # Neither is logged: a stranger can cause thousands of them a second.
+            # These errors are not logged: a remote client can cause thousands per second.
             with suppress(OSError):
                 try:
                     await self._answer_all(client)
@@ -154,7 +155,7 @@ class _Client:
         return not is_asking and not self.writer.transport.get_write_buffer_size()
 
     async def request(self) -> Request | None:
-        """Return the next request as soon as its head is there; None if no more come."""
+        """Return the next request once its headers have arrived; None if there are no more."""
         data = self._http.trailing_data[0]
         # Empty lines may come first (RFC 9112, section 2.2), which h11 would refuse.
         while not (data := data.lstrip(b"\r\n")):
@@ -183,17 +184,19 @@ class _Client:
         await self.writer.drain()
 
     async def refuse(self, why: str) -> None:
-        """Tell a client that it sent no valid request, unless it has its reply already."""
+        """Send an error response for an invalid request, unless a response was already sent."""
         if self._http.our_state in (h11.IDLE, h11.SEND_RESPONSE):
-            # Whether a body may follow depends on a request that is broken.
+            # Use a fresh h11 state: the old one would derive the body rules from the broken
+            # request.
             self._http = h11.Connection(h11.SERVER)
             reply = error_reply(HTTPStatus.BAD_REQUEST, why[:_WHY_LETTERS])
             await self.send(with_headers(reply, {"Connection": "close"}))
 
     async def goes_on(self) -> bool:
-        """Drop what is unread of a request, and return whether another one may follow.
+        """Discard the rest of a request, and return whether the connection can take another one.
 
-        To close with octets unread would reset the connection, and the client could lose its reply.
+        Closing with unread bytes would reset the connection, and the client could lose its
+        response.
         """
         while self._http.their_state is h11.SEND_BODY:
             await self._event()
@@ -206,7 +209,7 @@ class _Client:
             yield event.data
 
     async def _event(self) -> object:
-        # What has come already is read without a wait, and one client could keep the event loop.
+        # Buffered data is read without waiting, so yield to keep one client from hogging the loop.
         await asyncio.sleep(0)
         while (event := self._http.next_event()) is h11.NEED_DATA:
             data = b""

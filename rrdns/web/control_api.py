@@ -1,4 +1,4 @@
-"""The verbs that change the server, or have it ask others; for the control socket."""
+"""The control socket's commands, which change the server or make it query its peers."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -23,34 +23,34 @@ _read_short = duration(1, LONGEST_SECONDS)
 
 
 class Control(Backend, Protocol):
-    """The interface of the server that the verbs call."""
+    """The interface of the server that the commands call."""
 
     async def reload(self, *, accept: bool = False) -> Reloaded:
-        """Load the configuration again; with `accept`, also if it has lost many domains.
+        """Reload the configuration; with `accept`, even if it has lost many domains.
 
-        A refused one changes nothing.
+        A refused configuration changes nothing.
         """
         ...
 
     async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
-        """Ask other name servers what they answer: these, or those of the configuration."""
+        """Compare our answers with those of the given name servers, or of the configured peers."""
         ...
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
-        """Answer ACME challenges for a host; return who lacks the texts. Raises RrdnsError."""
+        """Publish ACME challenge records; return the peers that lack them. Raises RrdnsError."""
         ...
 
     async def override(self, request: OverrideRequest) -> OverrideResult:
-        """Carry out an operator's request; raises NoSuchNodeError if it matches nothing."""
+        """Apply an operator's override; raises NoSuchNodeError if it matches no node."""
         ...
 
     async def try_alerts(self) -> Mapping[str, str | None]:
-        """Send a message about nothing by each way of `alerts`; return why one does not leave."""
+        """Send a test message on each notification channel; return the delivery errors."""
         ...
 
 
 def add_verbs(routes: Routes, control: Control) -> None:
-    """Add the verbs to the application of the control socket."""
+    """Add the commands to the application of the control socket."""
     verbs = _Verbs(control)
     routes["PUT", "/api/v1/acme/{host}"] = verbs.set_texts
     routes["POST", "/api/v1/reload"] = verbs.reload
@@ -106,7 +106,7 @@ class _Verbs:
         except ValueError as error:
             return error_reply(400, error)
         answer: dict[str, object] = {"other_servers": [others.document(each) for each in found]}
-        # What is stuck here may be why others answer otherwise, or soon will.
+        # A fault in this server may be why its peers give different answers, or soon will.
         if troubles := self._backend.troubles():
             answer["troubles"] = list(troubles)
         return json_reply(answer)

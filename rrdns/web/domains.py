@@ -29,15 +29,15 @@ class DomainBackend(Protocol):
     """The interface of the server that these pages call."""
 
     def all(self) -> tuple[DomainMap, Lists]:
-        """Return all domains, and those of each source in the order in which they count."""
+        """Return all domains, and the domains of each source in order of precedence."""
         ...
 
     def zone(self, name: Name) -> WholeState | None:
-        """Return how the whole zone of a domain is, None if it has none."""
+        """Return the state of a domain's whole zone, or None if it has none."""
         ...
 
     async def add(self, names: Sequence[str], profile: str | None) -> ListChange:
-        """Give domains a profile, None for the only one; raises the errors of `_STATUS`."""
+        """Add domains to a profile (None: the only profile); raises the errors of `_STATUS`."""
         ...
 
     async def remove(self, names: Sequence[str]) -> ListChange:
@@ -50,7 +50,7 @@ class DomainBackend(Protocol):
 
 
 def add_domain_routes(routes: Routes, backend: DomainBackend, *, control: bool) -> None:
-    """Add the pages of domains; only with `control` the requests that change them."""
+    """Add the routes that list domains; with `control`, also the routes that change them."""
     pages = _Domains(backend)
     routes["GET", "/api/v1/domains"] = pages.page
     routes["GET", "/api/v1/domains/{name}"] = pages.one
@@ -79,7 +79,7 @@ def _refusing(handler: Handler) -> Handler:
 class _Domains:
     def __init__(self, backend: DomainBackend) -> None:
         self._backend = backend
-        # One page at a time, however many clients ask: each one takes time of the interpreter.
+        # One search at a time, however many clients there are: searches compete for the GIL.
         self._searching = asyncio.Lock()
 
     async def page(self, request: Request) -> Reply:
@@ -150,7 +150,7 @@ class _Domains:
 
 
 def read_object(body: bytes, keys: Sequence[str]) -> dict[str, Any]:
-    """Return the object that a body holds, an empty one for no body."""
+    """Parse a request body as a JSON object; an empty body gives an empty object."""
     try:
         found = json.loads(body or b"{}")
     except (ValueError, RecursionError):
@@ -197,7 +197,7 @@ def _page(domains: DomainMap, lists: Lists, after: bytes, limit: int) -> dict[st
 
 
 def _sort_key(name: Name) -> bytes:
-    """Return what domains are sorted by: nearly the alphabet, and far cheaper than their text."""
+    """Return a domain's sort key: nearly alphabetical, and far cheaper than its text form."""
     return name[1:]
 
 

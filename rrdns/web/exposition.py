@@ -24,7 +24,7 @@ _FORMATS = {
 
 
 class _Metrics(Collector):
-    """Hands finished metrics to an encoder."""
+    """Adapts a list of finished metrics to the interface that an encoder expects."""
 
     def __init__(self, *metrics: Metric) -> None:
         self._metrics = metrics

@@ -1,7 +1,7 @@
-"""The first line of a status: whether mail flows, as far as the health checks have shown it.
+"""The status's first line: whether mail flows, as far as the health checks show.
 
-It is made from the entries of `nodes` in the API's status. An override changes which addresses are
-returned, but not whether they work, so the line goes by the checks.
+The line is built from the `nodes` entries of the API's status. It ignores overrides, which change
+which addresses are returned but not whether they work.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,7 +9,7 @@ from typing import Any, Final
 
 Document = Mapping[str, Any]
 
-# The steps of a sender, the deepest first, and whether passing one shows that mail is accepted.
+# The steps of an SMTP session, last first, and whether passing one proves that mail is accepted.
 _STEPS: Final = (
     ("rcpt", "RCPT TO", True),
     ("mail", "MAIL FROM", True),
@@ -35,14 +35,14 @@ def flow_text(entries: Sequence[Document]) -> str:
         return "Mail flows, but only through drained nodes: no other node is left"
     if all(each.get("full") for each in working):
         return "Mail flows slowly: every node that responds is full"
-    # Healthy nodes of a higher tier are up, too, although no answer has them.
+    # Healthy nodes of a higher tier also count as up, although they are not returned.
     reserve = [each for each in entries if _works(each) and _is_reserve(each)]
     nodes = f"{_count([*working, *reserve])} of {total} node{'' if total == 1 else 's'} up"
     return _with_depth(nodes, working)
 
 
 def is_alarming(flow: str) -> bool:
-    """Return whether such a line says that mail may be lost, late or unfiltered."""
+    """Return whether a line from `flow_text` says that mail may be lost, late or unfiltered."""
     return not (flow.startswith("Mail flows") or flow[:1].isdigit())
 
 
@@ -51,7 +51,7 @@ def _count(entries: Sequence[Document]) -> int:
 
 
 def _state(entry: Document) -> str:
-    """Return the verdict of the checks; in a cluster that of all servers, if it is known here."""
+    """Return an address's health state; in a cluster the combined state, if it is known."""
     state: str = entry.get("probed", entry)["state"] if entry["override"] else entry["state"]
     return state
 
@@ -97,9 +97,9 @@ def _is_connect_timeout(entry: Document) -> bool:
 
 
 def _with_depth(nodes: str, working: Sequence[Document]) -> str:
-    """Add the step that all checked addresses have passed; claim a flow only if it shows one."""
+    """Add the last SMTP step that all addresses passed; say "flows" only if that step proves it."""
     if not any("tested" in each for each in working):
-        # A running server of an earlier release does not say.
+        # A server of an earlier release does not report the step.
         return f"Mail flows: {nodes}"
     tested = [set(each["tested"]) for each in working if each["tested"]]
     common = set.intersection(*tested) if tested else set()

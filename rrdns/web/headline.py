@@ -1,6 +1,6 @@
-"""The first lines about a server: does mail flow, by how many filters, since when, why.
+"""The status summary: whether mail flows, through how many nodes, since when, and why.
 
-Made from the API's documents, so that the page, `rrdns status` and alerts say the same.
+It is built from the API's JSON, so that the status page, `rrdns status` and alerts agree.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,9 +17,9 @@ Document = Mapping[str, Any]
 
 
 class Headline(NamedTuple):
-    """Whether mail flows, and what there is to know, the worst first.
+    """Whether mail flows, and the problems to report, worst first.
 
-    `beside` is how bad the worst is that `others` tells.
+    `beside` is the highest severity among the problems that `others` yields.
     """
 
     flow: str
@@ -28,12 +28,12 @@ class Headline(NamedTuple):
 
     @property
     def level(self) -> Level:
-        """How bad the worst of it is."""
+        """The highest severity in the headline."""
         return max((self.beside, *(each.level for each in self.concerns)))
 
 
 def headline(document: Document, now: float) -> Headline:
-    """Return the first lines about a status; `now` is the unix time that ages count to."""
+    """Return the summary of a status; ages are relative to `now` (unix seconds)."""
     nodes = document["nodes"]
     known = filters.filters(nodes)
     down = [each for each in known if each.is_down]
@@ -68,7 +68,7 @@ def headline(document: Document, now: float) -> Headline:
 
 
 def others(document: Document) -> Iterator[Concern]:
-    """Yield what else a status tells of, besides the flow of mail."""
+    """Yield the problems in a status that are not about mail flow."""
     config = document["config"]
     if config["last_error"]:
         first, _, more = config["last_error"].partition("\n")

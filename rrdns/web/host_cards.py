@@ -1,4 +1,4 @@
-"""The cards of the status page: a host, and how often each of its addresses led its answers."""
+"""The status page's cards: one per MX host, with how often each address was listed first."""
 
 from collections.abc import Container, Mapping
 from html import escape
@@ -51,7 +51,7 @@ def _share(leads: Mapping[str, int], total: int, out: Container[str], down: Cont
 
 def _lead(address: str, count: int, total: int, *, out: bool, down: bool) -> str:
     percent = 100 * count / total if total else 0
-    # Where all fail, all are answered.
+    # If all addresses fail, all are returned (fail open).
     state = ' <span class="state down">down</span>' if down and not out else ""
     return (
         f'<span class="address{" out" if out else ""}">{breakable(address)}{state}</span>'

@@ -1,4 +1,4 @@
-"""What a metric family is: a row of a table, whose samples are read when somebody asks."""
+"""Types that define metric families, whose samples are read at scrape time."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
@@ -24,20 +24,20 @@ class Scrape:
 Row = tuple[Sequence[str], float]
 Rows = Iterable[Row]
 
-# What is told of one use: the value of the label that a family has beside TARGET ("" if it has
-# none), and the sample's value.
+# The samples of one `Use`. Each has the value of the family's label other than TARGET ("" if there
+# is none), and the sample's value.
 Samples = Collection[tuple[str, float]]
 Told = Callable[[Use], Samples]
 
 
 @dataclass(frozen=True)
 class EachUse:
-    """The rows of a family about checked addresses, made from the samples of each."""
+    """Builds the rows of a per-address metric family from the samples of each `Use`."""
 
     tell: Callable[[Scrape], Told]
 
     def __call__(self, scrape: Scrape) -> Rows:
-        """Yield the rows as those of any family."""
+        """Yield the label values and the value of each sample, as `Family.rows` requires."""
         told = self.tell(scrape)
         for use in scrape.uses:
             for word, value in told(use):

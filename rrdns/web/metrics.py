@@ -1,7 +1,7 @@
 """The metric families as a table; see docs/metrics.md. `exposition.py` writes the page.
 
 A family is a row of FAMILIES. Its samples are read from a View for each request; the counters are
-in the rooms that do the work.
+in the packages that do the work.
 """
 
 from collections.abc import Callable
@@ -140,7 +140,7 @@ def _probe_failures(scrape: Scrape) -> Told:
 
     def samples(use: Use) -> Samples:
         key = use.target.key
-        # Most have never failed, and they are many.
+        # Shortcut for the many targets that have never failed.
         if key not in failed:
             return () if use.target.settings.check is Check.NONE else _NO_FAILURES
         return [

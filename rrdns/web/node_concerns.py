@@ -1,6 +1,6 @@
-"""What a status says of the filters: which are down, since when and why, and which nobody can tell.
+"""The status messages about nodes: which are down, since when and why, and which are unknown.
 
-They are read from the API's documents, as `headline` does.
+They are built from the API's JSON, as in `headline`.
 """
 
 from collections import Counter
@@ -18,14 +18,14 @@ SHOWN = 3
 
 
 class Filter(NamedTuple):
-    """A filter, with the status entries of its addresses."""
+    """A node (a mail filter), with the status entries of its addresses."""
 
     name: str
     entries: Sequence[Document]
 
     @property
     def is_down(self) -> bool:
-        """Whether it takes no mail at all."""
+        """Whether none of the node's addresses accepts mail."""
         return all(map(_is_out, self.entries))
 
 
@@ -38,7 +38,7 @@ def filters(nodes: Iterable[Document]) -> list[Filter]:
 
 
 def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
-    """Yield which filters are down, since when and why; the last ones first."""
+    """Yield which nodes are down, since when and why; the most recent first."""
     found: dict[tuple[str, Level], list[str]] = {}
     for each in sorted(down, key=lambda each: -_since(each)):
         since, override = since_text(_since(each), now), each.entries[0]["override"]
@@ -67,14 +67,14 @@ def _is_out(entry: Document) -> bool:
 
 
 def _is_kept_out(entry: Document) -> bool:
-    """Return whether an address that is up is in no answer, because of its certificate (DANE)."""
+    """Return whether a healthy address is excluded from answers for its certificate (DANE)."""
     last = entry["last"]
     is_up = entry["state"] == "up" and not entry.get("in_rotation", True)
     return is_up and last is not None and last["result"] == "tls"
 
 
 def forced(nodes: Iterable[Document]) -> Iterator[Concern]:
-    """Yield which filters are answered although their checks fail, because somebody said so."""
+    """Yield the nodes that an override keeps in rotation although their health checks fail."""
     kept = [one for one in nodes if one["state"] == "up" and one["override"] and one["last"]]
     if found := dict.fromkeys(one["node"] for one in kept if one["last"]["result"] != "ok"):
         names = abridged([*found], SHOWN)
@@ -82,7 +82,7 @@ def forced(nodes: Iterable[Document]) -> Iterator[Concern]:
 
 
 def full(nodes: Iterable[Document]) -> Iterator[Concern]:
-    """Yield the nodes that reply 421 and stay in the answers, because the others are busy, too."""
+    """Yield the nodes that reply 421 but stay in rotation, because the other nodes are busy too."""
     if names := list(dict.fromkeys(one["node"] for one in nodes if one.get("full"))):
         text = (
             f"the nodes are under load; full (421) but kept in rotation: {abridged(names, SHOWN)}"
@@ -110,7 +110,7 @@ def _since(of: Filter) -> float:
 
 
 def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
-    """Yield which addresses are down at filters that have others."""
+    """Yield the addresses that are down on nodes that still have working addresses."""
     found = [
         entry
         for each in known
@@ -126,7 +126,7 @@ def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
 def _why(entries: Iterable[Document]) -> str:
     """Return the most frequent result of the last checks, after a colon."""
     results = Counter(
-        # In a cluster, the others may see what this server cannot.
+        # In a cluster, peers may reach a node that this server cannot.
         votes_text(one["votes"])
         if one["last"]["result"] == "local" and one.get("votes")
         else result_text(one["last"])
@@ -141,7 +141,7 @@ def _is_lost(entry: Document) -> bool:
 
 
 def _is_unheard(entry: Document) -> bool:
-    """Return whether nothing answered the last check of an address."""
+    """Return whether the last health check of an address got no response."""
     last = entry["last"]
     if last is None or last["phase"] != "connect":
         return False
@@ -149,18 +149,18 @@ def _is_unheard(entry: Document) -> bool:
 
 
 def _local(nodes: Iterable[Document]) -> list[Document]:
-    """Return the entries whose last check failed on this machine."""
+    """Return the entries whose last health check failed because of a local error."""
     return [one for one in nodes if one["last"] is not None and one["last"]["result"] == "local"]
 
 
 def is_blind(nodes: Sequence[Document]) -> bool:
-    """Return whether this machine keeps every check from leaving."""
+    """Return whether local errors prevent all health checks from being sent."""
     checked = [one for one in nodes if one["last"] is not None]
     return bool(checked) and len(_local(checked)) == len(checked)
 
 
 def unchecked(nodes: Sequence[Document]) -> Iterator[Concern]:
-    """Yield how many addresses cannot be checked for a reason of this machine's own."""
+    """Yield how many addresses cannot be checked because of a local error."""
     if found := _local(nodes):
         level = Level.CRITICAL if is_blind(nodes) else Level.WARNING
         count = f"{len(found)} of {len(nodes)} addresses"
@@ -168,7 +168,7 @@ def unchecked(nodes: Sequence[Document]) -> Iterator[Concern]:
 
 
 def seen_elsewhere(document: Document) -> Iterator[Concern]:
-    """Yield the nodes that cannot be checked from here, and that other name servers leave out."""
+    """Yield the nodes that cannot be checked from here, and that peers omit from their answers."""
     unseen = {one["address"]: one["node"] for one in _local(document["nodes"])}
     for server in document.get("other_servers", ()):
         found = {
@@ -188,7 +188,7 @@ def _words(answer: str) -> set[str]:
 
 
 def refused_greeting(nodes: Sequence[Document]) -> str:
-    """Return what to do where every node refuses EHLO: then it is us, and not them."""
+    """Return advice if every node refuses EHLO, which points to a fault on this server's side."""
     last = [node["last"] for node in nodes if node["last"] is not None]
     if len(last) > 1 and all(
         each["result"] == "rejected" and each["phase"] == "ehlo" for each in last
@@ -201,7 +201,7 @@ def refused_greeting(nodes: Sequence[Document]) -> str:
 
 
 def blocked(nodes: Sequence[Document]) -> Iterator[Concern]:
-    """Yield that a firewall may be in the way, if no address, or none of a family, is heard."""
+    """Yield a firewall hint if no address responds, overall or within one address family."""
     families = {
         name: [each for each in nodes if (":" in each["address"]) is (name == "IPv6")]
         for name in ("IPv4", "IPv6")

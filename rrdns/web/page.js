@@ -1,4 +1,4 @@
-// Fetches the page anew and puts its main part in place of the old one. Without this script the
+// Fetches the page again and replaces its main part with the new one. Without this script the
 // browser reloads the page.
 "use strict";
 const seconds = 5;

@@ -1,4 +1,4 @@
-"""Large pages, made one at a time and kept for a moment: many readers cost what one does."""
+"""Builds large pages one at a time and caches them briefly, so readers share the cost."""
 
 import asyncio
 import time
@@ -9,7 +9,7 @@ from typing import NamedTuple
 from rrdns.web.replies import Reply
 
 KEPT_SECONDS = 1.0
-# Smaller pages cost little and are always new.
+# Smaller pages are cheap to build and are never cached.
 LARGE_OCTETS = 256 * 1024
 _MOST_PAGES = 8
 
@@ -20,7 +20,7 @@ class _Page(NamedTuple):
 
 
 class Kept:
-    """Makes pages, and keeps the large ones for `seconds`; 0 keeps none."""
+    """Builds pages, and caches the large ones for `seconds`; 0 disables the cache."""
 
     def __init__(self, seconds: float = KEPT_SECONDS) -> None:
         self._seconds = seconds
@@ -28,7 +28,7 @@ class Kept:
         self._making = asyncio.Lock()
 
     async def get(self, key: Hashable, make: Callable[[], Awaitable[Reply]]) -> Reply:
-        """Return the page of that key, made by `make` unless a large one is still there."""
+        """Return the cached page for `key`, or build it with `make`."""
         async with self._making:
             now = time.monotonic()
             self._pages = {old: page for old, page in self._pages.items() if page.until > now}

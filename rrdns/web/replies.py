@@ -1,4 +1,4 @@
-"""How documents and texts are sent."""
+"""Builds HTTP responses with JSON or text."""
 
 import json
 from collections.abc import Mapping
@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 
 class Reply(NamedTuple):
-    """What a request gets; the connection adds the headers for length and date."""
+    """An HTTP response; the connection adds the length and date headers."""
 
     status: int
     headers: Mapping[str, str]
@@ -15,18 +15,18 @@ class Reply(NamedTuple):
 
 
 def json_reply(value: Any, status: int = 200) -> Reply:
-    """Return a reply with a document, which comes from no cache."""
+    """Return a JSON response that must not be cached."""
     headers = {"Content-Type": "application/json", "Cache-Control": "no-store"}
     return Reply(status, headers, json.dumps(value).encode() + b"\n")
 
 
 def error_reply(status: int, why: object = None) -> Reply:
-    """Return a document with the reason for a refusal; by default, the name of the status."""
+    """Return a JSON error response; the message defaults to the name of the HTTP status."""
     return json_reply({"error": str(why or HTTPStatus(status).phrase)}, status)
 
 
 def text_reply(text: str, status: int = 200) -> Reply:
-    """Return a reply with a text; the names of files in it may be no UTF-8."""
+    """Return a text response; the text may contain file names that are not valid UTF-8."""
     headers = {"Content-Type": "text/plain; charset=utf-8"}
     return Reply(status, headers, text.encode(errors="backslashreplace"))
 

@@ -1,4 +1,4 @@
-"""A request, and which handler gets it."""
+"""HTTP requests, and their routing to handlers."""
 
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
@@ -41,7 +41,7 @@ class Request:
         self._body = body
 
     def asked(self, key: str) -> str | None:
-        """Return the first value of a key of the query."""
+        """Return the first value of a query string parameter."""
         return self.query[key][0] if key in self.query else None
 
     async def read(self, most_bytes: int = MAX_BODY_BYTES) -> bytes:
@@ -85,7 +85,7 @@ class Routes(dict[tuple[str, str], Handler]):
 
 
 def _parts(route: list[str], segments: list[str]) -> dict[str, str] | None:
-    """Return the variable parts of a path by their names; None if it is another route's."""
+    """Return a path's variable segments by name; None if the path does not match the route."""
     if len(route) != len(segments):
         return None
     parts = {}

@@ -1,6 +1,6 @@
-"""The sockets of the pages: TCP, and the Unix control socket.
+"""The HTTP listening sockets: TCP, and the Unix control socket.
 
-They are bound at the start, long before the application is there that serves them. If one cannot be
+They are bound at startup, long before the application that serves them exists. If one cannot be
 opened, a StartError says what to do.
 """
 

@@ -75,7 +75,7 @@ def summary(view: View) -> dict[str, Any]:
 
 
 def _told(told: Told) -> dict[str, Any]:
-    # A server that tells nobody need not load the list.
+    # Imported late: a server without notification channels does not need the rules.
     from rrdns.features.alerts.rules import RULES
     from rrdns.features.alerts.templates import written
 
@@ -116,7 +116,7 @@ def _source(view: View, name: str, state: SourceState) -> dict[str, Any]:
 
 
 def overrides(view: View) -> Iterator[dict[str, Any]]:
-    """Yield an entry for each override, also if the configuration lacks its place."""
+    """Yield an entry for each override, even if its node or role is no longer configured."""
     without_use = idle(view.overrides, view.config)
     for place, override in view.overrides.items():
         yield {
@@ -178,7 +178,7 @@ def node_entry(view: View, use: Use) -> dict[str, Any]:
 
 
 def _decided(view: View, cluster: Cluster, use: Use, since: float) -> tuple[Verdict, float]:
-    """Return what the servers of a cluster see together, and since when."""
+    """Return the cluster's combined health state of a target, and since when it has applied."""
     health = view.effective(use.target)
     verdict = Verdict.UNKNOWN if health is Health.PENDING else Verdict(health.value)
     return verdict, cluster.since.get(use.target.key, since)
@@ -194,7 +194,7 @@ def _host(view: View, host: Host, selection: Selection) -> dict[str, Any]:
     name = to_text(host.name)
     answered = [member.target.address for member in selection.selected]
     own = [member.target.address for member in host.considered(selection.family)]
-    # Those that are out now have led before: the share of leads needs them too.
+    # Include removed addresses: they were listed first earlier, and count towards the shares.
     leads = {
         address: view.traffic.leads.get((name, address), 0)
         for address in dict.fromkeys((*own, *answered))

@@ -28,7 +28,7 @@ from rrdns.web.words import checks_text, hold_text, result_text, votes_text
 Document = dict[str, Any]
 
 MAX_ROWS: Final = 500
-# With more addresses, those that are well are folded, and of those in trouble all after so many.
+# Above this many addresses, collapse the healthy ones, and the failing ones beyond this number.
 _FOLDED_NODES: Final = 20
 _RELOAD_SECONDS: Final = 10
 # The colours of the last hour's bars.
@@ -43,7 +43,7 @@ def _resource(name: str) -> str:
 
 
 def digest(text: str) -> str:
-    """Return what a Content-Security-Policy calls a style or script by."""
+    """Return the hash by which a Content-Security-Policy allows an inline style or script."""
     return base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
 
 

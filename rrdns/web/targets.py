@@ -1,4 +1,4 @@
-"""What is checked by the configuration in force, for commands that cannot read it from the disk."""
+"""The active configuration's health check targets, for commands that cannot read its file."""
 
 from dataclasses import asdict
 from typing import Any, NamedTuple
@@ -29,7 +29,7 @@ class Subject(NamedTuple):
         return self.labelled(self.target.settings.check)
 
     def labelled(self, check: str) -> str:
-        """Return the text for the target, with the name of one of its checks."""
+        """Return the target's display text, with the name of one of its health checks."""
         place = f"{self.target.address} port {self.target.settings.port} ({check})"
         return " ".join(word for word in (self.node, self.role, place) if word)
 
@@ -47,7 +47,7 @@ class Checked(NamedTuple):
 
 
 def checked(config: Config) -> Checked:
-    """Return what a configuration has checked."""
+    """Return the health check targets of a configuration."""
     nodes = tuple(node.name for node in config.nodes)
     subjects = [
         Subject(node.name, role, target)
@@ -65,7 +65,7 @@ def checked(config: Config) -> Checked:
 
 
 def document(found: Checked) -> dict[str, Any]:
-    """Return it as an object for JSON."""
+    """Return the targets as a JSON-serializable object."""
     return {
         "path": found.path,
         "nodes": list(found.nodes),
@@ -85,7 +85,7 @@ def document(found: Checked) -> dict[str, Any]:
 
 
 def read_document(found: dict[str, Any]) -> Checked:
-    """Return what such an object says."""
+    """Parse the targets from the JSON object that `document` returns."""
     return Checked(
         found["path"],
         tuple(found["nodes"]),

@@ -36,10 +36,10 @@ if TYPE_CHECKING:
 class ReloadState:
     """The result of the last attempt to load the configuration; times are unix seconds.
 
-    `loaded_at` is when the configuration in force was loaded, `last_error` is None after a
-    success. `in_part` means that the new one is in force in spite of the errors, without the bad
-    lines and the lists in `last_error`. `stale`: the server started with the last accepted
-    configuration, because the files on the disk were refused.
+    `loaded_at` is when the active configuration was loaded. `last_error` is None after a success.
+    `in_part` means that the new configuration is active, except for the bad lines and lists named
+    in `last_error`. `stale` means that the server started with the last accepted configuration,
+    because the files on disk were refused.
     """
 
     last_successful: bool
@@ -52,11 +52,11 @@ class ReloadState:
 
 @dataclass(frozen=True, slots=True)
 class Reloaded:
-    """How a reload ended: what it changed and what was wrong, a line each.
+    """The result of a reload: its changes and its errors, one line each.
 
-    With `refused` the errors kept the old configuration in force. Else they are the bad lines of
-    domain files, which were left out, and what is said of the files in `held_back`: these have lost
-    many domains, and their last good lists stay in force. `warnings` are those of check-config.
+    If `refused`, the errors kept the old configuration active. Otherwise the errors describe
+    skipped lines of domain files, and the files in `held_back`. Those files have lost many domains,
+    so their last good lists stay active. `warnings` are the same as in check-config.
     """
 
     errors: Sequence[str] = ()
@@ -67,14 +67,13 @@ class Reloaded:
 
 
 class Cluster(NamedTuple):
-    """The cluster that a server belongs to.
+    """The state of this server's cluster; times are unix seconds.
 
-    `alone_since` is when this server began to go by its own checks alone, None if it does not.
-    `members` has by name: since when, which version, which quorum. `votes` are by member; `healths`
-    is what the servers see together, `since` when that changed. `tellers` are the members that have
-    somebody to tell of alerts, `left` those that are missed, with since when. `why` is what etcd
-    says if it does not do its work, `told` has the common names of the alerts that a member told.
-    Times are unix seconds.
+    `alone_since` is when this server fell back to its own health checks, or None. `members` maps
+    each name to its join time, version and quorum. `votes` are by member. `healths` are the
+    combined health states, and `since` is when they changed. `tellers` are the members with a
+    notification channel. `left` has the missing members, and since when. `why` is etcd's error, if
+    any. `told` has the common names of the alerts that a member has sent.
     """
 
     name: str
@@ -100,7 +99,7 @@ class Cluster(NamedTuple):
         }
 
     def troubles(self) -> Iterator[str]:
-        """Yield what an operator should know of the cluster, a line each."""
+        """Yield the cluster's problems, one line each."""
         why = f": {self.why}" if self.why else ""
         if self.alone_since is not None:
             yield (
@@ -126,7 +125,7 @@ class Cluster(NamedTuple):
             )
 
     def _strangers(self) -> Iterator[str]:
-        """Yield the members whose votes and ours have nothing in common."""
+        """Yield the members that vote on none of the targets that this server votes on."""
         own = self.votes.get(self.name, {}).keys()
         for name, votes in sorted(self.votes.items()):
             if own and votes and own.isdisjoint(votes):
@@ -134,12 +133,12 @@ class Cluster(NamedTuple):
 
 
 def utc(unix_seconds: float) -> str:
-    """Return a time as people read it."""
+    """Format a unix time as readable UTC."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(unix_seconds))
 
 
 class HookState(NamedTuple):
-    """A way on which somebody is told: the messages that wait, and why, since when (unix)."""
+    """A notification channel's backlog: the waiting messages, the cause, and since when (unix)."""
 
     name: str
     waiting: int
@@ -148,7 +147,7 @@ class HookState(NamedTuple):
 
 
 class Told(NamedTuple):
-    """The alerts of which somebody was told, and the ways on which they are."""
+    """The alerts that were sent, and the state of the notification channels."""
 
     alerts: tuple["Alert", ...]
     hooks: tuple[HookState, ...]
@@ -169,7 +168,7 @@ class Audit(NamedTuple):
 class SignedView(NamedTuple):
     """The signed zones as `/api/v1/dnssec` has them, and counts since the start.
 
-    `pending` is the number of domains that are not signed ahead yet, by profile.
+    `pending` is the number of domains without precomputed signatures yet, by profile.
     """
 
     zones: Sequence[Mapping[str, Any]] = ()
@@ -180,17 +179,16 @@ class SignedView(NamedTuple):
 
 @dataclass(frozen=True)
 class View:
-    """The state of the server at one moment, made for each request: everything that pages show.
+    """The server's state at one moment, built for each request: all that the endpoints show.
 
-    `publish_seconds` is how long the last publish took. `monotonic_now` and `unix_now` are the
-    same moment on the scheduler's clock and on the calendar's; `started_at` is unix seconds.
-    `troubles` describes what is stuck in the server itself. `history` has the states of the last
-    hour. `overrides` are in force, and `saved_overrides` are on the disk. `sources` has the lists
-    of domains by the names of their sources.
-    `tlsa_since` is when a host's TLSA record (RDATA) was published first, in unix seconds.
-    `others` are the other name servers of the zones, and `digest` returns the digest of what is
-    answered, which may take a second with a million domains.
-    `name` is what the server calls itself, and `leads_before` are the counts of some minutes ago.
+    `publish_seconds` is how long the last publish took. `monotonic_now` and `unix_now` are the same
+    moment on the scheduler's clock and the wall clock; `started_at` is unix seconds. `troubles`
+    describes the server's internal faults. `history` has the states of the last hour. `overrides`
+    are active, and `saved_overrides` are on disk. `sources` has the domain lists by source name.
+    `tlsa_since` is when a host's TLSA record (RDATA) was first published, in unix seconds. `others`
+    are the peers. `digest` returns a digest of the served data, which may take a second with a
+    million domains. `name` is the server's own name. `leads_before` has the counts, as of some
+    minutes ago, of how often each address was listed first.
     """
 
     config: Config
@@ -240,14 +238,14 @@ class View:
         return self.unix_now - (self.monotonic_now - monotonic)
 
     def effective(self, target: Target) -> Health:
-        """Return what counts for answers where no override holds."""
+        """Return the health state that decides the answers unless an override applies."""
         if self.cluster is not None:
             return self.cluster.healths.get(target.key, Health.UNKNOWN)
         state = self.states.get(target.key)
         return Health.UNKNOWN if state is None else health(state)
 
     def verdict(self, target: Target) -> Verdict:
-        """Return the verdict of the probes on a target."""
+        """Return a target's health state according to its health checks."""
         state = self.states.get(target.key)
         return Verdict.UNKNOWN if state is None else state.verdict
 
@@ -265,7 +263,7 @@ class Use(NamedTuple):
         return self.node, self.role, self.target.address, str(self.target.settings.port)
 
     def override(self, view: View) -> tuple[Place, Override] | None:
-        """Return the override in force here, and the place that it was set for."""
+        """Return the active override for this address, and the node or role that it was set for."""
         return override_of(view.overrides, self.node, self.role)
 
 
@@ -292,7 +290,7 @@ def selections(view: View) -> Iterator[tuple[Host, Selection]]:
 
 
 class Exceptions(NamedTuple):
-    """The addresses whose place in the answers differs from their verdict, in some host.
+    """The addresses that some MX host returns or omits contrary to their health state.
 
     `full` are down with 421 but count as usable. `held_out` are up but removed by flap damping.
     """
@@ -316,7 +314,7 @@ def exceptions(view: View) -> Exceptions:
 
 
 def held_until(view: View, target: Target) -> float | None:
-    """Return when a hold ends if no check fails (unix seconds); None if only other servers know."""
+    """Return when flap damping ends if no check fails (unix seconds); None if only peers know."""
     flaps = view.flaps.get(target.key)
     return None if flaps is None or flaps.held_until is None else view.unix(flaps.held_until)
 

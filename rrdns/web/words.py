@@ -70,9 +70,9 @@ def warning_text(warning: Mapping[str, str]) -> str:
 
 
 def leads_of(host: Mapping[str, Any]) -> Mapping[str, int]:
-    """Return how often each address led a host's answers in the last minutes.
+    """Return how often each address was listed first in a host's answers in the last minutes.
 
-    For a host that nobody asked lately, it is since the start.
+    For a host without recent queries, the counts are since the server's start.
     """
     recent: Mapping[str, int] = host.get("recent_leads", {})
     leads: Mapping[str, int] = host["leads"]
@@ -82,7 +82,7 @@ def leads_of(host: Mapping[str, Any]) -> Mapping[str, int]:
 def votes_text(votes: Mapping[str, str], members: int = 0) -> str:
     """Return how the servers of a cluster see an address: ``ns1, ns3 up; ns2 down``.
 
-    With their number, ``all up`` is enough where all of them agree.
+    Given the number of servers, a unanimous vote is shortened, as in ``all up``.
     """
     if len(votes) == members and len(verdicts := set(votes.values())) == 1:
         return f"all {verdicts.pop()}"
@@ -91,7 +91,7 @@ def votes_text(votes: Mapping[str, str], members: int = 0) -> str:
 
 
 def standing(entry: Mapping[str, Any]) -> str:
-    """Return in words whether a secondary has what we have."""
+    """Describe whether a secondary is up to date."""
     behind = entry["behind"]
     if not behind and entry.get("refuses"):
         return "refuses all zones"
@@ -99,7 +99,7 @@ def standing(entry: Mapping[str, Any]) -> str:
 
 
 def last_transfer(entry: Mapping[str, Any], now: float) -> str:
-    """Return in words what a secondary took last."""
+    """Describe a secondary's last zone transfer."""
     found = entry["last_transfer"]
     if found is None:
         return "none since the start"
@@ -107,6 +107,6 @@ def last_transfer(entry: Mapping[str, Any], now: float) -> str:
 
 
 def last_notify(entry: Mapping[str, Any], now: float) -> str:
-    """Return in words how the last message to a secondary ended."""
+    """Describe the result of the last NOTIFY to a secondary."""
     found = entry["last_notify"]
     return "none" if found is None else f"{found['result']}, {age_text(now - found['at'])} ago"

@@ -1,4 +1,4 @@
-"""TXT records for certificates: laid into the zones of the hosts, and gone by themselves."""
+"""Publishes TXT records for ACME challenges in the MX hosts' zones, until they expire."""
 
 import asyncio
 import logging
@@ -29,7 +29,7 @@ _log = logging.getLogger("rrdns")
 
 # An answer has at most 64 KB; a certificate needs one or two texts for each host.
 _MOST_TEXTS = 100
-# Clients wait for ten seconds or more.
+# Timeout for forwarding to a peer. ACME clients wait ten seconds or more for our reply.
 _TELL_SECONDS = 5.0
 
 
@@ -42,18 +42,18 @@ def create(context: Context) -> "AcmeTexts":
 
 
 class AcmeTexts(Component):
-    """Owns the texts that ACME clients set at `_acme-challenge` of hosts, each with its end."""
+    """Owns the TXT records that ACME clients set at `_acme-challenge`, and their expiry times."""
 
     def __init__(self, publisher: Publisher, secondaries: Secondaries) -> None:
         self._publisher = publisher
         self._secondaries = secondaries
-        # By host and RDATA, in the seconds of the event loop. Nothing changes a mapping in place.
+        # Expiry on the event loop's clock, by host and RDATA. The dict is replaced, never mutated.
         self._until: dict[acme.Text, float] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._tasks = Tasks()
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Take updates from now on."""
+        """Start accepting dynamic updates."""
         self._loop = asyncio.get_running_loop()
         stack.callback(self._stop)
 
@@ -62,7 +62,7 @@ class AcmeTexts(Component):
         self._tasks.cancel()
 
     def take(self, update: acme.Update, reply: Callable[[int], None]) -> None:
-        """Carry an update out, and call `reply` with the RCODE; for any thread."""
+        """Apply a dynamic update and call `reply` with the RCODE. Thread-safe."""
         if self._loop is None:
             reply(SERVFAIL)
             return
@@ -82,9 +82,9 @@ class AcmeTexts(Component):
             reply(rcode)
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
-        """Answer with texts for a host for a time; return who lacks them, and why.
+        """Publish challenge TXT records for a time; return the peers that lack them, and why.
 
-        Raises RrdnsError for what is no host of ours, or no text for a challenge.
+        Raises RrdnsError for an unknown host or an invalid challenge text.
         """
         try:
             name = from_text(host).removeprefix(acme.LABEL)
@@ -101,10 +101,10 @@ class AcmeTexts(Component):
         return await self._change(acme.Update(NOERROR, apex, changes), seconds)
 
     async def _change(self, update: acme.Update, seconds: float) -> list[str]:
-        """Answer with other texts, here and on all name servers; return who refuses them, and why.
+        """Change the TXT records here and on all peers; return the peers that refuse, and why.
 
-        One that says nothing asks nobody for an answer either, so it is left out. Raises RrdnsError
-        if a host would have too many texts.
+        A peer that does not respond is not listed, because it serves no stale answers either.
+        Raises RrdnsError if a host would have too many records.
         """
         end = asyncio.get_running_loop().time() + seconds
         until = dict(self._until)
@@ -129,7 +129,7 @@ class AcmeTexts(Component):
         return [trouble for trouble in found if trouble]
 
     async def _end(self, at: float) -> None:
-        """Remove the texts that end at a time, once it has come."""
+        """Remove the TXT records with the given expiry time, once that time is reached."""
         await asyncio.sleep(at - asyncio.get_running_loop().time())
         left = {text: until for text, until in self._until.items() if until > at}
         if left != self._until:
@@ -140,7 +140,7 @@ class AcmeTexts(Component):
         await self._publisher.revise(partial(self.completed, gone=gone))
 
     def completed(self, config: Config, gone: Collection[acme.Text] = ()) -> Config:
-        """Return a configuration with the texts that there are, and without those that are gone."""
+        """Return the configuration with the current challenge records and without removed ones."""
         if not gone and not self._until:
             return config
         zones = (zone for zone in own_zones(config.zones).values() if zone.contents.hosts)
@@ -148,7 +148,7 @@ class AcmeTexts(Component):
         return with_zones(config, {now.apex: now for zone, now in pairs if now is not zone})
 
     async def _tell(self, server: Endpoint, update: acme.Update, seconds: float) -> str | None:
-        """Pass changes on to another server; return its refusal."""
+        """Forward changes to a peer; return the reason if it refuses them."""
         transfers = self._publisher.config.transfers
         if transfers is None or transfers.acme is None:
             return f"{server} was not told: give the same command there, or configure acme.key"
@@ -157,7 +157,7 @@ class AcmeTexts(Component):
         message = chain.sign(message, int(time.time()))
         reply = await exchange_over_tcp(message, server, _TELL_SECONDS)
         verified = None if reply is None else chain.verify(reply, int(time.time()))
-        # One that has another key, or another clock, says so without a signature.
+        # A peer with a different TSIG key or a skewed clock sends its error unsigned.
         rcode = (verified or reply or b"\0\0\0\0")[3] & 15
         if rcode == NOERROR:
             if verified is None:

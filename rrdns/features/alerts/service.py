@@ -32,7 +32,7 @@ _log = logging.getLogger("rrdns.alerts")
 
 LOOK_SECONDS = 5.0
 _LAST_SECONDS = 1.0
-# A server that returns to its cluster knows after this time what the others told.
+# A server that rejoins its cluster needs this long to learn which alerts its peers sent.
 _RETURN_SECONDS = 20.0
 
 Message = dict[str, Any]
@@ -51,10 +51,11 @@ def create(context: Context) -> "Alerts":
 
 
 class Alerts(Component):
-    """Looks at the conditions of all alerts, and tells of those that begin and end.
+    """Evaluates all alert conditions, and notifies when an alert fires or resolves.
 
-    `view` returns the present moment. `open_file` returns the file to keep what was told in, None
-    to keep nothing. `tell_others` gets the common names of what was told here for a whole cluster.
+    `view` returns the server's current state. `open_file` returns the file that records sent
+    alerts, or None to save nothing. `tell_others` is called with the common names of the alerts
+    that this server sent on behalf of its cluster.
     """
 
     def __init__(
@@ -78,7 +79,7 @@ class Alerts(Component):
         self._returned_at = 0.0
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
-        """Begin to look, if somebody is to be told."""
+        """Start evaluating alerts, if a notification channel is configured."""
         self._has_started = True
         self._file = self._open_file()
         if self._file is not None:
@@ -92,8 +93,8 @@ class Alerts(Component):
         return {"told": self.told}
 
     def adopt(self, config: Config) -> None:
-        """Tell those whom this configuration names."""
-        # A list of domains is adopted before this part has started and opened its file.
+        """Switch to the notification channels of a new configuration."""
+        # A domain list can be adopted before this component has started and opened its file.
         if not self._has_started or config.alerts == self._settings:
             return
         self._settings = config.alerts
@@ -122,7 +123,7 @@ class Alerts(Component):
         ]
 
     async def _stop(self) -> None:
-        """Keep what was told; a message that is on its way gets a moment."""
+        """Save the sent alerts, and wait briefly for messages that are being delivered."""
         if self._tasks:
             sending = [queue.idle.wait() for queue in self._queues.values()]
             with contextlib.suppress(TimeoutError):
@@ -134,7 +135,7 @@ class Alerts(Component):
 
     @property
     def told(self) -> Told | None:
-        """What the pages show; None where nobody is to be told."""
+        """The alert state for the HTTP endpoints; None if no notification channel is configured."""
         if not self._queues:
             return None
         return Told(
@@ -143,7 +144,7 @@ class Alerts(Component):
         )
 
     async def test(self) -> dict[str, str | None]:
-        """Send a message about nothing by each way; return why one does not leave, by its name."""
+        """Send a test message on each channel; return the delivery errors by channel name."""
         settings = self._publisher.config.alerts
         if settings == AlertSettings():
             return {}
@@ -158,7 +159,7 @@ class Alerts(Component):
         results = await asyncio.gather(*(queue.test(message) for queue in queues.values()))
         return dict(zip(queues, results, strict=True))
 
-    # --- looking ------------------------------------------------------------------------------
+    # --- evaluation -------------------------------------------------------------------------------
 
     async def _keep_looking(self, conditions: Conditions) -> None:
         looked_at, stood_still = time.monotonic(), False
@@ -167,8 +168,8 @@ class Alerts(Component):
             await asyncio.sleep(LOOK_SECONDS)
             now = time.monotonic()
             passed, looked_at = now - looked_at, now
-            # After it stood still, a server sees first what has happened meanwhile: another one may
-            # have told of it. One that is always late has to look all the same.
+            # After a stall, skip one evaluation to learn which alerts peers sent meanwhile. Never
+            # skip two in a row, or a server that is always late would never alert.
             before, stood_still = stood_still, passed > 2 * LOOK_SECONDS
             if stood_still and not before:
                 self._returned_at = now
@@ -185,7 +186,7 @@ class Alerts(Component):
         if view.cluster is not None and view.cluster.alone_since is not None:
             self._returned_at = now
         has_returned = now - self._returned_at < _RETURN_SECONDS
-        # With thousands of addresses, a look takes some milliseconds.
+        # With thousands of addresses, an evaluation takes several milliseconds.
         change, messages = await asyncio.to_thread(
             _judge, conditions, view, before, passed_seconds, has_returned=has_returned
         )
@@ -199,10 +200,10 @@ class Alerts(Component):
         if messages or is_worth_keeping(self._alerts, {} if saved is None else saved.alerts):
             self._note_change()
 
-    # --- keeping ------------------------------------------------------------------------------
+    # --- saving -----------------------------------------------------------------------------------
 
     def _note_change(self) -> None:
-        # Nobody waits for the disk: an alert may be about it.
+        # Do not wait for the write: the alert may be about a hanging disk.
         if self._saver is not None:
             self._saver.note_change()
 
@@ -219,9 +220,10 @@ def _judge(
     *,
     has_returned: bool,
 ) -> tuple[Change, list[Message]]:
-    """Return what has changed since the last look, and what there is to tell.
+    """Return the change in alerts since the last evaluation, and the messages to send.
 
-    `has_returned`: a moment ago, other servers of the cluster may have told in place of this one.
+    `has_returned` means that this server has just rejoined its cluster, so peers may have sent
+    notifications in its place.
     """
     found = conditions.ask(view, before)
     sharing = Sharing(view, conditions.is_shared)
@@ -238,13 +240,14 @@ def _judge(
     group = f"{view.unix_now:.3f}"
     if begun := ours(change.begun):
         messages.append(conditions.message(view, begun, group))
-    # What another server should have told has no message here.
+    # Alerts that a peer was responsible for sending have no message here.
     told = {
         each.key: replace(each, told=group if sharing.is_ours(each.key) else "")
         for each in change.begun
     }
     for group, alerts in groupby(sorted(ours(change.ended), key=_group), key=_group):
-        # Receivers close an incident when its group is resolved, so the rest of it goes along.
+        # Receivers close an incident when its group is resolved, so include the group's alerts that
+        # are still firing.
         firing = ours(each for each in change.alerts.values() if each.told == group)
         messages.append(conditions.message(view, firing, group, resolved=list(alerts)))
     return change._replace(alerts={**change.alerts, **told}), messages

@@ -1,7 +1,7 @@
-"""Audits in the background: the public DNS is asked about every filtered domain, once a day.
+"""Background audits: once a day, every filtered domain is looked up in the public DNS.
 
-The questions are asked by a process of its own (`rrdns.survey`). This part feeds it, and keeps the
-last complete report.
+A subprocess (`survey`) sends the queries. This component passes it the domains and keeps the last
+complete report.
 """
 
 import asyncio
@@ -49,7 +49,7 @@ def create(context: Context) -> "Audits":
 
 
 class Audits(Component):
-    """Audits all filtered domains again and again, where `audit.resolver` is set."""
+    """Audits all filtered domains periodically, if `audit.resolver` is set."""
 
     def __init__(self, publisher: Publisher, file: Callable[[], AuditFile | None]) -> None:
         self._report: Report | None = None
@@ -62,7 +62,7 @@ class Audits(Component):
 
     @property
     def audit(self) -> Audit:
-        """What the pages show."""
+        """The audit state for the HTTP endpoints."""
         done = None if self._collector is None else self._collector.done
         return Audit(self._settings.resolver is not None, self._report, done)
 
@@ -129,7 +129,7 @@ class Audits(Component):
             stderr=PIPE,
             limit=_LINE_OCTETS,
         )
-        # They are there: pipes were asked for.
+        # The streams are not None, because the process was started with pipes.
         stdin = cast("asyncio.StreamWriter", process.stdin)
         stdout = cast("asyncio.StreamReader", process.stdout)
         stderr = cast("asyncio.StreamReader", process.stderr)
@@ -171,7 +171,7 @@ class Audits(Component):
                 await stdin.drain()
 
     def _subjects(self) -> "Iterator[tuple[Expected, Sequence[Name]]]":
-        """Return all domains in pieces, with their expected records."""
+        """Return all domains in batches, with their expected records."""
         from rrdns.features.audit.expected import expected, expected_of_zones
 
         config = self._publisher.config
@@ -189,7 +189,7 @@ class Audits(Component):
         from rrdns.features.audit.input_files import read_exceptions
 
         file = self._settings.exceptions_file
-        # It need not exist.
+        # The file is optional.
         data = _octets(file if file is not None and Path(file).exists() else None)
         exceptions, problems = read_exceptions(data, file or "")
         _tell(problems)
@@ -197,7 +197,7 @@ class Audits(Component):
 
 
 def _terms(resolver: Endpoint, settings: AuditSettings) -> "Terms":
-    # Most servers audit nothing.
+    # Imported late, because most servers run no audits.
     from rrdns.features.audit.survey import Terms
 
     return Terms(resolver, settings.queries_per_second, settings.spf_include)
@@ -221,7 +221,7 @@ def _listed(file: str | None, profiles: Collection[str]) -> Mapping[Name, str | 
 
 
 def _octets(file: str | None) -> bytes:
-    """Return what a file has, nothing if it cannot be read."""
+    """Return the file's contents, or empty bytes if it cannot be read."""
     if file is None:
         return b""
     try:

@@ -18,7 +18,7 @@ POLICY: Final = (
 
 
 def document(audit: Audit) -> Document:
-    """Return the JSON of `/api/v1/audit`: as `rrdns audit --json`, with when that was."""
+    """Return the JSON of `/api/v1/audit`: that of `rrdns audit --json`, plus the audit's time."""
     report = audit.report
     return {
         "started": None if report is None else report.started_at,
@@ -31,7 +31,7 @@ def document(audit: Audit) -> Document:
 
 
 def render(audit: Audit, wanted: str, now: float) -> Iterator[str]:
-    """Yield the page in pieces; `wanted` is a part of the names of the domains to show."""
+    """Yield the HTML page in chunks, showing the domains whose name contains `wanted`."""
     yield f"""<!doctype html>
 <html lang="en">
 <head>

@@ -1,6 +1,6 @@
-"""This server among others: verdicts are pooled, and overrides are shared (docs/cluster.md).
+"""Cluster membership: servers vote on health and share overrides (docs/cluster.md).
 
-The answers never wait for it. Without etcd, the server goes by its own checks.
+DNS answers never wait for the cluster. Without etcd, the server uses its own health checks.
 """
 
 import asyncio
@@ -37,10 +37,10 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns.cluster")
 
-# An operator waits no longer to hear whether the others know of an override.
+# The longest that a command waits for confirmation that the peers have an override.
 _SHARE_SECONDS = 2.0
 _REFRESH_SECONDS = 30.0
-# A server that left is missed after the first of these times, until the second.
+# A server that left is reported missing after the first duration, until the second.
 _RESTART_SECONDS = 60.0
 _MISSED_SECONDS = 86400.0
 
@@ -59,7 +59,7 @@ def create(context: Context) -> "ClusterMember":
 
 
 class ClusterMember(Component):
-    """Belongs to the cluster that the configuration names, if it names one."""
+    """Makes this server a member of the configured cluster, if there is one."""
 
     def __init__(
         self,
@@ -91,7 +91,7 @@ class ClusterMember(Component):
         conditions.on_change = self._cast_damping
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
-        """Begin to look for the others; the start waits for nobody."""
+        """Start joining the cluster in the background, without delaying the server's start."""
         self._has_started = True
         self._file = self._open_file()
         if self._file is not None:
@@ -106,7 +106,7 @@ class ClusterMember(Component):
 
     def adopt(self, config: Config) -> None:
         """Leave a cluster, or join another one, where the settings changed."""
-        # A list of domains may be taken over before all parts have started.
+        # A domain list can be adopted before all components have started.
         if self._has_started and config.cluster != self._settings:
             self._quit()
             self._join(config.cluster)
@@ -116,7 +116,7 @@ class ClusterMember(Component):
         if settings is None:
             return
         try:
-            # Those who use no cluster need not install its libraries.
+            # Imported late: the cluster's libraries are optional dependencies.
             from rrdns.features.cluster.membership import Membership
         except ImportError as error:
             _log.error(
@@ -139,7 +139,7 @@ class ClusterMember(Component):
         self._operator_overrides.share = self._share
         self._cast()
         self._cast_damping()
-        # Those of a cluster that was left before are ending.
+        # The tasks of a previous cluster are already shutting down.
         self._tasks = [
             *(task for task in self._tasks if not task.done()),
             asyncio.create_task(membership.run(), name="cluster"),
@@ -158,7 +158,7 @@ class ClusterMember(Component):
     # --- verdicts -----------------------------------------------------------------------------
 
     def healths(self) -> Mapping[TargetKey, Health]:
-        """Return what the servers see together; without a cluster, what this one sees."""
+        """Return the cluster's combined health states; without a cluster, this server's own."""
         own, membership = self._checks.healths(), self._membership
         if membership is None:
             return own
@@ -179,7 +179,7 @@ class ClusterMember(Component):
             self._membership.damp(frozenset(key for key in conditions if conditions[key].is_damped))
 
     def _on_states(self, states: Mapping[TargetKey, TargetState]) -> None:
-        """Vote by the new states, and have the others look at what fails for the first time."""
+        """Vote with the new health states, and ask peers to check newly failing targets."""
         membership = self._membership
         if membership is None:
             return
@@ -188,7 +188,7 @@ class ClusterMember(Component):
                 self._doubted.discard(key)
             elif key not in self._doubted:
                 self._doubted.add(key)
-                # A failure that another server saw first wakes nobody again.
+                # If a peer reported this failure first, the other peers have been woken already.
                 if key not in self._woken:
                     membership.wake(key)
             self._woken.discard(key)
@@ -202,9 +202,9 @@ class ClusterMember(Component):
             self._sight = Sight(Light.DARK, time.monotonic())
 
     def _sees(self, own: Mapping[TargetKey, Health]) -> bool:
-        """Return whether this server's own checks can decide; else the last votes still do.
+        """Return whether this server's own health checks are usable; if not, the last votes apply.
 
-        `own` may be newer than the states, by a report that the event loop has not taken yet.
+        `own` may be newer than the stored states, if the event loop has not processed a report yet.
         """
         checked = (key for key, state in self._checks.states.items() if state.last is not None)
         return self._sight.light is Light.DAY or all(own[key] is Health.DOWN for key in checked)
@@ -215,7 +215,7 @@ class ClusterMember(Component):
             self._membership.cast({key: each for key, each in votes.items() if each is not None})
 
     def on_votes(self) -> None:
-        """Publish where the servers together see something else than before."""
+        """Publish new answers if the votes changed the cluster's combined health states."""
         self._compare_quorums()
         found = dict(self.healths())
         if found != self._decided:
@@ -229,7 +229,7 @@ class ClusterMember(Component):
             self._publisher.note_change()
 
     def _compare_quorums(self) -> None:
-        """Tell of servers whose quorum is another one, whenever that changes."""
+        """Log the peers whose quorum setting differs from ours, whenever that changes."""
         if (membership := self._membership) is None:
             return
         own, members = membership.settings.quorum, membership.members
@@ -244,7 +244,7 @@ class ClusterMember(Component):
         self._others_quorums = others
 
     def tell(self, alerts: frozenset[str]) -> None:
-        """Have the others know which alerts were told here for all."""
+        """Share with the peers which alerts this server has sent on behalf of the cluster."""
         if self._membership is not None:
             self._membership.tell(alerts)
 
@@ -257,12 +257,12 @@ class ClusterMember(Component):
     # --- overrides ----------------------------------------------------------------------------
 
     async def _share(self, changes: Sequence[Change]) -> str | None:
-        """Pass overrides on; returns why the others do not have them yet, None if they do."""
+        """Send overrides to the cluster; return None on success, or why the peers lack them."""
         membership = self._membership
         if membership is None:
             return None
         now, current = time.time(), self._operator_overrides.current
-        # Another server's override may have come meanwhile: then all follow that one.
+        # A peer's override may have arrived meanwhile. In that case all servers use the peer's.
         overrides = {
             change.place: record(change.now, membership.name, now)
             for change in changes
@@ -274,7 +274,7 @@ class ClusterMember(Component):
         return why
 
     async def missing(self) -> tuple[str, ...]:
-        """Describe the servers that do not follow a new override, as far as it is known."""
+        """Describe the peers that are known not to have applied a new override."""
         if self._membership is None:
             return ()
         late = await self._membership.late(_SHARE_SECONDS)
@@ -299,11 +299,11 @@ class ClusterMember(Component):
     def on_override(self, place: Place, shared: Record) -> None:
         """Follow an override that was set at another server."""
         self._operator_overrides.follow(place, shared.override(time.time()), shared.member)
-        # Keep what was set at other servers for a restart.
+        # Save overrides from peers too, so that they survive a restart.
         self._note_change()
 
     async def _keep_refreshing(self, membership: "Membership") -> None:
-        """Keep the times of overrides true for servers that start later; one server does it."""
+        """Refresh the overrides' times in etcd for servers that start later; one member only."""
         while True:
             await asyncio.sleep(_REFRESH_SECONDS)
             self._note_change()
@@ -332,11 +332,11 @@ class ClusterMember(Component):
             dict(overrides.known), dict(overrides.synced), dict(overrides.revisions)
         )
 
-    # --- for the pages ------------------------------------------------------------------------
+    # --- HTTP view --------------------------------------------------------------------------------
 
     @property
     def cluster(self) -> Cluster | None:
-        """What the pages show; None where the server belongs to no cluster."""
+        """The cluster state for the HTTP endpoints; None if the server is in no cluster."""
         membership, settings = self._membership, self._settings
         if membership is None or settings is None:
             return None

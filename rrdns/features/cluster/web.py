@@ -1,4 +1,4 @@
-"""What the status and the metrics say of a cluster."""
+"""The cluster's section of the status JSON, and its metrics."""
 
 from collections.abc import Callable
 from typing import Any
@@ -8,7 +8,7 @@ from rrdns.web.view import Cluster
 
 
 def document(cluster: Cluster | None) -> dict[str, Any]:
-    """Return what a server of a cluster adds; nothing for a server without a cluster."""
+    """Return the cluster's keys of the status JSON; empty if the server is in no cluster."""
     if cluster is None:
         return {}
     members = [

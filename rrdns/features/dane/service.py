@@ -1,4 +1,4 @@
-"""Since when TLSA records are published: caches have them only after some time."""
+"""Tracks when each TLSA record was first published, because resolver caches lag behind."""
 
 import asyncio
 import time
@@ -22,10 +22,10 @@ def create(context: Context) -> "TlsaAges":
 
 
 class TlsaAges(Component):
-    """Remembers when each TLSA record came, also over a restart.
+    """Remembers, across restarts, when each TLSA record was first published.
 
-    `since` has the records by host and RDATA, in unix seconds. Those of a first start have the time
-    0: nothing is known of them, and they count as known everywhere.
+    `since` maps host and RDATA to unix seconds. Records present at the very first start get the
+    time 0: their age is unknown, and all caches are assumed to have them.
     """
 
     def __init__(self, publisher: Publisher, state_directory: StateDirectory) -> None:
@@ -35,7 +35,7 @@ class TlsaAges(Component):
         self._saver: Saver[Times] | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Read when the records came that were published before the start."""
+        """Load the saved publication times of the TLSA records."""
         records, file = _records(self._publisher.config), self._state_directory.file(TlsaFile)
         known = None if file is None else await asyncio.to_thread(file.load)
         if file is not None:
@@ -48,7 +48,7 @@ class TlsaAges(Component):
         return {"tlsa_since": self.since}
 
     def adopt(self, config: Config) -> None:
-        """Note the records that are new."""
+        """Record the publication time of the configuration's new TLSA records."""
         self._note(_records(config), self.since)
 
     def _note(self, records: frozenset[tuple[Name, bytes]], known: Times) -> None:

@@ -15,9 +15,9 @@ MAX_ROWS: Final = 500
 
 
 class TlsaState(StrEnum):
-    """What the last probe of a node saw, beside the TLSA records of one host.
+    """How the certificate from a node's last health check compares with a host's TLSA records.
 
-    EARLY: the certificate fits only records that are younger than two TTLs, so that caches may lack
+    EARLY: the certificate matches only records that are younger than two TTLs, so caches may lack
     them. NONE: there was no certificate to compare.
     """
 
@@ -28,9 +28,9 @@ class TlsaState(StrEnum):
 
 
 def _compared(view: View, host: Host) -> Iterator[tuple[Member, tuple[bytes, ...] | None]]:
-    """Yield the members whose certificates are compared, with the host's records that they fit.
+    """Yield each member checked for DANE, with the host's TLSA records that match its certificate.
 
-    None means no certificate.
+    None in place of the records means that there is no certificate.
     """
     name = to_text(host.name).removesuffix(".")
     for member in host.members if host.tlsa else ():
@@ -44,7 +44,7 @@ def _compared(view: View, host: Host) -> Iterator[tuple[Member, tuple[bytes, ...
 def _state(view: View, host: Host, fitting: tuple[bytes, ...] | None) -> TlsaState:
     if fitting is None:
         return TlsaState.NONE
-    # Until the next probe, some of them may be records that a reload has removed.
+    # Until the next health check, the matches may include records that a reload removed.
     present = [record for record in fitting if record in host.tlsa]
     if not present:
         return TlsaState.MISMATCH
@@ -54,7 +54,7 @@ def _state(view: View, host: Host, fitting: tuple[bytes, ...] | None) -> TlsaSta
 
 
 def published(view: View) -> Iterator[dict[str, Any]]:
-    """Yield the TLSA records that are answered now, and when each was added (unix seconds)."""
+    """Yield the TLSA records that are currently served, and when each was added (unix seconds)."""
     for host in view.config.hosts():
         for record in host.tlsa:
             since = view.tlsa_since.get((host.name, record), 0.0)
@@ -75,7 +75,7 @@ def table(view: View) -> Iterator[str]:
 <thead><tr><th>host</th><th>node</th><th>address</th><th>certificate</th></tr></thead>
 <tbody>
 """
-    # What needs a look comes first.
+    # List problems first.
     rows.sort(key=lambda row: row[2] is TlsaState.MATCH)
     for name, member, found in rows[:MAX_ROWS]:
         state = "down" if found is TlsaState.MISMATCH else "up"

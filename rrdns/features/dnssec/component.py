@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import AsyncExitStack
 from typing import Any
 
-# Imported now, so that the first signed table does not make `server.misses` wait for the import.
+# Imported now, so that the first signed table does not block `server.misses` on an import.
 import rrdns.features.dnssec.on_demand_signing  # noqa: F401
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presigning_service import PresigningService

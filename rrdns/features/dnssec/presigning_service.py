@@ -1,4 +1,4 @@
-"""Sealing: signs the domains of signed profiles in the background, before anybody asks for them."""
+"""Precomputes signatures for the domains of signed profiles, in the background."""
 
 import asyncio
 import logging
@@ -31,13 +31,13 @@ from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")
 
-# Signing takes at most this share of a core, in pieces of this many domains. A process of its own
-# signs them; the start of one costs as much as the signatures of half a piece.
+# Signing uses at most this share of a core, in batches of this many domains. A subprocess signs
+# them; starting it costs as much as signing half a batch.
 _SHARE = 0.44
 _PIECE = 1024
-# New seals are published when there is one for this many old ones: each time copies many.
+# Publishing copies the existing signatures, so wait for one new per this many existing.
 _GROWTH = 8
-# The file is written anew when it lacks one in this many seals.
+# The file is rewritten when it lacks one in this many precomputed signatures.
 _LACKING = 100
 _HOUR = 3600
 _RETRY_SECONDS = 60
@@ -45,9 +45,9 @@ _SHOWN = 10
 
 
 class PresigningService(Component):
-    """Owns the seals of domains.
+    """Owns the precomputed signatures of the filtered domains.
 
-    `pending` is the number of domains without one, by profile; empty before they are counted.
+    `pending` counts the domains that have none yet, by profile. It is empty until the first count.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class PresigningService(Component):
         self._signing = signing
         self._state_directory = state_directory
         self._presignatures = NO_PRESIGNATURES
-        # Seals are used between these times: all are checked long before they expire.
+        # The signatures are used only between these times, and rechecked long before they expire.
         self._from, self._until = 0.0, 0.0
         self._unsaved = 0
         self._saver: BackgroundSaver | None = None
@@ -74,7 +74,7 @@ class PresigningService(Component):
         publisher.listen(self._on_publish)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Read the seals from before the start, and begin to make the others."""
+        """Load the saved signatures, and start computing the missing ones."""
         config, now = self._publisher.config, time.time()
         self._from, self._until = now, now + min(_HOUR, config.dnssec.refresh_seconds / 2)
         file = self._state_directory.file(PresignatureFile)
@@ -90,7 +90,7 @@ class PresigningService(Component):
         stack.callback(task.cancel)
 
     def usable(self, signed: Mapping[Holder, Signed]) -> Presignatures:
-        """Return the seals for a snapshot that is signed like this; for any thread."""
+        """Return the precomputed signatures valid for these signing settings. Thread-safe."""
         presignatures = self._presignatures
         if not presignatures or not self._from <= time.time() < self._until:
             return NO_PRESIGNATURES
@@ -138,7 +138,7 @@ class PresigningService(Component):
                 await asyncio.sleep(_RETRY_SECONDS)
 
     async def _presign(self) -> None:
-        """Make the missing seals; domains that somebody asked for come first."""
+        """Compute the missing signatures, starting with the domains that have been queried."""
         snapshot, now = self._publisher.table.snapshot, time.time()
         if not any(name in snapshot.signed for name in snapshot.profiles):
             self._presignatures, self.pending = NO_PRESIGNATURES, {}
@@ -150,11 +150,11 @@ class PresigningService(Component):
             self.pending = await in_background(self._count, task)
             rest = task.missing(task.domains, lambda: self._presignatures)
         made: dict[Name, bytes] = {}
-        # A newer configuration ends this; what was made stays.
+        # A newer configuration ends this loop; the signatures computed so far are kept.
         while not self._is_all_due:
             changed, self._changed = self._changed, {}
             if changed:
-                # Some of them are new.
+                # The current snapshot may have new domains.
                 task.domains = self._publisher.table.snapshot.domains
                 rest = chain(task.missing(changed, lambda: self._presignatures), rest)
             rest_seconds = await in_background(self._presign_some, task, rest, made)
@@ -177,7 +177,7 @@ class PresigningService(Component):
     def _presign_some(
         self, task: Task, names: Iterator[Name], made: dict[Name, bytes]
     ) -> float | None:
-        """Add the next seals to `made`; return the seconds to rest afterwards, None at the end."""
+        """Sign the next batch into `made`; return the seconds to pause, or None when finished."""
         started, started_at = time.thread_time(), time.monotonic()
         apart = self._worker.used_seconds
         asked = task.take_asked()
@@ -197,19 +197,19 @@ class PresigningService(Component):
             profile = task.domains[name].name
             self.pending[profile] = max(self.pending.get(profile, 0) - 1, 0)
         used = time.thread_time() - started + self._worker.used_seconds - apart
-        # Those that were made for an answer have taken their time already.
+        # Do not count signatures that were already computed on demand for a query.
         used *= len(new) / max(len(missing), 1)
         return max(used / _SHARE - (time.monotonic() - started_at), 0.0)
 
     async def _change(self, put: Mapping[Name, bytes], drop: Collection[Name] = ()) -> None:
-        """Publish new seals."""
+        """Publish new precomputed signatures."""
         if put or drop:
             self._presignatures = await in_background(self._presignatures.changed, put, drop)
             self._unsaved += len(put) + len(drop)
             self._publisher.note_change()
 
     async def _finish(self, task: Task, checked_at: float) -> None:
-        """Note that all domains have the seals of this time, and keep them for a restart."""
+        """Record that all domains have current signatures, and save them for a restart."""
         self._from = checked_at
         self._until = checked_at + self._publisher.config.dnssec.refresh_seconds / 2
         await self._change({}, await in_background(task.useless, self._presignatures))

@@ -1,7 +1,7 @@
-"""The commands for signed zones: reports, new keys, and the way back to an unsigned zone.
+"""The commands for signed zones: reports, key rollovers, and the return to an unsigned zone.
 
-The times of all steps are written into the files of the keys, and `Signing` acts by those. Where
-the parent's DS can be looked up (`Parents`), what waits for them continues by itself.
+The times of all steps are written into the key files, and `Signing` follows that schedule. If the
+parent's DS records can be looked up (`Parents`), steps that wait for them continue automatically.
 """
 
 import asyncio
@@ -47,12 +47,12 @@ _log = logging.getLogger("rrdns")
 # Returns the keys of a zone or profile that change at a time (unix seconds); raises UnsafeError.
 Step = Callable[[Holder, Sequence[Key], int], Sequence[Key]]
 
-# The state of a profile is the worst of its domains'.
+# A profile has the worst state of any of its domains.
 _WORST_FIRST = (ParentState.FOREIGN, ParentState.MISSING, ParentState.MATCH)
 
 
 class Rollovers(Component):
-    """Carries out the verbs of `rrdns dnssec`; `looking` knows the parents."""
+    """Runs the `rrdns dnssec` commands; `looking` tracks the DS records in the parent zones."""
 
     def __init__(self, publisher: Publisher, signing: Signing) -> None:
         self.looking = Parents(publisher, signing, self._follow)
@@ -62,23 +62,23 @@ class Rollovers(Component):
         self._changing = asyncio.Lock()
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Begin to look at the parents and at the other name servers."""
+        """Start polling the parent zones and the peers."""
         await self.looking.start(stack)
         await self._others.start(stack)
 
-    # --- telling ------------------------------------------------------------------------------
+    # --- reports ----------------------------------------------------------------------------------
 
     def view(self) -> SignedView:
-        """Return what pages and metrics show; whole zones count for their profile."""
+        """Return the DNSSEC state for the HTTP endpoints; whole zones count under their profile."""
         shown = [self._describe(each) for each in self._others.of_zones()]
         return SignedView(shown, self._signing.signatures, self._signing.failures)
 
     def describe(self) -> list[dict[str, Any]]:
-        """Return all signed zones and profiles as JSON takes them."""
+        """Return all signed zones and profiles as JSON-serializable objects."""
         return [self._describe(holder) for holder in self._signing.current.keys]
 
     def unusable(self) -> list[str]:
-        """Describe the zones that are to be signed and are not: they are in no other list."""
+        """Describe the zones that should be signed but are not, which no other report lists."""
         ended = [
             f"{name} was withdrawn, and has no signatures: set dnssec: false there. To sign it"
             f" again, run rrdns dnssec generate {name}, and reload"
@@ -87,9 +87,9 @@ class Rollovers(Component):
         return [*self._signing.troubles(), *ended]
 
     def describe_one(self, name: str) -> dict[str, Any]:
-        """Return one zone or profile; a filtered domain is told as its profile, with its own DS.
+        """Describe one zone or profile; a filtered domain gets its profile's data and its own DS.
 
-        Raises UnsafeError for what is not signed here.
+        Raises UnsafeError if this server does not sign the name.
         """
         holder, apex = self._find(name)
         found = self._describe(holder)
@@ -100,9 +100,9 @@ class Rollovers(Component):
         return found | {"troubles": [] if remark is None else [remark]}
 
     async def other_keys(self, name: str | None) -> list[str]:
-        """Ask the other name servers of a zone, or of all own ones: who has another key?
+        """Query the peers of one zone, or of all zones, and describe keys that differ from ours.
 
-        It may be called on any event loop.
+        May be called on any event loop.
         """
         holders = self._others.of_zones() if name is None else [self._find(name)[0]]
         return [*(await self._others.ask(holders)).values(), *self._others.unasked(holders)]
@@ -137,7 +137,7 @@ class Rollovers(Component):
         return found
 
     def _find(self, name: str) -> tuple[Holder, Name | None]:
-        """Return who has the keys of what a verb names, and the apex for which a DS can be told."""
+        """Return the zone or profile that holds the keys for a name, and the apex for its DS."""
         try:
             holder = holder_of(name)
         except ValueError as error:
@@ -157,13 +157,13 @@ class Rollovers(Component):
     # --- changing -----------------------------------------------------------------------------
 
     async def roll(self, name: str, *, ds_seen: bool = False) -> dict[str, Any]:
-        """Begin to replace the key, or go on since the parent has the new DS; raises RrdnsError."""
+        """Start a key rollover, or continue once the parent has the new DS; raises RrdnsError."""
         if ds_seen:
             return await self._go_on(name, note_ds_seen)
         return await self._change(name, self._begin_roll)
 
     async def withdraw(self, name: str, *, ds_gone: bool = False) -> dict[str, Any]:
-        """Begin to make a zone unsigned, or go on since its DS is gone; raises RrdnsError."""
+        """Start making a zone unsigned, or continue once its DS is removed; raises RrdnsError."""
         if ds_gone:
             return await self._go_on(name, note_ds_gone, is_for_all=True)
         return await self._change(
@@ -177,7 +177,7 @@ class Rollovers(Component):
         *,
         is_for_all: bool = False,
     ) -> dict[str, Any]:
-        """Go on by what an operator says of the parent, unless that can be seen to be wrong."""
+        """Continue on the operator's word about the parent's DS, unless a lookup contradicts it."""
         holder, _ = self._find(name)
         parent = await self.looking.look_again(holder) if isinstance(holder, bytes) else None
 
@@ -189,9 +189,9 @@ class Rollovers(Component):
         return await self._change(name, checked, is_for_all=is_for_all)
 
     async def _change(self, name: str, step: Step, *, is_for_all: bool = False) -> dict[str, Any]:
-        """Take a step with the keys of a zone, or of a profile and its whole zones.
+        """Apply a step to the keys of a zone, or of a profile and its whole zones.
 
-        Whole zones that have other keys than the profile take it only if it `is_for_all`.
+        Whole zones whose keys differ from the profile's are included only with `is_for_all`.
         """
         holder, _ = self._find(name)
         if isinstance(holder, str) and not name.startswith("profile:"):
@@ -211,9 +211,9 @@ class Rollovers(Component):
     def _whole_zones(
         self, holder: Holder, step: Step | None, changed: Sequence[Key], now: int
     ) -> Iterator[Key]:
-        """Yield what changes in the whole zones of a profile, where `changed` does.
+        """Yield the key changes in a profile's whole zones that follow from `changed`.
 
-        Those that have other keys take a `step` of their own.
+        For zones whose keys differ from the profile's, `step` is applied separately.
         """
         config, current = self._publisher.config, self._signing.current.keys
         for apex, keys in current.items():
@@ -232,12 +232,13 @@ class Rollovers(Component):
         await self._signing.renew()
 
     async def _postpone(self, holder: Holder) -> None:
-        """Tell the parent later of a new key that another name server lacks."""
+        """Delay announcing a new key to the parent zone while a peer lacks that key."""
         async with self._changing:
             keys, now = self._signing.current.keys.get(holder, ()), int(time.time())
             changed = postponed(keys, self._outdated_seconds(holder), now)
             if changed:
-                # Who may only read the files has told which server lacks the key, and goes on.
+                # With read-only key files, reporting which peer lacks the key is all that can be
+                # done.
                 with suppress(KeyFileError):
                     await self._write([*changed, *self._whole_zones(holder, None, changed, now)])
 
@@ -251,7 +252,7 @@ class Rollovers(Component):
         return [KeyDirectory.make(owner_of(holder), algorithm, timing, tags), *changed]
 
     async def _follow(self, apex: Name, parent: Parent, ttl_seconds: int) -> None:
-        """Do what waited for the parent."""
+        """Run the steps that were waiting for a DS change in the parent zone."""
         async with self._changing:
             keys = self._signing.current.keys.get(apex, ())
             changed = follow_parent(apex, keys, parent, ttl_seconds, int(time.time()))

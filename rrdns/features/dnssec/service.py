@@ -1,7 +1,7 @@
-"""Signing: the keys of signed zones and profiles, and their present signatures.
+"""Manages the keys of signed zones and profiles, and their current signatures.
 
-Every snapshot asks for it. Signatures are renewed by putting the same configuration in force again:
-so all that takes long is done in a thread, and all that is published goes one way.
+Every snapshot passes through this module. Signatures are renewed by applying the same configuration
+again, so slow work runs in a thread and all publishing uses one code path.
 """
 
 import asyncio
@@ -44,20 +44,20 @@ from rrdns.store.saver import Saver
 _log = logging.getLogger("rrdns")
 
 _RETRY_SECONDS = 50
-# For the files of one zone, also on a slow file server.
+# Timeout for reading one zone's key files; generous enough for a slow file server.
 _READ_SECONDS = 5.0
-# A machine that slept may answer with signatures that have ended.
+# How often to check the clock: after a suspend, the signatures may have expired.
 _CLOCK_SECONDS = 5
 
 
 @dataclass(frozen=True)
 class Signings:
-    """What signs the zones of one configuration at one time; see `model.snapshot.Snapshot`.
+    """The signing state of one configuration at one time; see `model.snapshot.Snapshot`.
 
-    `keys` has the keys of each zone (apex) and profile (name) that is signed, and `remarks` what is
-    odd about them. `refusals` says why others are not signed: those in `withheld` are answered with
-    SERVFAIL. Those in `ended` were withdrawn. All of it was made at the time `made_at`, and changes
-    at `until` (unix seconds).
+    `keys` has the keys of each signed zone (by apex) and profile (by name), and `remarks` has
+    warnings about them. `refusals` says why others are not signed; of these, the ones in `withheld`
+    get SERVFAIL. `ended` lists those whose signing was withdrawn. The state was computed at
+    `made_at` and next changes at `until` (unix seconds).
     """
 
     signed: Mapping[Holder, Signed] = field(default_factory=dict)
@@ -72,29 +72,29 @@ class Signings:
 
     @property
     def troubles(self) -> tuple[str, ...]:
-        """All that somebody has to look at."""
+        """All key problems that need an operator's attention."""
         return tuple(dict.fromkeys((*self.refusals.values(), *self.remarks.values())))
 
     def is_due(self, now: float) -> bool:
-        """Return whether to sign again: when due, after the clock went back, or for a trouble."""
+        """Return whether to sign again: renewal is due, the clock went back, or after an error."""
         is_retry = bool(self.troubles) and now >= self.made_at + _RETRY_SECONDS
         return is_retry or not self.made_at <= now < self.until
 
 
 def _last_accepted(config: Config) -> Config | None:
-    # Most starts make no key, and need not load it.
+    # Imported late, because most starts generate no key.
     from rrdns.service.cold_start import last_accepted
 
     return last_accepted(config)
 
 
 def _profiles_first(holder: Holder) -> tuple[bool, str]:
-    """Sort zones behind profiles: whole zones begin with the keys of theirs."""
+    """Sort profiles before zones, because a whole zone starts with its profile's keys."""
     return isinstance(holder, bytes), holder_text(holder)
 
 
 class Signing(Component):
-    """Owns the keys, and what is signed with them.
+    """Owns the keys and the signatures made with them.
 
     `failures` counts how often keys could not be used, for the metrics. `presignatures` returns the
     precomputed signatures that are usable for a snapshot with the given signers.
@@ -115,7 +115,7 @@ class Signing(Component):
         self.current = Signings()
         self._config: Config | None = None
         self._prepared: tuple[Config, Signings] | None = None
-        # The list of signed zones is kept apart: a lost key must not make a zone unsigned.
+        # Signed zones are listed separately from their keys: a lost key must not unsign a zone.
         self._signed_once: frozenset[Holder] = frozenset()
         self._publisher = publisher
         self._state_directory = state_directory
@@ -126,9 +126,9 @@ class Signing(Component):
         self._read: dict[str, tuple[object, Key]] = {}
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Read the keys. A zone whose key cannot be used is answered with SERVFAIL.
+        """Read the keys. Queries for a zone whose key is unusable get SERVFAIL.
 
-        One that had no key so far, and for which none can be written, is answered unsigned.
+        A zone that never had a key, and for which none can be written, is served unsigned.
         """
         file = self._state_directory.file(SignedFile)
         if file is not None:
@@ -179,7 +179,7 @@ class Signing(Component):
         self._remember()
 
     def _tell(self, told: Collection[str]) -> None:
-        """Log the troubles that are new."""
+        """Log the key problems that have not been logged yet."""
         withheld = {self.current.refusals[each] for each in self.current.withheld}
         for trouble in self.current.troubles:
             if trouble in told:
@@ -199,24 +199,24 @@ class Signing(Component):
         return {signer for signer in found if isinstance(signer, Signer)}
 
     def troubles(self) -> Iterable[str]:
-        """Describe the zones whose keys are missing, or odd."""
+        """Describe the zones whose keys are missing or have warnings."""
         return self.current.troubles
 
     def sign(self, config: Config, index: Index, snapshot: Snapshot) -> Snapshot:
-        """Return the snapshot of a new configuration with what signs its zones.
+        """Return the snapshot of a new configuration with the signers of its zones.
 
         This takes long, and runs in a thread. Raises KeyFileError.
         """
         if self._config is None:
             return snapshot
-        # Other domains in the same configuration are no reason to refuse them for a key.
+        # Only a reload may be refused for a key problem, not a change of the domain lists.
         is_reload = config.dnssec is not self._config.dnssec
         made = self._make(config, index, tolerant=not is_reload)
         self._prepared = config, made
         return self._with(made, snapshot)
 
     def signed(self, snapshot: Snapshot) -> Snapshot:
-        """Return a snapshot of the configuration in force with its signatures; reads no file."""
+        """Return a snapshot of the active configuration with its signatures; reads no file."""
         return self._with(self.current, snapshot)
 
     def _with(self, found: Signings, snapshot: Snapshot) -> Snapshot:
@@ -256,7 +256,7 @@ class Signing(Component):
             if found:
                 keys[holder] = following(config, directory, holder, found, keys, now)
             elif found is None or (before and holder not in before.signed):
-                # One that was withdrawn, and is to be signed again, needs a first key, too.
+                # A zone that is signed again after a withdrawal also needs a first key.
                 without.append(holder)
             else:
                 ended.append(holder)
@@ -296,8 +296,8 @@ class Signing(Component):
     def _find(
         self, config: Config, directory: KeyDirectory, holder: Holder, now: int
     ) -> tuple[Key, ...] | None:
-        """Return what `KeyDirectory.find` does, which may hang if other servers share the files."""
-        # A start takes a lost copy from the profile again.
+        """Wrap `KeyDirectory.find`, which may hang if the key files are on a shared file system."""
+        # At startup, a whole zone's lost key is copied from its profile again.
         has_copy = profile_of(config, holder) is not None and holder not in self.current.keys
         known = holder in self._signed_once and not has_copy
         if not self._patience.hangs:
@@ -308,9 +308,9 @@ class Signing(Component):
         raise KeyFileError(f"{directory.path}: cannot be read: its disk or file server is silent")
 
     def _withheld(self, troubles: Mapping[Holder, KeyFileError]) -> frozenset[Holder]:
-        """Return what is answered with SERVFAIL, because unsigned answers may be bogus.
+        """Return the zones and profiles that get SERVFAIL, because unsigned answers may be bogus.
 
-        What was answered unsigned before another server signed it stays so.
+        A zone that this server served unsigned before a peer signed it stays unsigned.
         """
         return frozenset(
             holder
@@ -320,7 +320,7 @@ class Signing(Component):
         )
 
     def _is_unsigned(self, holder: Holder) -> bool:
-        """Return whether a zone or profile is answered without signatures now."""
+        """Return whether a zone or profile is currently served without signatures."""
         if self._config is None or holder in self.current.withheld | self.current.keys.keys():
             return False
         if isinstance(holder, str):

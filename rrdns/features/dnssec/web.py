@@ -40,7 +40,7 @@ def table(view: View) -> Iterator[str]:
 
 
 def in_trouble(view: View) -> Iterator[dict[str, Any]]:
-    """Yield the zones that validating resolvers may not answer for, as the status has them."""
+    """Yield the zones in the status that may fail validation at resolvers."""
     for zone in view.signed.zones:
         if zone["trouble"] is not None:
             yield {
@@ -90,7 +90,7 @@ SIGNED_FAMILIES = (
 
 
 class SignedZones(Protocol):
-    """What these pages need of the server."""
+    """The server interface that the DNSSEC routes call."""
 
     def describe(self) -> list[dict[str, Any]]:
         """Return all signed zones and profiles."""
@@ -101,11 +101,11 @@ class SignedZones(Protocol):
         ...
 
     def describe_one(self, name: str) -> dict[str, Any]:
-        """Return one; raises RrdnsError where it is not signed."""
+        """Describe one zone or profile; raises RrdnsError if it is not signed."""
         ...
 
     async def other_keys(self, name: str | None) -> list[str]:
-        """Ask the other name servers of a zone, or of all, and describe keys that are not ours."""
+        """Query the peers of one zone, or of all zones, and describe keys that differ from ours."""
         ...
 
     async def roll(self, name: str, *, ds_seen: bool = False) -> dict[str, Any]:
@@ -145,13 +145,13 @@ class _NoSignedZones(SignedZones):
 
 
 def add_routes(routes: Routes, backend: Callable[[], SignedZones | None], *, control: bool) -> None:
-    """Add `/api/v1/dnssec`; with `control`, also what changes keys."""
+    """Add the `/api/v1/dnssec` routes; with `control`, also the routes that change keys."""
 
     def zones() -> SignedZones:
         return backend() or _NoSignedZones()
 
     async def others(name: str | None) -> dict[str, Any]:
-        # Only those who may change something can make the server ask others.
+        # Only clients of the control socket can make the server query its peers.
         return {"others": await zones().other_keys(name)} if control else {}
 
     async def all_zones(_: Request) -> Reply:

@@ -18,15 +18,15 @@ _log = logging.getLogger("rrdns.sources")
 # A pause between fetches: several changes are fetched together.
 _PAUSE_SECONDS = 0.1
 _LONGEST_PAUSE_SECONDS = 10.0
-# After a failure a list is asked for again this soon, if not sooner, and each time later. The
-# longest pause is one that alerts still take for the same trouble.
+# The first retry after a failure comes within this time, and later ones back off. The longest pause
+# is short enough for alerts to treat repeated failures as one incident.
 _RETRY_SECONDS = 10.0
 _LONGEST_RETRY_SECONDS = 240.0
 _LISTEN_AGAIN_SECONDS = 5.0
-# A source that cannot tell of changes is asked this often.
+# The polling interval for a source whose change notifications do not work.
 _DEAF_SECONDS = 60.0
 
-# More new names than these are no longer asked for by themselves.
+# With more changed names than this, fetch the whole list instead of single names.
 _MOST_NAMES = 1000
 
 Take = Callable[[Source, Texts], Awaitable[SourceState]]
@@ -34,12 +34,12 @@ TakeSome = Callable[[Source, Texts], Awaitable[bool]]
 
 
 class ListSource:
-    """Fetches a source's list and has `take` put it in force; `state` is how it goes.
+    """Fetches a source's domain list and applies it through `take`; `state` has the status.
 
-    `good_at` is when the list was last known to be right, in unix seconds. `heard` is set once the
-    source has answered or failed for the first time, `tried` when its answer is also in force.
-    `take` returns what is new in the state. `take_some` gets the part of the list that changed,
-    with no domain that is gone; it returns False where the whole list is needed.
+    `good_at` is when the list was last known to be current, in unix seconds. `heard` is set after
+    the source's first response or failure, and `tried` once that response is also applied. `take`
+    returns the changes to the state. `take_some` applies a partial update without removals, and
+    returns False if it needs the whole list.
     """
 
     def __init__(self, source: Source, good_at: float, take: Take, take_some: TakeSome) -> None:
@@ -48,23 +48,23 @@ class ListSource:
         self.heard, self.tried = asyncio.Event(), asyncio.Event()
         self._take, self._take_some = take, take_some
         self._fetcher: Fetcher | None = None
-        # The digest of the list that was taken last: the same one is not read again.
+        # The digest of the last applied list, so that an identical list is not parsed again.
         self._taken = b""
         self._stirred = asyncio.Event()
-        # What the source says has changed: these names, or anything.
+        # The changes that the source reported: specific names, or an unspecified change.
         self._names: dict[str, None] = {}
         self._is_due = False
-        # Fetches that failed in a row, and how long the other side then wants to be left alone.
+        # The number of consecutive failed fetches, and the retry delay that the source requested.
         self._failed = 0
         self._wait_seconds = 0.0
-        # Why the source does not tell of changes, although it should.
+        # The error that keeps the source's change notifications from working.
         self._deaf: str | None = None
         # The series have to start at 0, or rate() would miss the first increase.
         self._failures: Counter[str] = Counter({str(trouble): 0 for trouble in Trouble})
         self._tasks = [asyncio.create_task(self._run(), name=f"source {source.name}")]
 
     def refresh(self, *names: str) -> None:
-        """Fetch the list now, or only what it has of these names."""
+        """Fetch the list now, or only its entries for the given names."""
         self._names |= dict.fromkeys(names)
         if len(self._names) > _MOST_NAMES:
             self._names = {}
@@ -72,10 +72,10 @@ class ListSource:
         self._stirred.set()
 
     def look_again(self) -> None:
-        """Take the next list even if it is the same: the configuration is another one."""
+        """Apply the next list even if it is unchanged, because the configuration has changed."""
         self._taken = b""
         if self._failed:
-            # Whoever reloads may have mended what it failed by, such as a file with a password.
+            # The operator may have fixed the cause before reloading, such as a password file.
             self.refresh()
 
     def close(self) -> None:
@@ -98,9 +98,9 @@ class ListSource:
             await self._wait(min(max(took, _PAUSE_SECONDS), _LONGEST_PAUSE_SECONDS))
 
     async def _wait(self, pause: float) -> None:
-        """Return when the list is to be fetched again, after a pause at least.
+        """Wait until the next full fetch is due, and at least for the minimum pause.
 
-        Until then, names that the source reports are asked for by themselves.
+        Meanwhile, names that the source reports as changed are fetched individually.
         """
         now = time.monotonic()
         while (left := now + self._seconds_to_wait(pause) - time.monotonic()) > 0:
@@ -131,7 +131,7 @@ class ListSource:
             taken = texts is not None and await self._take_some(self.source, texts)
         except Exception:
             _log.exception("event=source_failed source=%s: please report it", self.source.name)
-        # The list that was taken last is no longer the one in force.
+        # The active list now differs from the last full list, so that digest is invalid.
         self._taken = b""
         if not taken:
             self._is_due = True
@@ -139,13 +139,14 @@ class ListSource:
     async def _refresh(self) -> None:
         try:
             if self._fetcher is None or not self._taken:
-                # One that does not know the list, and so cannot call it unchanged.
+                # A new fetcher has no cached list, so it cannot report the list as unchanged.
                 self._fetcher = await run_in_thread(fetcher_for, self.source)
             texts = None if self._fetcher is None else await self._fetcher.fetch()
             self.heard.set()
             digest = self._taken if texts is None else await in_background(_digest, texts)
             if texts is not None and digest != self._taken:
-                # Noted before, because `look_again` may be called meanwhile.
+                # Store the digest first, because `look_again` may reset it while the list is
+                # applied.
                 self._taken = digest
                 taken = await self._take(self.source, texts)
                 self.state = replace(taken, good_at=self.state.good_at, trouble=self.state.trouble)
@@ -177,7 +178,7 @@ class ListSource:
             )
         self.state = replace(self.state, trouble=said, failures=self._failures)
 
-    # --- news of changes ----------------------------------------------------------------------
+    # --- change notifications ---------------------------------------------------------------------
 
     async def _listen(self, fetcher: Fetcher) -> None:
         pause = _LISTEN_AGAIN_SECONDS
@@ -213,12 +214,12 @@ class ListSource:
         self._deaf = text
         trouble = self.state.trouble if self._failed else text
         self.state = replace(self.state, trouble=trouble, failures=self._failures)
-        # The pause until the next fetch is another one now.
+        # Wake the polling loop, because its interval has changed.
         self._stirred.set()
 
 
 def pause_after(failed: int, usual_seconds: float) -> float:
-    """Return how long to wait after some failures in a row: soon at first, then twice as long."""
+    """Return the delay after consecutive failures, with exponential backoff."""
     first = min(usual_seconds, _RETRY_SECONDS)
     most = min(max(usual_seconds, _DEAF_SECONDS), _LONGEST_RETRY_SECONDS)
     return min(first * 2.0 ** min(failed - 1, 16), most)

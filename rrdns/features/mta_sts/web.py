@@ -1,4 +1,4 @@
-"""MTA-STS policies over HTTP (RFC 8461), for a web server in front that has the certificates."""
+"""Serves MTA-STS policies (RFC 8461) over HTTP, behind a reverse proxy that terminates TLS."""
 
 import asyncio
 from collections.abc import Callable, Mapping
@@ -18,9 +18,9 @@ _PATIENCE_SECONDS = 5.0
 
 
 class _Policies:
-    """Finds the policy of a host: that of a domain of this server, or of one in `audit.file`.
+    """Finds the MTA-STS policy for a domain that is served here or listed in `audit.file`.
 
-    What was read last counts while that file cannot be read, or its disk does not answer.
+    While that file is unreadable or its disk hangs, its last contents are used.
     """
 
     def __init__(self, config: Callable[[], Config]) -> None:
@@ -46,7 +46,7 @@ class _Policies:
         if self._reading is None or self._reading.done():
             self._reading = asyncio.ensure_future(run_in_thread(self._read, config))
         await asyncio.wait([self._reading], timeout=_PATIENCE_SECONDS)
-        # Without a name of its own, a domain has the first profile.
+        # A domain that is listed without a profile gets the first profile.
         named = self._listed.get(domain, "") or next(iter(config.profiles))
         return config.mta_sts.get(named) if domain in self._listed else None
 
@@ -73,7 +73,7 @@ def _names_an_mx(policy: MtaSts, config: Config, domain: Name) -> bool:
 
 
 def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
-    """Add the policy, by the name that the client asks for, and the answer whether there is one."""
+    """Add the routes that serve a policy by Host header and say whether a policy exists."""
     policies = _Policies(config)
 
     async def policy(request: Request) -> Reply:

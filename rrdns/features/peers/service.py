@@ -1,4 +1,4 @@
-"""The other name servers of our zones: each is asked what it answers, as a resolver would."""
+"""Queries the peers (the other name servers of our zones) and compares their answers with ours."""
 
 import asyncio
 import logging
@@ -33,23 +33,23 @@ from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")
 
-# Somebody is told within two minutes, also by the server that did not get a change.
+# Short enough to alert within two minutes, even from the server that missed a change.
 _ROUND_SECONDS = 15.0
-# Of its time, a server with thousands of hosts spends at most a quarter on asking.
+# Pause this many times as long as a round took, so querying uses at most 25% of the time.
 _PAUSES = 3
-# Whether it answers at all, and what differed, is asked again after this time.
+# Reachability and differing answers are checked again after this time.
 _AGAIN_SECONDS = 5.0
-# A difference is one that is there twice.
+# A difference counts only if a second query after this time confirms it.
 _CONFIRM_SECONDS = 2.0
-# Lists and zones from elsewhere reach each server at its own time.
+# Allowed lag for external domain lists and zones, which each server fetches separately.
 _TRANSFER_SECONDS = 60.0
-# Whoever runs a command waits no longer than this; most nodes that die are seen by all servers in
-# the first part of it.
+# The longest that a command waits, in total and for one difference to disappear. All servers
+# notice most node failures within the shorter time.
 _COMMAND_SECONDS = 30.0
 _COMMAND_PATIENCE_SECONDS = 8.0
 _OVERRIDE_SECONDS = 3.0
 _FOLLOW_SECONDS = 0.2
-# So many domains are asked for in each round, and as many that changed lately.
+# Each round queries this many domains, plus as many recently changed ones.
 _SAMPLES = 10
 _MOST_HOSTS = 20
 _SHOWN = 3
@@ -66,10 +66,10 @@ def create(context: Context) -> "Others":
 
 
 class Others(Component):
-    """Owns what is known of the other name servers that the configuration names.
+    """Owns the state of the configured peers.
 
-    `take_over` is called when one of them gives no answers any more. `open_file` returns the file
-    to keep in since when answers differ, None to keep nothing.
+    `take_over` is called when a peer stops responding. `open_file` returns the file that records
+    since when answers have differed, or None to save nothing.
     """
 
     def __init__(
@@ -86,15 +86,15 @@ class Others(Component):
         self._servers: tuple[Endpoint, ...] = ()
         self._watches: dict[Endpoint, OtherWatch] = {}
         self._tasks: list[asyncio.Task[None]] = []
-        # Set when all of them are to be asked at once.
+        # Set to query all peers immediately.
         self._woken = asyncio.Event()
         self._sha256 = publisher.config.sha256
         self._has_started = False
-        # What the last reload removed: another server may still have it.
+        # Queries for the records that the last reload removed: a peer may still serve them.
         self._gone: tuple[Question, ...] = ()
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Begin to ask, if there is anybody."""
+        """Start querying the peers, if any are configured."""
         self._has_started = True
         if (file := self._open_file()) is not None:
             self._kept = dict(file.load())
@@ -109,7 +109,7 @@ class Others(Component):
         return {"others": self.states}
 
     def adopt(self, config: Config) -> None:
-        """Ask the servers that this configuration names."""
+        """Switch to the peers of a new configuration."""
         if not self._has_started or config.other_servers == self._servers:
             return
         self._end()
@@ -118,11 +118,11 @@ class Others(Component):
             server: self._watches.get(server)
             or self._watch(server, self._patience, self._opened_before(server))
             for server in self._servers
-            # All servers may have the same file.
+            # Skip this server: all servers may share one configuration file that lists them all.
             if not is_this_one(server, config.server.listen)
         }
         if self._servers and not self._watches:
-            # Whoever copies a file to the other server may forget to change the address.
+            # An operator who copies the file to the peer may forget to change the address.
             _log.warning("event=config_problem other_servers: %s", ONLY_THIS_ONE)
         self._tasks = [
             asyncio.create_task(self._keep_looking(server, watch), name="other-server")
@@ -142,7 +142,7 @@ class Others(Component):
         return OtherWatch(server, lambda: self._publisher.table.snapshot, patience, opened)
 
     def _opened_before(self, server: Endpoint) -> Iterable[Open]:
-        """Return what differed before the restart, with times on the monotonic clock."""
+        """Return the differences saved before the restart, with times on the monotonic clock."""
         for each in self._kept.pop(str(server), ()):
             # The clock may have been set back.
             yield each._replace(since=time.monotonic() - max(time.time() - each.since, 0.0))
@@ -156,13 +156,13 @@ class Others(Component):
 
     @property
     def states(self) -> tuple[OtherServer, ...]:
-        """What is sure, in the order of the configuration."""
+        """The confirmed state of each peer, in the order of the configuration."""
         return tuple(watch.state for watch in self._watches.values() if watch.state is not None)
 
     # --- watching -----------------------------------------------------------------------------
 
     def _on_publish(self, before: Table, now: Table) -> None:
-        """Ask at once after an override and after a reload."""
+        """Query the peers immediately after an override or a reload."""
         sha256 = self._publisher.config.sha256
         if sha256 != self._sha256 and self._watches:
             asked = frozenset(questions(now.snapshot, ()))
@@ -216,9 +216,10 @@ class Others(Component):
         return max(seconds)
 
     def _verdict_seconds(self, found: Open) -> float:
-        """Return how much later another server may see what happened to the addresses that differ.
+        """Return how many seconds a peer's health checks may lag for the addresses that differ.
 
-        0: verdicts do not explain it, because one of them is not known, or overridden.
+        Returns 0 if health states cannot explain the difference, because an address is unknown or
+        overridden.
         """
         answer = self._publisher.table.snapshot.answers.get(found.question[1:])
         choices = () if answer is None else answer.selection.choices
@@ -235,9 +236,9 @@ class Others(Component):
     # --- for commands -------------------------------------------------------------------------
 
     async def compare(self, servers: Sequence[Endpoint]) -> list[OtherServer]:
-        """Ask these servers now, or those of the configuration, and return what is sure.
+        """Query the given or the configured peers now, and return the confirmed results.
 
-        Raises ValueError if there are none.
+        Raises ValueError if there are no peers.
         """
         found = tuple(dict.fromkeys(servers)) or tuple(self._watches)
         if not found:
@@ -250,7 +251,7 @@ class Others(Component):
 
         watch = self._watch(server, patience)
         await watch.look(_random_samples(), self._gone)
-        # While nodes flap, there is always something new.
+        # Set a deadline, because flapping nodes keep producing new differences.
         until = time.monotonic() + _COMMAND_SECONDS
         while watch.state is None or (not watch.is_sure and time.monotonic() < until):
             await asyncio.sleep(_CONFIRM_SECONDS)
@@ -258,10 +259,11 @@ class Others(Component):
         return watch.state
 
     async def after(self, done: OverrideResult, *, is_shared: bool = False) -> OverrideResult:
-        """Add to a finished override which servers answer otherwise with its nodes, or not at all.
+        """Add to an override's result the peers that differ about its nodes, or do not respond.
 
-        Nobody waits for long: it is in force here already. Where nobody is asked, the names of the
-        zones' servers are added. What a cluster shares gets some time to arrive.
+        The wait is short, because the override is already active here. If no peer is queried, the
+        names of the zones' name servers are added instead. In a cluster, the override gets some
+        time to reach the peers.
         """
         if not self._watches and is_shared:
             return done
@@ -310,7 +312,7 @@ def _is_silent(server: OtherServer | None) -> bool:
 
 
 def _tell(before: OtherServer | None, now: OtherServer | None) -> None:
-    """Log how another server is, if that is news."""
+    """Log a peer's state if it has changed."""
     if now is None:
         return
     if before is not None and before.state is now.state and {*now.about} <= {*before.about}:

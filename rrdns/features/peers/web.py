@@ -1,4 +1,4 @@
-"""What the pages say of the other name servers: a part of the status, a table, metrics, a route."""
+"""Peers over HTTP: a section of the status JSON, a status page table, metrics and a route."""
 
 from collections.abc import Iterator, Sequence
 from html import escape
@@ -16,7 +16,7 @@ _SHOWN = 20
 
 
 def document(server: OtherServer) -> Document:
-    """Return the entry of one server."""
+    """Return the JSON entry of one peer."""
     return {
         "address": server.endpoint.address,
         "port": server.endpoint.port,
@@ -31,7 +31,7 @@ def document(server: OtherServer) -> Document:
 
 
 def read_servers(texts: Sequence[str]) -> list[Endpoint]:
-    """Return the servers that a request names, as `other_servers` does; raises ValueError."""
+    """Parse a request's servers, in the format of `other_servers`; raises ValueError."""
     return [resolver(Scalar(text, "str")) for text in texts]
 
 

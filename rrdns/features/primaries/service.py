@@ -1,6 +1,6 @@
 """Keeps the whole zones from primaries up to date: refreshes, NOTIFY, EXPIRE, restarts.
 
-What transfers bring is published many zones at a time.
+Transferred zones are published in batches.
 """
 
 import asyncio
@@ -37,11 +37,11 @@ from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns.sources")
 
-# Between two refreshes of a zone, however often it is notified.
+# The minimum time between two refreshes of a zone, however many NOTIFY messages arrive.
 _PAUSE_SECONDS = 0.2
-# Zones that are there after a start are asked for at this pace, as BIND does.
+# After a start, saved zones are refreshed at this rate, as in BIND.
 _FIRST_PER_SECOND = 20
-# A zone with so many sets of records is answered sooner than a thread starts.
+# Up to this many RRsets, building a zone's answers is faster than starting a thread.
 _FEW_SETS = 100
 
 
@@ -51,7 +51,7 @@ def _file(config: Config) -> PrimariesFile | None:
 
 
 def resumed(config: Config) -> tuple[Config, PrimaryZones]:
-    """Return a loaded configuration with the zones that were kept, and these."""
+    """Return the configuration with the saved zones added, and those zones themselves."""
     zones, file = PrimaryZones(), _file(config)
     if file is not None and config.intake.feeds:
         zones.held = restored(file)
@@ -82,16 +82,16 @@ class Primaries(Component):
         self._stirred = asyncio.Event()
         self._fetches = PrimaryFetches(self._stirred.set)
         self._tasks: dict[Name, asyncio.Task[None]] = {}
-        # Zones that a primary has notified us of, with its address; and those that did not come.
+        # Zones with a pending NOTIFY and the primary's address; and zones still owed a refresh.
         self._notified: dict[Name, str] = {}
         self._owed: set[Name] = set()
         self._ignored = Ignored(lambda zone: zone in self._feeds)
         self._entering = asyncio.Lock()
-        # The versions that are published next, and then why some are refused.
+        # The next batch of zone versions to publish, and the reasons for any that are refused.
         self._next: tuple[dict[Name, Version | None], dict[Name, str]] = {}, {}
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Begin to ask the primaries."""
+        """Start polling the primaries."""
         self._loop = asyncio.get_running_loop()
         stack.push_async_callback(self._end)
         self.adopt(self._publisher.config)
@@ -111,12 +111,12 @@ class Primaries(Component):
         return {"sources": self.states()}
 
     def adopt(self, config: Config) -> None:
-        """Ask for the zones of this configuration, and for no others."""
+        """Refresh the zones of a new configuration from now on, and drop all others."""
         feeds = self.zones.feeds(config)
         self.zones.adopt(config)
         if self._loop is None or feeds is self._feeds:
             return
-        # Those that were kept over a restart may be gone from the configuration, too.
+        # Zones saved before a restart may also have been removed from the configuration.
         for name in (self._feeds.keys() | self.zones.held.keys()) - feeds.keys():
             self._agenda.forget(name)
             self.zones.held.pop(name, None)
@@ -131,7 +131,7 @@ class Primaries(Component):
             held = self.zones.held.get(name, NOTHING)
             self._standings.note(name, feeds[name], held, now)
             is_new = held.octets is None or name in anew
-            # Nobody heard of the changes that a primary told while this server was down.
+            # Refresh soon: NOTIFY messages sent while this server was down are lost.
             soon = now + number / _FIRST_PER_SECOND
             due_at = min(soon, max(now, held.due_at(held.good_at)))
             self._agenda.plan(name, now if is_new else due_at)
@@ -140,9 +140,9 @@ class Primaries(Component):
         self._stirred.set()
 
     def notice(self, zone: Name, client: bytes, ignored: str | None = None) -> None:
-        """Ask for a zone soon, because a primary says that it has changed; for any thread.
+        """Schedule a zone's refresh after a NOTIFY. Thread-safe.
 
-        `ignored` is the reason why this client is not heard, which is told.
+        `ignored` is the reason why this client's NOTIFY is not accepted; it is logged.
         """
         if self._loop is None:
             return
@@ -156,10 +156,10 @@ class Primaries(Component):
         if zone in self._feeds:
             self._notified[zone] = address
             self._fetches.is_back(self._feeds[zone])
-            # Anybody can send such a message, as often as a network carries it.
+            # Anyone can send NOTIFY messages, at any rate.
             good_at, now = self.zones.held.get(zone, NOTHING).good_at, time.monotonic()
             if not self._tasks and now >= good_at + _PAUSE_SECONDS:
-                # Nobody has to wait for a turn.
+                # Bypass the refresh queue.
                 self._agenda.forget(zone)
                 self._begin(zone)
                 return
@@ -195,7 +195,7 @@ class Primaries(Component):
             now = time.monotonic()
             while self._fetches.is_free and (due := self._agenda.take(now)) is not None:
                 self._begin(due[0])
-                # Its task counts itself now, if it has something to transfer.
+                # Let the new task run, so that it is counted if it has a zone to transfer.
                 await asyncio.sleep(0)
             at = self._agenda.next_at() if self._fetches.is_free else None
             try:
@@ -206,7 +206,7 @@ class Primaries(Component):
 
     def _begin(self, name: Name) -> None:
         if name in self._tasks:
-            # It is planned anew when its task ends.
+            # The zone is scheduled again when its running task ends.
             return
         task = asyncio.create_task(self._refresh(name), name="refresh")
         self._tasks[name] = task
@@ -225,7 +225,7 @@ class Primaries(Component):
         self._stirred.set()
 
     async def _refresh(self, name: Name) -> None:
-        """Ask for one zone, and put in force what comes."""
+        """Refresh one zone from its primary, and publish the result."""
         feed, told_by = self._feeds[name], self._notified.pop(name, None)
         held = self.zones.held.get(name, NOTHING)
         config = self._publisher.config
@@ -242,7 +242,7 @@ class Primaries(Component):
         except TransferError as error:
             self._fail(name, feed, error.fault, str(error), error.serial)
         else:
-            # A catalog may have said meanwhile that this is another zone now.
+            # A catalog update may have reset this zone during the transfer.
             if self.zones.held.get(name, NOTHING).octets is held.octets:
                 self._owed.discard(name)
                 await self._take(name, feed, held, found)
@@ -264,13 +264,13 @@ class Primaries(Component):
             self._fail(name, feed, Fault.INVALID, f"{found.primary}: {refused}")
             return
         if name not in self.zones.held:
-            return  # A catalog said meanwhile that it is gone, or another zone.
+            return  # A catalog update removed or reset the zone.
         left_out = found.left_out if found.kind == "axfr" else (*held.left_out, *found.left_out)
         taken = self.zones.held[name].expiring(now, found.expires_in)
         self.zones.held[name] = replace(taken, left_out=tuple(dict.fromkeys(left_out)))
         self._saves.note(name, is_new=True)
         shown = to_text(name)
-        # Panels write the addresses of their name servers into each zone, and nobody misses them.
+        # Hosting panels put their name servers' addresses in every zone; dropping them is harmless.
         told = [(logging.INFO, text) for text in left_out if text not in held.left_out]
         told += [(logging.WARNING, text) for text in taken.remarks if text not in held.remarks]
         for level, text in told:
@@ -291,7 +291,7 @@ class Primaries(Component):
         text: str,
         older: int | None = None,
     ) -> None:
-        """Take note of a transfer that changed nothing; the same reason is logged once."""
+        """Record a failed transfer; the same reason is logged only once."""
         self._standings.fail(feed, fault)
         held = self.zones.held.get(name, NOTHING)
         if text != held.trouble:
@@ -301,12 +301,12 @@ class Primaries(Component):
         self.zones.held[name] = held.failed(text, time.monotonic(), older)
 
     async def _put(self, name: Name, version: Version | None) -> str | None:
-        """Answer another version of a zone, None for an expired one; return why it is refused."""
+        """Publish a new version of a zone (None if expired); return why it is refused, if so."""
         batch, refused = self._next
         batch[name] = version
         async with self._entering:
             if batch is self._next[0]:
-                # All that came while others were published.
+                # The batch has all versions that arrived while the previous batch was published.
                 self._next = {}, {}
                 before = {each: self.zones.held.get(each, NOTHING) for each in batch}
                 members = self.zones.members

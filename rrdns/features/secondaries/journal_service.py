@@ -1,4 +1,4 @@
-"""The journals of whole zones, and the file in which a restart finds them and the catalog's."""
+"""Keeps the IXFR journals of whole zones, and saves them with the catalog's for a restart."""
 
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -9,12 +9,12 @@ from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.store.saver import Saver
 
-# A crash loses what came in this time; then secondaries take whole zones.
+# A crash loses the changes of this interval; secondaries then need a full transfer.
 _PAUSE_SECONDS = 10.0
 
 
 class ZoneJournals:
-    """Owns the journals; `current` has those of the configuration in force."""
+    """Owns the IXFR journals; `current` has those of the active configuration."""
 
     def __init__(self, config: Config) -> None:
         directory = config.server.state_directory
@@ -24,12 +24,12 @@ class ZoneJournals:
             self.current = self._file.load()
         # For the configuration that is being prepared.
         self._next: Journals = self.current
-        # With the catalog's.
+        # Also includes the catalog zone's journal.
         self._published: Journals = self.current
         self._saver: Saver[Journals] | None = None
 
     def start(self, stack: AsyncExitStack) -> None:
-        """Write the journals down from now on."""
+        """Start saving the journals to disk."""
         if self._file is not None:
             self._saver = Saver(
                 self._file.path,
@@ -40,7 +40,7 @@ class ZoneJournals:
             self._saver.start(stack)
 
     def prepare(self, config: Config, served: Snapshot) -> None:
-        """Note what a configuration changes; in a thread."""
+        """Compute the journals for a new configuration. Runs in a thread."""
         self._next = {}
         if config.transfers is not None:
             self._next = noted(self.current, served.zones, config.zones)
@@ -50,7 +50,7 @@ class ZoneJournals:
         self.current = self._next
 
     def note(self, snapshot: Snapshot) -> None:
-        """Have the journals of a published snapshot written down, if they changed."""
+        """Schedule saving the journals of a published snapshot, if they changed."""
         listing, journals = snapshot.listing, snapshot.journals
         if listing is not None and listing.journal.changes:
             journals = {**journals, listing.catalog.name: listing.journal}

@@ -35,20 +35,20 @@ from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")
 
-# How often the serial of a zone may step over that of a secondary.
+# The minimum time between two jumps of a zone's serial past a secondary's serial.
 _STEP_SECONDS = 60.0
 _GATHER_SECONDS = 0.1
 _REFUSALS = frozenset({"refused", "notauth"})
 
 
 class _Known:
-    """One secondary that has an address of its own: what it took, and who tells it of changes."""
+    """A secondary with an address of its own: its transfers, and the sender of its NOTIFYs."""
 
     def __init__(self, secondary: Secondary, notifier: Notifier | None) -> None:
         self.secondary = secondary
         self.notifier = notifier
         self.last: Transferred | None = None
-        # Of the catalog and of zones with names of our own; there may be a million domains.
+        # Only for the catalog and our own zones, because there may be a million filtered domains.
         self.serials: dict[Name, int] = {}
 
 
@@ -62,8 +62,8 @@ def create(context: Context) -> "Secondaries":
 class Secondaries(Component):
     """Notifies secondaries of every published change, and of all zones at the start.
 
-    `note_held` takes note of a newer serial than ours that a secondary has, and returns whether the
-    next configuration has to step over it. If that is our very serial, ours gets a newer one.
+    `note_held` records that a secondary has a newer serial than ours, and returns whether the next
+    configuration must jump past it. If the serial equals ours, ours is increased too.
     """
 
     def __init__(
@@ -74,7 +74,7 @@ class Secondaries(Component):
         self._publisher = publisher
         self._note_held = note_held
         self._versions = SecondaryVersions(note_held)
-        # When the serial of a zone last stepped over that of a secondary, in monotonic seconds.
+        # When the serial of a zone last jumped past that of a secondary, in monotonic seconds.
         self._stepped: dict[Name, float] = {}
         self._is_stepping = False
         self._known: dict[Endpoint, _Known] = {}
@@ -101,13 +101,13 @@ class Secondaries(Component):
         return {"secondaries": self.states()}
 
     def adopt(self, config: Config) -> None:
-        """Tell the secondaries of this configuration; new ones of everything."""
+        """Switch to a new configuration's secondaries, and notify the new ones of all zones."""
         if self._loop is None:
             return
         transfers = config.transfers
         wanted: dict[Endpoint, Secondary] = {}
         entries = () if transfers is None else transfers.secondaries
-        # A machine may have another entry, which lets it have zones without a key.
+        # The same machine may have a second entry that allows transfers without a TSIG key.
         for secondary in sorted(entries, key=lambda entry: not entry.is_told):
             if secondary.port is not None:
                 place = Endpoint(str(secondary.network.network_address), secondary.port)
@@ -131,7 +131,7 @@ class Secondaries(Component):
         if new:
             self._tasks.start(self._tell_all(new))
 
-    # --- telling ------------------------------------------------------------------------------
+    # --- sending NOTIFY ---------------------------------------------------------------------------
 
     def _soa(self, zone: Name) -> RRset | None:
         snapshot = self._publisher.table.snapshot
@@ -142,7 +142,7 @@ class Secondaries(Component):
         return None if place is None or place.contents.is_partial else soa_of(place)
 
     async def _tell_all(self, notifiers: list[Notifier]) -> None:
-        # The catalog first: from it a consumer learns which zones there are.
+        # Notify the catalog first: its consumers learn from it which zones exist.
         snapshot = self._publisher.table.snapshot
         names = await in_background(lambda: [*_own(snapshot), *snapshot.domains])
         for notifier in notifiers:
@@ -154,7 +154,7 @@ class Secondaries(Component):
             return
         old, new = before.snapshot, now.snapshot
         changed = list(_changed(old, new))
-        # Zones with hosts are news, and all others may be many.
+        # Zones with MX hosts are urgent; the other zones may be very many.
         news = [zone for zone in changed if zone not in packed_zones(new.zones)]
         for notifier in notifiers:
             for zone in news:
@@ -173,18 +173,18 @@ class Secondaries(Component):
             notifier.tell_slowly(names)
 
     def take_over(self) -> None:
-        """Let secondaries fetch hosts from here: the verdicts of a dead server are old."""
+        """Make secondaries fetch the MX hosts' zones from here: a dead peer has stale data."""
         for apex, zone in own_zones(self._publisher.table.snapshot.zones).items():
             if zone.contents.hosts and self._known:
                 self._note_held(apex, _serial(zone))
 
     def _on_other(self, place: Endpoint, zone: Name, serial: int) -> None:
-        """Step over the serial of a secondary that would ignore our changes."""
+        """Raise our serial past a secondary's, because that secondary would ignore our changes."""
         own, now = own_zones(self._publisher.table.snapshot.zones).get(zone), time.monotonic()
         if own is not None and _serial(own) == serial:
             self._versions.note_held(place.address, zone, serial)
             return
-        # A secondary that always has a newer one is let alone.
+        # Rate limit, in case a secondary always reports a newer serial.
         if now - self._stepped.get(zone, -_STEP_SECONDS) < _STEP_SECONDS:
             return
         if self._note_held(zone, serial):
@@ -199,15 +199,15 @@ class Secondaries(Component):
                 self._tasks.start(self._step_over())
 
     async def _step_over(self) -> None:
-        # Other secondaries, and other zones, are heard meanwhile.
+        # Wait to batch the serials of other secondaries and zones.
         await asyncio.sleep(_GATHER_SECONDS)
         self._is_stepping = False
         await self._publisher.revise(replace)
 
-    # --- what they took -----------------------------------------------------------------------
+    # --- transfers --------------------------------------------------------------------------------
 
     def note_transfer(self, report: Report, client: bytes) -> None:
-        """Record the result of a transfer; for any thread."""
+        """Record the result of a transfer. Thread-safe."""
         if report.result == "ok" and not report.is_question and self._loop is not None:
             self._loop.call_soon_threadsafe(self._take, report, client, time.time())
 
@@ -231,7 +231,7 @@ class Secondaries(Component):
         self._taken.set()
 
     async def take(self, zone: Name, seconds: float) -> None:
-        """Return when all secondaries that take a zone of ours have the newest, or after a time."""
+        """Wait until all secondaries of our zones have the newest serials, or until a timeout."""
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 while self._lacks_newest(zone):
@@ -280,7 +280,7 @@ def _own(snapshot: Snapshot) -> Iterator[Name]:
 
 
 def _changed(old: Snapshot, new: Snapshot) -> Iterator[Name]:
-    """Yield the catalog and the zones of our own that have another serial now."""
+    """Yield the catalog and those of our own zones whose serial has changed."""
     if new.listing is not None and new.listing is not old.listing:
         yield new.listing.catalog.name
     for apex in changed_zones(old.zones, new.zones):
@@ -294,7 +294,7 @@ def _serial(found: Zone | Profile) -> int:
 
 
 def _changed_domains(old: Snapshot, new: Snapshot) -> list[Name]:
-    """Return the domains that are new, or whose profile has another serial now."""
+    """Return the domains that are new, or whose profile has a new serial."""
     names = [
         name
         for name, _, now in differences(DomainMap.of(old.domains), DomainMap.of(new.domains))
@@ -321,7 +321,7 @@ def _changed_domains(old: Snapshot, new: Snapshot) -> list[Name]:
 
 
 def _signed_at(snapshot: Snapshot, domain: Name) -> int:
-    """Return since when a domain has the signatures that it has; 0 without any."""
+    """Return when a domain's current signatures were made; 0 if it is unsigned."""
     place = zone_at(snapshot, domain)
     if place is None or place.signed is None:
         return 0

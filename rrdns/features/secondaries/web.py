@@ -1,4 +1,4 @@
-"""What the pages say of secondaries: a part of the status, a table of the page, metrics."""
+"""Secondaries over HTTP: a section of the status JSON, a status page table, and metrics."""
 
 from collections.abc import Iterator, Sequence
 from html import escape

@@ -1,4 +1,4 @@
-"""Loads new records of profiles ahead of the rest, where a reload looks at very many zone files."""
+"""Applies changed profile records early, when a reload has very many zone files to check."""
 
 from contextlib import closing
 from dataclasses import replace
@@ -11,7 +11,7 @@ from rrdns.model.settings import Config
 
 
 class _WithoutZones(Reader):
-    """Finds no files of whole zones."""
+    """A stand-in for the zone file finder that finds no files."""
 
     def find(self, pattern: str) -> list[str]:  # noqa: ARG002
         """Return nothing."""
@@ -19,9 +19,9 @@ class _WithoutZones(Reader):
 
 
 def load_without_files(in_force: Config, recall: Recall, known: Known) -> Loaded | None:
-    """Load the configuration with the whole zones in force, under the profiles' new records.
+    """Load the configuration, reusing the active whole zones with the profiles' new records.
 
-    None if the zone files have to be read for that. Raises what `load` does.
+    Returns None if that requires reading the zone files. Raises the same errors as `load`.
     """
     with closing(_WithoutZones()) as reader:
         nothing = Known(earlier=replace(known.earlier, apexes={}, zones={}))

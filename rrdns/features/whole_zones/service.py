@@ -1,6 +1,6 @@
-"""Keeps what was made of zone files that take long to parse: a restart parses only changed ones.
+"""Caches zone files that are slow to parse, so that a restart parses only the changed ones.
 
-Common files are read again: that takes less time than to read what would be kept of them.
+Ordinary zone files are not cached: parsing them is faster than reading the cache.
 """
 
 import json
@@ -26,7 +26,7 @@ from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 
-# For the device of a file, whose number does not count.
+# Replaces a file's device number, which the cache ignores.
 _NO_DEVICE = 0
 
 
@@ -37,7 +37,7 @@ def create(context: Context) -> "ZoneCache":
 
 
 class ZoneCache(Component):
-    """Writes down the zones of changed files after each reload; `kept` are those already there."""
+    """Caches the zones of changed files after each reload; `kept` are the zones already cached."""
 
     def __init__(
         self,
@@ -51,13 +51,13 @@ class ZoneCache(Component):
         self._state_directory = state_directory
         self._reloads = reloads
         self._saver: BackgroundSaver | None = None
-        # The files that were looked at last.
+        # The zone files as of the last check for changes.
         self._seen: Mapping[str, KnownFile] | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Keep the zones that were read at the start, and those of each reload."""
+        """Cache the zones that were read at the start, and from now on those of each reload."""
         if (file := self._state_directory.file(ZoneCacheFile)) is not None:
-            # A reload says what it read once its configuration is in force.
+            # A reload reports the files that it read once its configuration is active.
             take = partial(self._take, file)
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)
@@ -69,13 +69,14 @@ class ZoneCache(Component):
         self.adopt(self._publisher.config)
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - the reload says what it read
-        """Look soon whether other files were read."""
+        """Schedule a check for newly read zone files."""
         if self._saver is not None:
             self._saver.note_change()
 
     def _take(self, file: ZoneCacheFile) -> Callable[[], None] | None:
         known = self._reloads.known
-        # A zone from a primary may change each second, beside a hundred thousand files.
+        # Keep this cheap: a zone from a primary may change every second, and there may be 100,000
+        # zone files.
         if (
             known.files is self._seen
             or self._reloads.state.stale
@@ -85,13 +86,13 @@ class ZoneCache(Component):
         return partial(self._save, file, known, packed_zones(self._publisher.config.zones))
 
     def _save(self, file: ZoneCacheFile, known: Known, zones: Mapping[Name, bytes]) -> None:
-        """Write down what differs from the last time."""
+        """Write the changes since the last save to the cache."""
         files = {name: each for name, each in known.files.items() if _can_be_kept(name, each)}
         if changed := differing(self._kept, files):
             rows = (
                 _row(each, files[each], known.earlier, zones) for each in changed if each in files
             )
-            # It is a cache: whatever goes wrong with it, it is written anew then.
+            # This is only a cache: after any error it is rewritten from scratch.
             kept, self._kept = self._kept, {}
             file.save(_about(known.earlier.terms), filter(None, rows), changed if kept else None)
             self._kept = files
@@ -99,7 +100,7 @@ class ZoneCache(Component):
 
 
 def kept_zones(directory: Path) -> Known:
-    """Return what a state directory has of whole zones."""
+    """Return the whole zones that are cached in a state directory."""
     about, rows = ZoneCacheFile(directory).load()
     try:
         terms = json.loads(about)["terms"]
@@ -120,12 +121,12 @@ def kept_zones(directory: Path) -> Known:
 
 
 def _about(terms: Mapping[str, str]) -> str:
-    """Return what has to be the same: relative names of files depend on the directory."""
+    """Return the cache's validity key; it includes the directory, as file names may be relative."""
     return json.dumps({"rrdns": __version__, "directory": str(Path.cwd()), "terms": dict(terms)})
 
 
 def _can_be_kept(name: str, file: KnownFile) -> bool:
-    # Other names than printable ones are no text, or more than a line.
+    # An unprintable file name may be invalid text or contain a line break.
     return file.is_kept and all(path.isprintable() for path in (name, *dict(file.stamps)))
 
 
@@ -135,7 +136,7 @@ def _row(
     apex = earlier.apexes.get(name)
     octets = None if apex is None else zones.get(apex)
     if apex is None or octets is None:
-        # It is signed, or something else has its place.
+        # The zone is signed, or another zone has replaced it.
         return None
     stamps = "\n".join(
         f"{at.inode} {at.octets} {at.changed_ns} {path}" for path, at in file.stamps if at

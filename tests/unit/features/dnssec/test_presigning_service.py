@@ -142,12 +142,12 @@ async def test_a_domain_that_comes_while_others_are_signed_is_signed_too(
     await until(lambda: publisher.table.snapshot.presignatures.get(NEW) is not None)
 
 
-async def test_seals_that_nobody_checks_are_not_used(
+async def test_unchecked_presignatures_are_not_used(
     world: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     publisher = await world.start()
     await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
-    # The file comes last, when all domains are known to have their seals.
+    # The file comes last, when all domains are known to have their signatures.
     await until(lambda: (world.directory / "seals").exists())
     signed, now = publisher.table.snapshot.signed, time.time()
     for days, count in ((-1, 0), (1, 40), (5, 0)):
@@ -174,7 +174,7 @@ async def test_a_failure_is_told_and_tried_again(
     assert world.signing.failures == 1
 
 
-async def test_seals_that_the_disk_did_not_take_are_written_later(world, monkeypatch, caplog):
+async def test_presignatures_are_saved_again_after_a_disk_error(world, monkeypatch, caplog):
     monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.01)
     caplog.set_level("INFO")
     file = world.directory / "seals"

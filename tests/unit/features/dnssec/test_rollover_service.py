@@ -51,8 +51,8 @@ class Parent:
 async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[SigningStage]:
     async with AsyncExitStack() as stack:
         made = SigningStage(tmp_path, stack)
-        for room in (parents, module, signing):
-            monkeypatch.setattr(room, "time", SimpleNamespace(time=lambda: made.now))
+        for patched in (parents, module, signing):
+            monkeypatch.setattr(patched, "time", SimpleNamespace(time=lambda: made.now))
         monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_LOOK_SOON_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
