@@ -135,18 +135,18 @@ def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterato
         return
     if troubled:
         yield from _table(troubled[:_FOLDED_NODES], history, now)
-    room = MAX_ROWS - min(len(troubled), _FOLDED_NODES)
+    free_rows = MAX_ROWS - min(len(troubled), _FOLDED_NODES)
     for place, folded, words in (
         ("troubled", troubled[_FOLDED_NODES:], "more addresses in trouble"),
         ("well", well, "addresses that are up"),
     ):
         if folded:
             yield f'<details id="{place}"><summary>{len(folded)} {words}</summary>\n'
-            yield from _table(folded[:room], history, now)
-            if (more := len(folded) - room) > 0:
+            yield from _table(folded[:free_rows], history, now)
+            if (more := len(folded) - free_rows) > 0:
                 yield f'<p class="soft">{more} more: /api/v1/status has all of them.</p>\n'
             yield "</details>\n"
-            room = max(0, -more)
+            free_rows = max(0, -more)
 
 
 def _is_well(entry: Document) -> bool:

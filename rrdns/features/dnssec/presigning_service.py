@@ -179,7 +179,7 @@ class PresigningService(Component):
     ) -> float | None:
         """Sign the next batch into `made`; return the seconds to pause, or None when finished."""
         started, started_at = time.thread_time(), time.monotonic()
-        apart = self._worker.used_seconds
+        worker_seconds = self._worker.used_seconds
         asked = task.take_asked()
         due = [*task.missing(asked, lambda: self._presignatures), *islice(names, _PIECE)]
         if not due:
@@ -196,7 +196,7 @@ class PresigningService(Component):
         for name in new:
             profile = task.domains[name].name
             self.pending[profile] = max(self.pending.get(profile, 0) - 1, 0)
-        used = time.thread_time() - started + self._worker.used_seconds - apart
+        used = time.thread_time() - started + self._worker.used_seconds - worker_seconds
         # Do not count signatures that were already computed on demand for a query.
         used *= len(new) / max(len(missing), 1)
         return max(used / _SHARE - (time.monotonic() - started_at), 0.0)
