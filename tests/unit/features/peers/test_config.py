@@ -1,0 +1,34 @@
+"""The section `peers`."""
+
+from pathlib import Path
+
+import pytest
+
+from rrdns.config.files.loader import load
+from rrdns.model.errors import RrdnsError
+
+BASE = """nodes: {server1: {primary: 192.0.2.11}}
+zones: {example.com: {nameservers: {ns1: 192.0.2.53, ns2: 192.0.2.54}, hosts: {mx1: {role: primary}}}}
+other_servers: [192.0.2.54, 192.0.2.55]
+peers: {servers: [192.0.2.53, 192.0.2.54], secret_file: peers.key}
+"""  # noqa: E501
+
+
+def _load(directory: Path, secret: str | None):
+    (directory / "rrdns.yaml").write_text(BASE)
+    if secret is not None:
+        (directory / "peers.key").write_text(secret)
+    return load(str(directory / "rrdns.yaml")).config
+
+
+def test_both_lists_are_joined_and_line_ends_do_not_matter(tmp_path: Path) -> None:
+    config = _load(tmp_path, "0123456789abcdef\r\n")
+    assert [each.address[-2:] for each in config.other_servers] == ["53", "54", "55"]
+    assert config.peer_secret == b"0123456789abcdef"
+    assert "0123456789abcdef" not in repr(config)
+
+
+@pytest.mark.parametrize(("secret", "error"), [(None, "cannot read"), ("short", "fewer than 16")])
+def test_a_missing_or_short_secret_is_an_error(tmp_path: Path, secret, error: str) -> None:
+    with pytest.raises(RrdnsError, match=error):
+        _load(tmp_path, secret)
