@@ -62,6 +62,8 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
                 yield f"{section}: {', '.join(keys)} changed"
     if old.other_servers != new.other_servers:
         yield "other_servers: changed"
+    if old.peer_secret != new.peer_secret:
+        yield "peers: secret changed"
     live = [key for key in _different(old.server, new.server) if key in LIVE_SETTINGS]
     if live:
         yield f"server: {', '.join(live)} changed"

@@ -48,6 +48,17 @@ def read_cluster(
     return cluster_settings(report, root.cluster, config_path, tells=alerts != AlertSettings())
 
 
+def read_peer_secret(
+    report: Report, root: RootModel, files: Mapping[str, SourceFile]
+) -> bytes | None:
+    """Return the secret of `peers.secret_file`, or None if there is none."""
+    if root.peers.secret_file is None:
+        return None
+    from rrdns.features.peers.config import read_secret
+
+    return read_secret(report, files[root.peers.secret_file])
+
+
 def read_tlsa(
     report: Report,
     files: Mapping[str, SourceFile],

@@ -93,7 +93,7 @@ def referenced_files(root: RootModel) -> list[str]:
     """Return the file names that a configuration mentions, as written and without duplicates."""
     names = [zone.file for zone in root.zones.values()]
     names += [entry.file for entry in root.domains]
-    names.append(root.server.cookie_secrets)
+    names += [root.server.cookie_secrets, root.peers.secret_file]
     records = (
         each for zone in root.zones.values() for host in zone.hosts.values() for each in host.tlsa
     )
@@ -169,7 +169,8 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         intake=intake,
         cluster=features.read_cluster(report, root, inputs.path, alerts),
         alerts=alerts,
-        other_servers=tuple(dict.fromkeys(root.other_servers)),
+        other_servers=tuple(dict.fromkeys((*root.peers.servers, *root.other_servers))),
+        peer_secret=features.read_peer_secret(report, root, inputs.files),
     )
     lenient = None if report.failed else config
     advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones))

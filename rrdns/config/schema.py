@@ -43,6 +43,7 @@ from rrdns.config.slow_checks import (
 from rrdns.features.alerts.schema import AlertsModel
 from rrdns.features.audit.schema import AuditModel
 from rrdns.features.cluster.schema import ClusterModel
+from rrdns.features.peers.schema import PeersModel
 from rrdns.features.dane.schema import tlsa_item
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.features.whole_zones.schema import MX_OF_APEX, PARTS, RECORDS
@@ -302,6 +303,7 @@ class RootModel(Model):
     acme: AcmeModel | None = None
     cluster: ClusterModel | None = None
     alerts: AlertsModel = AlertsModel()
+    peers: PeersModel = PeersModel()
     other_servers: Annotated[
         list[Annotated[Endpoint, PlainValidator(scalars.resolver)]], BeforeValidator(listed)
     ] = []

@@ -68,7 +68,7 @@ FEATURES = (
     Feature("domains.*.zone_files", "whole_zones", lambda config: any(config.whole_zones()),
             state_file="zone-files.sqlite"),
     Feature("audit", "audit", lambda config: config.audit.resolver is not None),
-    Feature("other_servers", "peers", lambda config: bool(config.other_servers),
+    Feature("peers", "peers", lambda config: bool(config.other_servers or config.peer_secret),
             state_file="others.json"),
     Feature("alerts", "alerts", _has_alerts),
     Feature("domains.*", "domain_sources", lambda config: bool(config.sources.others),

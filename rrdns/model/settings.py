@@ -155,7 +155,8 @@ class Config:
     `probe_defaults` are the settings of `health`, which nodes and hosts may override. `signed`
     holds the zones (apexes) and profiles (names) with `dnssec: true`. `transfers` is None if there
     are neither secondaries nor TSIG keys. `intake` describes the zones that we transfer from
-    primaries. `other_servers` are the peers that also serve our zones.
+    primaries. `other_servers` are the peers that also serve our zones, from that key and from
+    `peers.servers`; the list may include this server. `peer_secret` signs requests to them.
     """
 
     path: str
@@ -177,6 +178,7 @@ class Config:
     cluster: ClusterSettings | None = None
     alerts: AlertSettings = field(default_factory=AlertSettings)
     other_servers: tuple[Endpoint, ...] = ()
+    peer_secret: bytes | None = field(default=None, repr=False)
     mta_sts: Mapping[str, MtaSts] = field(default_factory=dict)
 
     def hosts(self) -> Iterator[Host]:
