@@ -8,12 +8,13 @@ code; a traceback means a bug.
 import importlib
 import io
 import sys
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
-from rrdns.cli.options import EXIT_INTERRUPTED, EXIT_REFUSED, config_option
+from rrdns.cli.options import EXIT_INTERRUPTED, EXIT_REFUSED, config_option, print_json
 from rrdns.model.errors import RrdnsError, UnreadableError
 
 if TYPE_CHECKING:
@@ -58,6 +59,7 @@ VERBS = {
     ),
     "import-zone": ("cli.import_zone", "import_zone", "Turn zone files into a configuration."),
     "demo": ("cli.serve", "demo", "Run a server with three small nodes of its own, to play with."),
+    "schema": ("cli.schema", "schema", "Print the JSON Schema of the configuration."),
     "completion": ("cli.completion", "completion", "Print the completion script of a shell."),
 }
 
@@ -91,14 +93,25 @@ class Verbs(click.Group):
         return [*(CompletionItem(verb, help=does) for verb, does in found.items()), *options]
 
     def invoke(self, ctx: click.Context) -> object:
-        """Run the command; an RrdnsError becomes its text on stderr and an exit code."""
+        """Run the command; an RrdnsError becomes its text on stderr and an exit code.
+
+        With --json, the error is also printed on stdout as a document.
+        """
+        # Look at the raw arguments, because a usage error may occur before the option is parsed.
+        as_json = "--json" in takewhile(lambda word: word != "--", ctx.args)
         try:
             return super().invoke(ctx)
+        except click.ClickException as error:
+            if as_json:
+                print_json({"ok": False, "error": error.format_message()})
+            raise
         except BrokenPipeError:
             # The reader has closed the pipe (`rrdns status | head`): click exits without a message.
             raise
         except (RrdnsError, OSError) as error:
             click.echo(str(error), err=True)
+            if as_json:
+                print_json({"ok": False, "error": str(error)})
             unreadable = isinstance(error, UnreadableError)
             return ctx.exit(EXIT_UNREADABLE if unreadable else EXIT_REFUSED)
         except KeyboardInterrupt:

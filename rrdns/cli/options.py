@@ -1,5 +1,6 @@
 """Options and argument types that several commands share."""
 
+import json
 from collections.abc import Callable
 from typing import Any, TypeVar
 
@@ -37,6 +38,16 @@ def config_option(**settings: Any) -> Callable[[Function], Function]:
         show_envvar=True,
         **settings,
     )
+
+
+json_option = click.option(
+    "--json", "as_json", is_flag=True, help="Print one JSON document, also on failure."
+)
+
+
+def print_json(document: object) -> None:
+    """Print a command's result on stdout."""
+    click.echo(json.dumps(document, indent=2))
 
 
 class DomainName(click.ParamType[names.Name]):

@@ -6,11 +6,12 @@ from typing import Annotated, Any
 from rrdns.config import scalars
 from rrdns.config.document import Broken
 from rrdns.config.scalars import DAY_SECONDS
-from rrdns.config.schema_reader import BeforeValidator, PlainValidator, Read
+from rrdns.config.schema_reader import BeforeValidator, PlainValidator, Read, reshapes
 from rrdns.model.settings import Endpoint
 from rrdns.model.zones import MAX_TTL_SECONDS
 
 
+@reshapes(lambda schema: {"anyOf": [schema["items"], schema]} if "items" in schema else {})
 def listed(value: Any) -> Any:
     """Wrap a single value in a list; return a list unchanged."""
     return value if isinstance(value, list) else [value]
@@ -19,6 +20,7 @@ def listed(value: Any) -> Any:
 def some(empty: Any, what: str = "name server") -> Callable[[Any, Read], Any]:
     """Return a validator that requires at least one item; for a Broken value it gives `empty`."""
 
+    @reshapes(lambda schema: schema)
     def validate(value: Any, handler: Read) -> Any:
         if isinstance(value, Broken):
             return empty

@@ -30,6 +30,15 @@ _TYPED = str.maketrans(
         **dict.fromkeys("\xad\u200b\u200c\u200d\u2060\ufeff"),
     }
 )
+_STRING = re.compile(r'"((?:[^"\\]|\\.)*+)"', re.DOTALL)
+# Quoted strings as opendkim-genkey, rspamadm, dig and Route 53 print them: perhaps after an owner
+# and type, in parentheses, and with a comment after those.
+_PASTED = re.compile(
+    r"\s*+(?:(?:\S++\s++){0,3}TXT\s*+)?(?:\(\s*+)?"
+    rf"(?P<strings>(?:{_STRING.pattern}\s*+)++)(?:\)\s*+(?:;.*+)?)?",
+    re.DOTALL,
+)
+_SEAM = re.compile(r'"\s*"')
 _CHUNK_OCTETS = 255
 _PREFERENCE = whole_number(0, 0xFFFF)
 
@@ -231,7 +240,7 @@ def _of_mapping(mnemonic: str, value: dict[str, Tree], apex: Apex) -> str:
             )
     words = []
     for field in fields:
-        present = [key for key in field.keys if key in value]
+        present = [key for key in field.keys if value.get(key) is not None]
         if len(present) > 1:
             raise ValueError(f"{' and '.join(present)} mean the same: remove one")
         if not present and field.default is None:
@@ -250,9 +259,14 @@ def _of_text(written: str) -> str:
     written = written.removesuffix("\n")
     if _MACHINE_READ.match(written):
         written = written.translate(_TYPED).strip()
-    if len(written) > 1 and written.startswith('"') and written.endswith('"'):
-        # As in octoDNS, a long text may be given as quoted chunks: "one" "two".
+    if pasted := _PASTED.fullmatch(written):
+        written = "".join(_STRING.findall(pasted["strings"]))
+    elif len(written) > 1 and written.startswith('"') and written.endswith('"'):
+        # As in octoDNS, quotes within the chunks need no backslash.
         written = written[1:-1].replace('" "', "")
+    if _MACHINE_READ.match(written):
+        # Terraform and some control panels omit the outermost quotes: one" "two.
+        written = _SEAM.sub("", written.translate(_TYPED))
     octets = written.replace("\\;", ";").encode()
     return " ".join(
         quoted(octets[start : start + _CHUNK_OCTETS])

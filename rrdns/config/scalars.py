@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from rrdns.config.document import Broken, Scalar, Tree
+from rrdns.config.schema_reader import JsonSchema, accepts
 from rrdns.config.yaml_hints import lone_address
 from rrdns.model.hosts import MinHealthy
 from rrdns.model.settings import Endpoint
@@ -26,7 +27,25 @@ _ENDPOINT = re.compile(r"(?:\[([^\]]*)\]|([^:\[\]]*)):([0-9]{1,5})")
 _MEANT = {"": "0.0.0.0", "*": "0.0.0.0", "localhost": "127.0.0.1"}  # noqa: S104
 _WORD = re.compile(r"[A-Za-z0-9_](?:[A-Za-z0-9._-]*[A-Za-z0-9_])?")
 
+_TRUE, _FALSE = ("true", "yes", "on"), ("false", "no", "off")
+
+
+def _spellings(*words: str) -> list[str]:
+    return [spell(word) for word in words for spell in (str.lower, str.title, str.upper)]
+
+
 DAY_SECONDS = 86400
+
+TEXT: JsonSchema = {"type": ["string", "number"]}
+# A YAML 1.2 parser, as in editors, reads yes, no, on and off as strings.
+FALSE: JsonSchema = {"enum": [False, *_spellings("no", "off")]}
+BOOLEAN: JsonSchema = {"enum": [True, False, *_spellings("yes", "no", "on", "off")]}
+_STRING: JsonSchema = {"type": "string"}
+
+
+def number_or_text(low: float, high: float, pattern: re.Pattern[str]) -> JsonSchema:
+    """Return the JSON Schema of a number in a range, or a string that matches `pattern`."""
+    return {**TEXT, "minimum": low, "maximum": high, "pattern": f"^(?:{pattern.pattern})$"}
 
 
 def _wanted(what: str, value: Tree) -> ValueError:
@@ -44,6 +63,7 @@ def shown(text: str) -> str:
     return repr(shortened(text))
 
 
+@accepts(TEXT)
 def text(value: Tree) -> str:
     """Read text. A YAML number is accepted as text, a YAML boolean is not."""
     if not isinstance(value, Scalar):
@@ -67,6 +87,7 @@ def bounded_text(octets: int) -> Reader:
     return read
 
 
+@accepts({**TEXT, "minLength": 1})
 def file_path(value: Tree) -> str:
     """Read the path of a file or directory."""
     written = text(value)
@@ -75,6 +96,7 @@ def file_path(value: Tree) -> str:
     return written
 
 
+@accepts({**TEXT, "pattern": f"^{_WORD.pattern}$"})
 def word(value: Tree) -> str:
     """Read the name of a node, role, pool or profile: letters, digits, ``.``, ``_``, ``-``."""
     written = text(value)
@@ -92,25 +114,36 @@ def choice(*words: str) -> Reader:
     """Return a reader that accepts one of the given words."""
     listed = ", ".join(words[:-1]) + f" or {words[-1]}"
 
+    # A YAML 1.1 parser reads a bare off as false.
+    @accepts({"enum": [*map(str, words), *([False] if "off" in words else [])]})
     def read(value: Tree) -> str:
         if not isinstance(value, Scalar) or value.text not in words:
+            if "off" in words and isinstance(value, Scalar) and value.text.lower() in _FALSE:
+                raise ValueError(
+                    f'must be {listed}, not {value.text}: write "off" in quotes, because tools'
+                    " that write YAML turn a bare off into false"
+                )
             raise _wanted(listed, value)
         return value.text
 
     return read
 
 
+@accepts(BOOLEAN)
 def boolean(value: Tree) -> bool:
     """Read true or false."""
+    if isinstance(value, Scalar) and value.kind == "str" and value.text.lower() in _TRUE + _FALSE:
+        raise ValueError(f"must be true or false: take {value.text} out of its quotes")
     if not isinstance(value, Scalar) or value.kind != "bool":
         raise _wanted("true or false", value)
-    return value.text.lower() in ("true", "yes", "on")
+    return value.text.lower() in _TRUE
 
 
 def whole_number(low: int, high: int) -> Reader:
     """Return a reader of decimal whole numbers from `low` to `high`."""
     wanted = f"a whole number from {low} to {high}"
 
+    @accepts({"type": "integer", "minimum": low, "maximum": high})
     def read(value: Tree) -> int:
         if not isinstance(value, Scalar):
             raise _wanted(wanted, value)
@@ -130,6 +163,7 @@ def whole_number(low: int, high: int) -> Reader:
 def one_of(word_: str, otherwise: Reader) -> Reader:
     """Return a reader that yields None for the keyword `word_`, and else calls `otherwise`."""
 
+    @accepts({"anyOf": [{"const": word_}, getattr(otherwise, "json_schema", {})]})
     def read(value: Tree) -> Any:
         if isinstance(value, Scalar) and value.text == word_:
             return None
@@ -144,6 +178,7 @@ def one_of(word_: str, otherwise: Reader) -> Reader:
 def duration(low: float, high: float) -> Reader:
     """Return a reader of durations in seconds, from `low` to `high`."""
 
+    @accepts(number_or_text(low, high, _DURATION))
     def read(value: Tree) -> float:
         seconds = _seconds(value)
         if not low <= seconds <= high:
@@ -158,6 +193,7 @@ def duration(low: float, high: float) -> Reader:
 def whole_seconds(low: int, high: int) -> Reader:
     """Return a reader of durations that must be whole seconds, such as TTLs."""
 
+    @accepts(number_or_text(low, high, _DURATION))
     def read(value: Tree) -> int:
         seconds = _seconds(value)
         if seconds != int(seconds):
@@ -186,6 +222,7 @@ def duration_text(seconds: float) -> str:
     return f"{seconds * 1000:g}ms"
 
 
+@accepts({**_STRING, "pattern": f"^{_PERCENT.pattern}$"})
 def percentage(value: Tree) -> int:
     """Read a percentage from 0% to 100%; returns its number."""
     percent = _PERCENT.fullmatch(value.text) if isinstance(value, Scalar) else None
@@ -194,6 +231,7 @@ def percentage(value: Tree) -> int:
     return int(percent[1])
 
 
+@accepts(number_or_text(0, 1000, _PERCENT))
 def min_healthy(value: Tree) -> MinHealthy:
     """Read a count of addresses, or a percentage."""
     if isinstance(value, Scalar):
@@ -202,6 +240,8 @@ def min_healthy(value: Tree) -> MinHealthy:
             return MinHealthy(int(percent[1]), percent=True)
         if value.kind == "int" and _DECIMAL.fullmatch(value.text) and 0 <= int(value.text) <= 1000:
             return MinHealthy(int(value.text))
+        if value.kind == "str" and _DECIMAL.fullmatch(value.text):
+            raise ValueError(f"must be a number of addresses: take {value.text} out of its quotes")
     raise _wanted("a number of addresses (0 to 1000) or a percentage (0% to 100%)", value)
 
 
@@ -266,6 +306,7 @@ def network(value: Tree) -> str:
     raise ValueError(f"{written} has bits set after its prefix: write {meant}")
 
 
+@accepts(number_or_text(1, 99, re.compile(f"{ANY}|{MAJORITY}|{ALL}|[1-9][0-9]?")))
 def quorum(value: Tree) -> Quorum:
     """Read the votes needed to mark an address down: any, majority, all, or a number."""
     if isinstance(value, Scalar) and value.text in (ANY, MAJORITY, ALL):
@@ -275,6 +316,7 @@ def quorum(value: Tree) -> Quorum:
     raise _wanted("any, majority, all or a number of votes from 1 to 99", value)
 
 
+@accepts(_STRING)
 def resolver(value: Tree) -> Endpoint:
     """Read a resolver's address, with an optional port that defaults to 53."""
     written = _scalar("the address of a server such as 192.0.2.53 or 192.0.2.53:5353", value)
@@ -286,6 +328,7 @@ def resolver(value: Tree) -> Endpoint:
         raise
 
 
+@accepts({**_STRING, "pattern": f"^{_ENDPOINT.pattern}$"})
 def endpoint(value: Tree) -> Endpoint:
     """Read ``ADDRESS:PORT`` or ``[ADDRESS]:PORT``."""
     written = _scalar('an address and port such as "192.0.2.53:53" or "[2001:db8::53]:53"', value)

@@ -7,9 +7,11 @@ of a tree are collected and raised together.
 
 from collections.abc import Callable, Iterable, Mapping
 from types import UnionType
-from typing import Annotated, Any, ClassVar, NamedTuple, Self, Union, get_args, get_origin
+from typing import Annotated, Any, ClassVar, NamedTuple, Self, TypeVar, Union, get_args, get_origin
 
 Read = Callable[[Any], Any]
+JsonSchema = dict[str, Any]
+Function = TypeVar("Function", bound=Callable[..., Any])
 
 _NO_KEY: Any = ClassVar
 
@@ -37,6 +39,24 @@ class ValidationError(Exception):
     def below(self, step: str | int) -> Iterable[Finding]:
         """Return the findings with a parent's key or index prepended to their paths."""
         return (each._replace(path=(step, *each.path)) for each in self.findings)
+
+
+def accepts(schema: JsonSchema) -> Callable[[Function], Function]:
+    """Declare which JSON values the function of a PlainValidator accepts, for `json_schema`."""
+    return _setting("json_schema", schema)
+
+
+def reshapes(change: Callable[[JsonSchema], JsonSchema]) -> Callable[[Function], Function]:
+    """Declare how the function of a Before- or WrapValidator changes its field's JSON Schema."""
+    return _setting("reshape_schema", change)
+
+
+def _setting(attribute: str, value: object) -> Callable[[Function], Function]:
+    def decorate(function: Function) -> Function:
+        setattr(function, attribute, value)
+        return function
+
+    return decorate
 
 
 class PlainValidator(NamedTuple):
@@ -98,6 +118,9 @@ class Model:
     `others` is the type of the values of undeclared keys; if it is None, such keys are errors.
     `model_fields_set` has the keys that are present in the file. Instances are treated as
     immutable.
+
+    A null leaves an optional key out, unless the key's type has None: then None is its value, which
+    may differ from the default (``http: null``) or override an inherited value.
     """
 
     model_fields: ClassVar[Mapping[str, Field]] = {}
@@ -131,13 +154,15 @@ class Model:
                 try:
                     values[key] = read(tree[key])
                 except ValidationError as error:
-                    findings += error.below(key)
+                    if tree[key] is not None or cls.model_fields[key].is_required():
+                        findings += error.below(key)
             elif cls.model_fields[key].is_required():
                 findings.append(Finding((key,), "missing", tree))
         more = {key: value for key, value in tree.items() if key not in cls._readers}
         if cls.others is None:
             findings += (Finding((key,), "unknown", value) for key, value in more.items())
         else:
+            more = {key: value for key, value in more.items() if value is not None}
             try:
                 more = _all(more.items(), _reader(cls.others))
             except ValidationError as error:

@@ -3,7 +3,8 @@
 import re
 
 from rrdns.config.document import Scalar, Tree
-from rrdns.config.scalars import Reader, shown
+from rrdns.config.scalars import Reader, number_or_text, shown
+from rrdns.config.schema_reader import accepts
 
 _SIZE = re.compile(r"(0|[1-9][0-9]{0,14})(KiB|MiB|GiB)?")
 _SHIFTS = {None: 0, "KiB": 10, "MiB": 20, "GiB": 30}
@@ -12,6 +13,7 @@ _SHIFTS = {None: 0, "KiB": 10, "MiB": 20, "GiB": 30}
 def octets(low: int, high: int) -> Reader:
     """Return a reader of sizes from `low` to `high` bytes."""
 
+    @accepts(number_or_text(low, high, _SIZE))
     def read(value: Tree) -> int:
         text = value.text if isinstance(value, Scalar) else ""
         match = _SIZE.fullmatch(text)

@@ -6,13 +6,22 @@ from typing import Annotated, Any, TypeVar
 from rrdns.config import hostnames, scalars
 from rrdns.config.document import Scalar
 from rrdns.config.fields import Port, Timeout, listed
-from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, Read, WrapValidator
+from rrdns.config.schema_reader import (
+    BeforeValidator,
+    Model,
+    PlainValidator,
+    Read,
+    WrapValidator,
+    accepts,
+    reshapes,
+)
 from rrdns.config.schema_reader import ValidationError as SchemaError
 from rrdns.model.targets import AgentSettings, CommandSettings, Sample, TransactionSettings
 
 Settings = TypeVar("Settings", TransactionSettings, AgentSettings, CommandSettings)
 
 _TRANSACTION, _AGENT, _COMMAND = TransactionSettings(), AgentSettings(), CommandSettings()
+_ARGUMENT = {"type": ["string", "number", "boolean"]}
 _FIELDS = {"interval": "interval_seconds", "timeout": "timeout_seconds", "run": "arguments"}
 
 
@@ -21,6 +30,7 @@ def _sender(value: Any) -> str:
     return "" if scalars.text(value) in ("", "<>") else hostnames.recipient(value)
 
 
+@accepts(_ARGUMENT)
 def _argument(value: Any) -> str:
     if isinstance(value, dict):
         raise ValueError('must be text: put a placeholder in quotes, such as "{address}"')
@@ -30,6 +40,7 @@ def _argument(value: Any) -> str:
     return text
 
 
+@reshapes(lambda schema: {**schema, "minItems": 1})
 def _arguments(value: Any, read: Read) -> Any:
     arguments = read(value)
     if not arguments or not arguments[0]:
@@ -66,15 +77,15 @@ class CommandModel(Model):
     timeout: Timeout = _COMMAND.timeout_seconds
 
 
+@reshapes(lambda schema: {"anyOf": [scalars.BOOLEAN, schema]})
 def switchable(value: Any, read: Read) -> Any:
     """Read a mapping, or true for its defaults, or false (as None) to turn the check off."""
-    if value is None:
-        raise ValueError("is empty: write true, false, or a mapping of keys and values")
     if isinstance(value, Scalar) and value.kind == "bool":
         return read({}) if scalars.boolean(value) else None
     return read(value)
 
 
+@reshapes(lambda schema: {"anyOf": [scalars.FALSE, {"type": "array", "items": _ARGUMENT}, schema]})
 def command_forms(value: Any, read: Read) -> Any:
     """Read a list of arguments, the long form, or false (as None)."""
     if isinstance(value, Scalar):

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Union, get_args, get_origin
 from rrdns.config.document import Broken, Document, Path, Scalar, path_text, read_document
 from rrdns.config.schema import DomainsModel, NodeModel, RootModel, root_model
 from rrdns.config.schema_reader import Finding, Model, ValidationError
+from rrdns.config.template_leftovers import template_leftovers
 from rrdns.config.yaml_hints import odd_dash, unseen
 from rrdns.model.errors import Problem
 from rrdns.model.similar_names import near_names
@@ -64,6 +65,7 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Chec
             else:
                 tree = _without(tree, path[:-1])
         is_reported = True
+    problems += template_leftovers(document)
     return Checked(document, root, problems, frozenset(unsure))
 
 

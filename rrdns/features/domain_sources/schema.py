@@ -9,8 +9,9 @@ from typing import Annotated, Any
 
 from rrdns.config.document import Tree
 from rrdns.config.fields import read_by
+from rrdns.config.scalars import BOOLEAN
 from rrdns.config.schema import DomainsModel
-from rrdns.config.schema_reader import Read, WrapValidator
+from rrdns.config.schema_reader import Read, WrapValidator, accepts, reshapes
 
 
 class _Later:
@@ -18,6 +19,7 @@ class _Later:
 
     def __init__(self, module: str, name: str) -> None:
         self._place = module, name
+        self.__name__ = name
 
     def _made(self) -> Any:
         module, name = self._place
@@ -27,10 +29,15 @@ class _Later:
     def model_fields(self) -> Any:
         return self._made().model_fields
 
+    @property
+    def others(self) -> Any:
+        return self._made().others
+
     def model_validate(self, tree: Any) -> Any:
         return self._made().model_validate(tree)
 
 
+@reshapes(lambda schema: schema)
 def _unless_none(value: Any, read: Read) -> Any:
     return None if value is None else read(value)
 
@@ -39,6 +46,7 @@ def _kind(module: str, name: str) -> Any:
     return Annotated[_Later(module, name), WrapValidator(_unless_none)]
 
 
+@accepts(BOOLEAN)
 def _api_domains(value: Tree) -> object:
     from rrdns.features.domain_sources.config import api_domains
 

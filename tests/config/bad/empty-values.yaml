@@ -1,6 +1,7 @@
 nodes:
   server1: {primary: 192.0.2.11, secondary: 192.0.2.12}
-  server2: {primary: 192.0.2.21, secondary: 192.0.2.22}
-server: {listen: , control: , log: }
-health: {interval: }
+  server2:
+server: {listen: [null]}
+acme: {key: }
 domains:
+  -

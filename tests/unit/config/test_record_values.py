@@ -42,3 +42,33 @@ def test_every_octodns_record_becomes_its_rdata() -> None:
 )
 def test_what_machines_read_is_ascii(written: str, read: str) -> None:
     assert presentation("TXT", Scalar(written, "str"), None) == f'"{read}"'
+
+
+@pytest.mark.parametrize(
+    "written",
+    [
+        '"v=DKIM1; ""p=AB""CD"',
+        '( "v=DKIM1; "\n\t  "p=AB"\n\t  "CD" )\n',
+        '"v=DKIM1; "\n  "p=ABCD"\n',
+        'mail._domainkey\tIN\tTXT\t( "v=DKIM1; "\n\t"p=ABCD" )  ; ----- DKIM key mail for a.test\n',
+        'mail._domainkey IN TXT ( "v=DKIM1; "\n\t"p=ABCD"\n) ; \n',
+        'mail._domainkey.a.test. 300 IN TXT "v=DKIM1\\; p=AB" "CD"',
+        'v=DKIM1; p=AB""CD',
+        'v=DKIM1; p=AB" "CD',
+    ],
+)
+def test_a_dkim_key_as_tools_print_it(written: str) -> None:
+    assert presentation("TXT", Scalar(written, "str"), None) == '"v=DKIM1; p=ABCD"'
+
+
+@pytest.mark.parametrize(
+    ("written", "read"),
+    [('say "a" "b"', r"say \"a\" \"b\""), ('"a"b" "c"', r"a\"bc"), ("(a)", "(a)")],
+)
+def test_other_quotes_and_parentheses_are_part_of_the_text(written: str, read: str) -> None:
+    assert presentation("TXT", Scalar(written, "str"), None) == f'"{read}"'
+
+
+def test_a_null_field_has_its_default() -> None:
+    value = {"flags": None, "tag": Scalar("issue", "str"), "value": Scalar("ca.test", "str")}
+    assert presentation("CAA", value, None) == '0 issue "ca.test"'

@@ -182,7 +182,9 @@ def _check_null(row: Row) -> None:
     default = MODELS[row.section].model_fields[row.key].default
     if row.default == "null" or row.kind.endswith(", or null"):
         assert read(row, "null") is None
-    elif default is not None and row.key != "mx":
+    elif default is not ...:
+        assert read(row, "null") == default
+    elif row.key != "mx":
         assert not accepts(row, "null")
 
 

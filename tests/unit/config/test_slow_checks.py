@@ -73,7 +73,6 @@ def test_a_node_can_turn_the_agent_and_the_command_off(tmp_path):
         ("transaction: {samples: [gtube]}", "transaction.samples: samples need a recipient"),
         ("transaction: {samples: [spam]}", "must be gtube or eicar"),
         ("transaction: {recipent: a@b.test}", "did you mean recipient"),
-        ("transaction: null", "is empty"),
         ("agent: 2599", "the keys here are port"),
         ("command: plugin -H x", "no shell runs it"),
         ("command: []", "health.command: is empty"),

@@ -17,7 +17,7 @@ ZONE = "  z: {nameservers: {ns.test.: []}}\n"
             "profiles.p",
             "mx is missing: it is required",
         ),
-        ("limits:\n", "limits", "must be a mapping of keys and values; it is empty:"),
+        ("nodes: {one: null}\n", "nodes.one", "must be a mapping of keys and values; it is empty:"),
         ("limits: 3\n", "limits", "must be a mapping of keys and values, not a single value"),
         ("limits: [3]\n", "limits", "must be a mapping of keys and values, not a list"),
         ("domains: {a: b}\n", "domains", "must be a list, not a mapping"),
@@ -69,3 +69,36 @@ def test_an_unknown_key_costs_itself_and_an_item_that_is_none_its_list() -> None
 def test_an_unknown_section_may_be_any() -> None:
     checked = check("rrdns.yaml", "nods: {}\n")
     assert {"nodes", "zones", "domains"} <= checked.unsure
+
+
+@pytest.mark.parametrize(
+    ("with_null", "without"),
+    [
+        ("alerts:\ndomains: null\nother_servers: ~\nlimits: {slip: null}", "limits: {}"),
+        ("health: {check: null, transaction: null, agent: null}", "health: {}"),
+        ("nodes: {a: {primary: 192.0.2.1, secondary: null}}", "nodes: {a: {primary: 192.0.2.1}}"),
+    ],
+)
+def test_null_leaves_a_key_out(with_null: str, without: str) -> None:
+    checked, expected = check("rrdns.yaml", with_null), check("rrdns.yaml", without).root
+    assert (checked.problems, checked.root) == ([], expected)
+    assert checked.root.model_fields_set == expected.model_fields_set
+    assert checked.root.health.model_fields_set == set()
+
+
+def test_null_still_turns_off_http_and_the_state_directory() -> None:
+    server = check("rrdns.yaml", "server: {http: null, state_directory: null}").root.server
+    assert (server.http, server.state_directory) == (None, None)
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ('health: {verify: "true"}', "take true out of its quotes"),
+        ('zones: {a: {hosts: {b: {min_healthy: "2"}}}}', "take 2 out of its quotes"),
+        ("health: {dane: false}", 'write "off" in quotes'),
+    ],
+)
+def test_a_message_names_missing_or_surplus_quotes(text: str, advice: str) -> None:
+    (problem,) = check("rrdns.yaml", text).problems
+    assert advice in problem.message

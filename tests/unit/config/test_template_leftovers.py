@@ -1,0 +1,45 @@
+"""Values that a template or a shell should have replaced draw a warning, and only those."""
+
+import pytest
+
+from rrdns.config.validation import check
+from rrdns.features.domain_sources.schema import Item
+from rrdns.model.errors import Severity
+
+
+@pytest.mark.parametrize(
+    ("text", "path", "start"),
+    [
+        ("server: {state_directory: None}", "server.state_directory", "None is what a template"),
+        ("server: {state_directory: /var/None/a}", "server.state_directory", "None is what"),
+        ("server: {control: <no value>/a.sock}", "server.control", "<no value> is what"),
+        ("server: {control: ~/a.sock}", "server.control", "~ is taken literally"),
+        ("server: {control: '${RUN}/a.sock'}", "server.control", "${RUN} is taken literally"),
+        ("server: {control: $RUN/a.sock}", "server.control", "$RUN is taken literally"),
+        ("server: {identity: '{{ name }}'}", "server.identity", "{{ name }} is taken literally"),
+        ("alerts: {mail: [root, None@example.com]}", "alerts.mail[1]", "None is what"),
+        ("alerts: {command: [~/page, now]}", "alerts.command[0]", "~ is taken literally"),
+        ("alerts: {url: 'https://a.example/secret/None'}", "alerts.url", "None is what"),
+        ("nodes: {None: {primary: 192.0.2.1}}", "nodes.None", "None is what"),
+    ],
+)
+def test_a_leftover_is_a_warning(text, path, start):
+    (problem,) = check("rrdns.yaml", text).problems
+    assert (problem.severity, problem.path) == (Severity.WARNING, path)
+    assert problem.message.startswith(start)
+    assert "secret" not in problem.message
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "health: {check: none}",
+        "server: {state_directory: /srv/Nonesuch/a~b, identity: None of these}",
+        "alerts: {command: [sh, -c, 'echo ${HOME}', ~/a]}",
+        "alerts: {url: 'https://ntfy.example/a?tpl=1&m={{.text}}'}",
+        "domains: [{sql: {url: 'sqlite:///a.db', query: 'select ${name}'}}]",
+        "zones: {a: {records: {b: {type: TXT, value: 'v=spf1 exists:%{i}.a.example ~all'}}}}",
+    ],
+)
+def test_an_intended_value_is_none(text):
+    assert check("rrdns.yaml", text, Item).problems == []
