@@ -14,7 +14,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from rrdns.cli.options import EXIT_INTERRUPTED, EXIT_REFUSED, config_option, print_json
+from rrdns.cli.options import (
+    EXIT_INTERRUPTED,
+    EXIT_REFUSED,
+    WANTS_JSON,
+    config_option,
+    print_error,
+    print_json,
+)
 from rrdns.model.errors import RrdnsError, UnreadableError
 
 if TYPE_CHECKING:
@@ -98,20 +105,18 @@ class Verbs(click.Group):
         With --json, the error is also printed on stdout as a document.
         """
         # Look at the raw arguments, because a usage error may occur before the option is parsed.
-        as_json = "--json" in takewhile(lambda word: word != "--", ctx.args)
+        ctx.meta[WANTS_JSON] = "--json" in takewhile(lambda word: word != "--", ctx.args)
         try:
             return super().invoke(ctx)
         except click.ClickException as error:
-            if as_json:
+            if ctx.meta[WANTS_JSON]:
                 print_json({"ok": False, "error": error.format_message()})
             raise
         except BrokenPipeError:
             # The reader has closed the pipe (`rrdns status | head`): click exits without a message.
             raise
         except (RrdnsError, OSError) as error:
-            click.echo(str(error), err=True)
-            if as_json:
-                print_json({"ok": False, "error": str(error)})
+            print_error(error)
             unreadable = isinstance(error, UnreadableError)
             return ctx.exit(EXIT_UNREADABLE if unreadable else EXIT_REFUSED)
         except KeyboardInterrupt:

@@ -2,21 +2,23 @@
 
 import sys
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import click
 
 from rrdns.cli.file_permissions import missing, read_later, unreadable
-from rrdns.cli.options import config_option
+from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.reading import Reader, Stamp
 from rrdns.config.lists.shrinking import Held, why_held_back
+from rrdns.config.sources import SourceFile
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
 from rrdns.features.domain_sources.cli import count_domains, fetch_lists, not_asked
 from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
 from rrdns.model.domains import NO_DOMAINS
-from rrdns.model.errors import ConfigError, Problem, Severity
+from rrdns.model.errors import ConfigError, Problem, Severity, UnreadableError
 from rrdns.model.settings import Config
 from rrdns.service.cold_start import lost_since_accepted
 from rrdns.store.lists import kept_list
@@ -24,12 +26,37 @@ from rrdns.store.lists import kept_list
 EXIT_INVALID = 1
 
 
+class _CopyReader(Reader):
+    """Reads the file `copy` in place of the configuration at `path`."""
+
+    def __init__(self, path: str, copy: str) -> None:
+        super().__init__()
+        self._path, self._copy = path, copy
+
+    def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
+        if path != self._path:
+            return super().read(path)
+        stamp, source = super().read(self._copy)
+        if source.failure is not None:
+            raise UnreadableError(f"cannot read the configuration {self._copy}: {source.failure}")
+        return stamp, source._replace(shown=path)
+
+
 @click.command("check-config")
 @click.option("--strict", is_flag=True, help="Exit with 1 also for warnings.")
 @click.option("--fetch", is_flag=True, help="Also fetch the lists of databases, pages, programs.")
+@click.option(
+    "--installed-as",
+    metavar="FILE",
+    type=click.Path(readable=False, dir_okay=False),
+    help="Check a temporary copy as if it were FILE: relative paths start in FILE's directory.",
+)
+@json_option
 @config_option()
 @click.pass_obj
-def check_config(path: str, strict: bool, fetch: bool) -> None:
+def check_config(
+    copy: str, installed_as: str | None, *, strict: bool, fetch: bool, as_json: bool
+) -> None:
     """Check the configuration and all files that it names; change nothing.
 
     All problems are printed at once on stderr, each as FILE:LINE:COLUMN: PATH: MESSAGE.
@@ -37,41 +64,62 @@ def check_config(path: str, strict: bool, fetch: bool) -> None:
     exit 1, too. Root is told which files the service's own user cannot read.
 
     \b
-    Example: rrdns check-config -c /etc/rrdns/rrdns.yaml --strict
+    Examples: rrdns check-config -c /etc/rrdns/rrdns.yaml --strict
+              rrdns check-config -c /tmp/new.yaml --installed-as /etc/rrdns/rrdns.yaml
     """
+    path = installed_as or copy
     try:
-        loaded = load(path)
+        loaded = load(path, reader=_CopyReader(path, copy))
     except ConfigError as error:
         _tell(error.problems)
+        if as_json:
+            problems_found = [asdict(problem) for problem in error.problems]
+            print_json({"ok": False, "valid": False, "problems": problems_found})
         sys.exit(EXIT_INVALID)
     later = read_later(loaded.config)
     problems = (
         *loaded.problems,
         *loaded.advice,
-        *_about_lists(path, loaded),
+        *_about_lists(path, copy, loaded),
         *about_keys(path, loaded.config),
         *about_files(path, loaded.config),
         *_about_others(path, loaded.config),
         *missing(path, later),
     )
     _tell(problems)
-    for line in unreadable([*loaded.files, *later], loaded.config.server.user):
+    permissions = list(unreadable([*loaded.files, *later], loaded.config.server.user))
+    for line in permissions:
         click.echo(line, err=True)
     fetched = fetch_lists(loaded.config) if fetch else []
     for each in fetched:
-        click.echo(str(each), err=each.trouble is not None)
+        click.echo(str(each), err=as_json or each.trouble is not None)
     count = count_domains(loaded, fetched) if fetched else loaded.config.domain_count
-    rest = "" if fetch else not_asked(loaded.config)
-    click.echo(f"{path}: valid: {_summary(loaded.config, count)}{rest}")
-    if any(each.trouble is not None for each in fetched):
+    counts = _counts(loaded.config, count)
+    fetch_errors = [str(each) for each in fetched if each.trouble is not None]
+    is_refused = strict and any(problem.severity is Severity.WARNING for problem in problems)
+    if as_json:
+        print_json(
+            {
+                "ok": not (fetch_errors or is_refused),
+                "valid": True,
+                "problems": [asdict(problem) for problem in problems],
+                "permissions": permissions,
+                "fetch_errors": fetch_errors,
+                "counts": counts,
+            }
+        )
+    else:
+        rest = "" if fetch else not_asked(loaded.config)
+        click.echo(f"{path}: valid: {_summary(counts)}{rest}")
+    if fetch_errors:
         click.echo(f"{path}: not all lists can be had", err=True)
         sys.exit(EXIT_INVALID)
-    if strict and any(problem.severity is Severity.WARNING for problem in problems):
+    if is_refused:
         click.echo(f"{path}: refused by --strict because of its warnings", err=True)
         sys.exit(EXIT_INVALID)
 
 
-def _about_lists(path: str, loaded: Loaded) -> Iterator[Problem]:
+def _about_lists(path: str, copy: str, loaded: Loaded) -> Iterator[Problem]:
     """Yield warnings for domain lists that a server would hold back or could not fetch.
 
     The last good lists are in the state directory, which not every user can read.
@@ -86,7 +134,7 @@ def _about_lists(path: str, loaded: Loaded) -> Iterator[Problem]:
         if why is not None:
             yield replace(Held(why, last).problem(name), severity=Severity.WARNING)
             # A start would use the last good list, so these domains do not count as removed.
-            found = load(path, tolerant=True, recall=kept_list)
+            found = load(path, tolerant=True, recall=kept_list, reader=_CopyReader(path, copy))
     _, gone = lost_since_accepted(path, found)
     for problem in gone:
         yield replace(problem, file=path, severity=Severity.WARNING)
@@ -109,11 +157,17 @@ def _tell(problems: Iterable[Problem]) -> None:
         click.echo(str(problem), err=True)
 
 
-def _summary(config: Config, domains: int) -> str:
-    counts = {
-        "zone": len(config.zones) - sum(1 for _ in config.whole_zones()),
-        "host": sum(1 for _ in config.hosts()),
-        "node": len(config.nodes),
-        "domain": domains,
+def _counts(config: Config, domains: int) -> dict[str, int]:
+    return {
+        "zones": len(config.zones) - sum(1 for _ in config.whole_zones()),
+        "hosts": sum(1 for _ in config.hosts()),
+        "nodes": len(config.nodes),
+        "domains": domains,
     }
-    return ", ".join(f"{count} {word}{'' if count == 1 else 's'}" for word, count in counts.items())
+
+
+def _summary(counts: dict[str, int]) -> str:
+    return ", ".join(
+        f"{count} {noun.removesuffix('s') if count == 1 else noun}"
+        for noun, count in counts.items()
+    )

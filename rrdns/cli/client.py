@@ -248,7 +248,11 @@ def _request(
         while is_long and not select([connection.sock], (), (), timeout_seconds)[0]:
             fetch_status(server)
         response = connection.getresponse()
-        return Reply(response.status, json.loads(response.read()))
+        reply = Reply(response.status, json.loads(response.read()))
+        # A path with an empty segment matches no route, which would look like an older server.
+        if reply in _UNKNOWN and "" in path.partition("?")[0].split("/")[1:]:
+            return Reply(HTTPStatus.BAD_REQUEST, {"error": "the name is empty"})
+        return reply
     except TimeoutError:
         raise NotRunningError(
             f"the server at {server.socket} gave no answer within {timeout_seconds:g} s"

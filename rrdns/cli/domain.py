@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import EXIT_REFUSED, config_option
+from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
 from rrdns.config.files.reading import read_text
 from rrdns.model.errors import RefusedError, UnreadableError
 from rrdns.model.texts import in_utf_8, printable, without_comment
@@ -36,9 +36,12 @@ def domain() -> None:
 @click.argument("names", nargs=-1, metavar="NAME...")
 @click.option("--profile", metavar="PROFILE", help="Their profile, if there are several.")
 @click.option("--file", "listed", metavar="FILE", help="Also the names in a file, - for stdin.")
+@json_option
 @config_option()
 @click.pass_obj
-def add(path: str, names: tuple[str, ...], profile: str | None, listed: str | None) -> None:
+def add(
+    path: str, names: tuple[str, ...], profile: str | None, listed: str | None, as_json: bool
+) -> None:
     """Answer for more domains, from now on and after a restart.
 
     Names that are there already are no error. Exit 1: some name was refused; the others are
@@ -53,18 +56,22 @@ def add(path: str, names: tuple[str, ...], profile: str | None, listed: str | No
         missing = "name at least one domain, or a --file"
         raise click.UsageError(missing if listed is None else f"there is no domain in {listed}")
     server = client.find_server(path)
-    refused = 0
+    total: dict[str, Any] = {"added": 0, "present": 0, "refused": [], "warnings": []}
     for start in range(0, len(wanted), _BULK):
         body: dict[str, Any] = {"names": wanted[start : start + _BULK]}
         if profile is not None:
             body["profile"] = profile
         reply = client.change(server, "PUT", "/api/v1/domains", body)
-        click.echo(f"{reply['added']} added, {reply['present']} there already")
+        if not as_json:
+            click.echo(f"{reply['added']} added, {reply['present']} there already")
         for each in reply["refused"]:
             click.echo(f"{printable(each['name'])}: {each['error']}", err=True)
         _warn(reply)
-        refused += len(reply["refused"])
-    if refused:
+        for key in total.keys() & reply.keys():
+            total[key] += reply[key]
+    if as_json:
+        print_json({"ok": not total["refused"], "changed": total["added"] > 0, **total})
+    if total["refused"]:
         sys.exit(EXIT_REFUSED)
 
 
@@ -81,9 +88,10 @@ def _names(listed: str) -> list[str]:
 @domain.command("remove", short_help="Remove domains that were added here.")
 @click.argument("names", nargs=-1, required=True, metavar="NAME...")
 @click.option("--profile", metavar="PROFILE", help="Only those that have this profile.")
+@json_option
 @config_option()
 @click.pass_obj
-def remove(path: str, names: tuple[str, ...], profile: str | None) -> None:
+def remove(path: str, names: tuple[str, ...], profile: str | None, as_json: bool) -> None:
     """Remove domains that were added with `rrdns domain add`.
 
     A domain that comes from elsewhere has to be removed there: `rrdns domain show` tells where.
@@ -93,7 +101,7 @@ def remove(path: str, names: tuple[str, ...], profile: str | None) -> None:
     Example: rrdns domain remove customer.test
     """
     server = client.find_server(path)
-    refused = False
+    total: dict[str, Any] = {"removed": 0, "absent": 0, "refused": [], "warnings": []}
     for name in names:
         place = f"/api/v1/domains/{client.quoted(name)}"
         try:
@@ -102,11 +110,16 @@ def remove(path: str, names: tuple[str, ...], profile: str | None) -> None:
             reply = client.change(server, "DELETE", place)
         except RefusedError as error:
             click.echo(str(error), err=True)
-            refused = True
+            total["refused"].append({"name": name, "error": str(error)})
             continue
-        click.echo(f"{name}: {'removed' if reply['removed'] else 'was not there'}")
+        if not as_json:
+            click.echo(f"{name}: {'removed' if reply['removed'] else 'was not there'}")
         _warn(reply)
-    if refused:
+        total["removed" if reply["removed"] else "absent"] += 1
+        total["warnings"] += reply.get("warnings", ())
+    if as_json:
+        print_json({"ok": not total["refused"], "changed": total["removed"] > 0, **total})
+    if total["refused"]:
         sys.exit(EXIT_REFUSED)
 
 
@@ -117,24 +130,30 @@ def _warn(reply: dict[str, Any]) -> None:
 
 @domain.command("list", short_help="List all domains.")
 @click.option("--long", "as_table", is_flag=True, help="Also each one's profile and source.")
+@json_option
 @config_option()
 @click.pass_obj
-def list_domains(path: str, as_table: bool) -> None:
+def list_domains(path: str, as_table: bool, as_json: bool) -> None:
     """List all domains that the server answers for, a domain a line.
 
     \b
     Example: rrdns domain list --long
     """
-    for each in client.domains(client.find_server(path)):
+    entries = client.domains(client.find_server(path))
+    if as_json:
+        print_json({"domains": list(entries)})
+        return
+    for each in entries:
         more = f"\t{each['profile']}\t{each['source']}" if as_table else ""
         click.echo(f"{each['domain']}{more}")
 
 
 @domain.command("show", short_help="Tell where a domain comes from, and what is answered.")
 @click.argument("name")
+@json_option
 @config_option()
 @click.pass_obj
-def show(path: str, name: str) -> None:
+def show(path: str, name: str, as_json: bool) -> None:
     """Tell where a domain comes from, its profile, and the MX records that are answered.
 
     \b
@@ -142,6 +161,10 @@ def show(path: str, name: str) -> None:
     """
     server = client.find_server(path)
     entry = client.fetch(server, f"/api/v1/domains/{client.quoted(name)}")
+    answer = client.fetch_explanation(server, entry["domain"], "MX")["answer"]
+    if as_json:
+        print_json({**entry, "answer": answer})
+        return
     click.echo(f"domain:  {entry['domain']}")
     click.echo(f"profile: {entry['profile']}")
     click.echo(f"source:  {', '.join(entry['sources'])}")
@@ -150,7 +173,7 @@ def show(path: str, name: str) -> None:
         for line in filter(None, (zone["trouble"], *zone["remarks"])):
             click.echo(f"  {line}")
     click.echo("answer:")
-    for line in client.fetch_explanation(server, entry["domain"], "MX")["answer"]:
+    for line in answer:
         click.echo(f"  {line}")
 
 
@@ -167,9 +190,10 @@ def _zone_text(zone: dict[str, Any]) -> str:
 
 @domain.command("accept", short_help="Take a list that was held back.")
 @click.argument("source")
+@json_option
 @config_option()
 @click.pass_obj
-def accept(path: str, source: str) -> None:
+def accept(path: str, source: str, as_json: bool) -> None:
     """Take the list of a source as it is, although it is empty or lost many domains.
 
     `rrdns status` names the sources whose list is held back.
@@ -178,4 +202,7 @@ def accept(path: str, source: str) -> None:
     Example: rrdns domain accept domains.txt
     """
     client.change(client.find_server(path), "POST", "/api/v1/sources/accept", {"source": source})
-    click.echo(f"{source}: its list is in force as it is")
+    if as_json:
+        print_json({"ok": True, "changed": True, "source": source})
+    else:
+        click.echo(f"{source}: its list is in force as it is")

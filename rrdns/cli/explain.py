@@ -1,9 +1,11 @@
 """The `rrdns explain` command: explains an answer, from the running server or offline."""
 
+from typing import Any
+
 import click
 
 from rrdns.cli.completion import complete_names, complete_types
-from rrdns.cli.options import DomainName, RecordType, config_option
+from rrdns.cli.options import DomainName, RecordType, config_option, json_option, print_json
 from rrdns.model.errors import ControlError
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import type_text
@@ -17,9 +19,10 @@ from rrdns.model.rrtypes import type_text
     is_flag=True,
     help="Answer from the configuration alone, with every address taken for healthy.",
 )
+@json_option
 @config_option()
 @click.pass_obj
-def explain(path: str, name: Name, rrtype: int, offline: bool) -> None:
+def explain(path: str, name: Name, rrtype: int, offline: bool, as_json: bool) -> None:
     """Tell the answer that a query for NAME and TYPE would get from the running server, and why.
 
     Shows the zone, the host, its policy, and for each address whether it is answered and the
@@ -30,27 +33,28 @@ def explain(path: str, name: Name, rrtype: int, offline: bool) -> None:
     Examples: rrdns explain mx1.example.com A
               rrdns explain customer.test MX --offline
     """
-    lines = _from_file(path, name, rrtype) if offline else _from_server(path, name, rrtype)
-    for line in lines:
+    document = _from_file(path, name, rrtype) if offline else _from_server(path, name, rrtype)
+    if as_json:
+        print_json(document)
+        return
+    for line in document["text"]:
         click.echo(line)
 
 
-def _from_file(path: str, name: Name, rrtype: int) -> list[str]:
+def _from_file(path: str, name: Name, rrtype: int) -> dict[str, Any]:
     from rrdns.config.files.loader import load
     from rrdns.dns.explain import explain as explain_answer
     from rrdns.selection.snapshot import make_snapshot
 
     snapshot = make_snapshot(load(path, tolerant=True).config, {})
-    return explain_answer(snapshot, name, rrtype).lines()
+    explanation = explain_answer(snapshot, name, rrtype)
+    return {**explanation.as_dict(), "text": explanation.lines()}
 
 
-def _from_server(path: str, name: Name, rrtype: int) -> list[str]:
+def _from_server(path: str, name: Name, rrtype: int) -> dict[str, Any]:
     from rrdns.cli import client
 
     try:
-        document = client.fetch_explanation(
-            client.find_server(path), to_text(name), type_text(rrtype)
-        )
+        return client.fetch_explanation(client.find_server(path), to_text(name), type_text(rrtype))
     except ControlError as error:
         raise ControlError(f"{error}; --offline asks the configuration instead") from None
-    return [str(line) for line in document["text"]]

@@ -11,6 +11,8 @@ from rrdns.model import names, rrtypes
 EXIT_REFUSED = 1
 # The exit code that a shell reports for a program ended by SIGINT.
 EXIT_INTERRUPTED = 130
+# The key in click's `Context.meta` that says whether --json is among the arguments.
+WANTS_JSON = "rrdns.json"
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
@@ -48,6 +50,13 @@ json_option = click.option(
 def print_json(document: object) -> None:
     """Print a command's result on stdout."""
     click.echo(json.dumps(document, indent=2))
+
+
+def print_error(error: Exception) -> None:
+    """Print the error that ends a command on stderr; with --json, also as a document on stdout."""
+    click.echo(str(error), err=True)
+    if click.get_current_context().meta.get(WANTS_JSON):
+        print_json({"ok": False, "error": str(error)})
 
 
 class DomainName(click.ParamType[names.Name]):

@@ -4,13 +4,13 @@ import asyncio
 import ipaddress
 import sys
 from collections.abc import Collection, Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import click
 
 from rrdns.cli import client
 from rrdns.cli.completion import complete_nodes
-from rrdns.cli.options import config_option
+from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
 from rrdns.health.transaction import judge_transaction
 from rrdns.model.errors import RrdnsError
@@ -36,9 +36,10 @@ class Probed(NamedTuple):
 
 @click.command()
 @click.argument("node", metavar="NODE|ADDRESS", shell_complete=complete_nodes)
+@json_option
 @config_option()
 @click.pass_obj
-def probe(path: str, node: str) -> None:
+def probe(path: str, node: str, as_json: bool) -> None:
     """Run all checks of each address of NODE once, and show each dialogue.
 
     NODE is a node of the configuration, or a host with addresses of its own. An ADDRESS that the
@@ -52,15 +53,18 @@ def probe(path: str, node: str) -> None:
               rrdns probe 192.0.2.11
     """
     subjects = _find(_checked(path), node)
-    failed = False
     transactions = (subject.target.settings.transaction for subject in subjects)
     refused = _refused_samples(path) if any(each and each.samples for each in transactions) else {}
-    for subject, checks in zip(subjects, asyncio.run(_probe_all(subjects, refused)), strict=True):
-        if not checks:
-            click.echo(f"{subject}: not probed: its check is none")
-        for probed in checks:
-            _show(subject, probed)
-            failed = failed or _has_failed(probed)
+    results = list(zip(subjects, asyncio.run(_probe_all(subjects, refused)), strict=True))
+    failed = any(_has_failed(probed) for _, checks in results for probed in checks)
+    if as_json:
+        print_json({"ok": not failed, "addresses": [_address_entry(*each) for each in results]})
+    else:
+        for subject, checks in results:
+            if not checks:
+                click.echo(f"{subject}: not probed: its check is none")
+            for probed in checks:
+                _show(subject, probed)
     if failed:
         sys.exit(EXIT_FAILED)
 
@@ -152,6 +156,34 @@ async def _probe_one(
 def _has_failed(probed: Probed) -> bool:
     result = probed.outcome.result
     return not result.ok if probed.kind is CheckKind.FAST else result.reason.is_failure
+
+
+def _address_entry(subject: Subject, checks: list[Probed]) -> dict[str, Any]:
+    return {
+        "node": subject.node or None,
+        "role": subject.role or None,
+        "address": subject.target.address,
+        "port": subject.target.settings.port,
+        "checks": [_check_entry(probed) for probed in checks],
+    }
+
+
+def _check_entry(probed: Probed) -> dict[str, Any]:
+    result, caution, caution_text = probed.outcome
+    return {
+        "check": probed.kind,
+        "ok": not _has_failed(probed),
+        "result": result.reason,
+        "phase": result.phase,
+        "code": result.code,
+        "text": result.text,
+        "seconds": dict(result.seconds),
+        "warning": None if caution is None else {"warning": caution, "text": caution_text},
+        "transcript": [
+            {"seconds": line.seconds, "direction": line.direction, "text": line.text}
+            for line in probed.transcript
+        ],
+    }
 
 
 def _show(subject: Subject, probed: Probed) -> None:

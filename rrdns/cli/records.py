@@ -1,16 +1,16 @@
 """The `rrdns records` command: prints the MX records that a customer has to publish."""
 
-import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 import click
 
-from rrdns.cli.options import CustomerName, config_option
+from rrdns.cli.options import CustomerName, config_option, json_option, print_json
 from rrdns.config.files.loader import load
 from rrdns.config.lists.websites import websites
 from rrdns.features.audit.cli_domains import profile_elsewhere
 from rrdns.features.audit.expected import exchanges_of, exchanges_of_hosts
+from rrdns.model.default_profile import default_profile
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name, from_text, to_text
 from rrdns.model.rrtypes import MX
@@ -36,20 +36,29 @@ DEFAULT_TTL_SECONDS = 3600
     "--mta-sts", "is_policy", is_flag=True, help="Print the records for the MTA-STS policy instead."
 )
 @click.option("--profile", "profile_name", metavar="NAME", help="Records of this profile.")
+@json_option
 @config_option()
 @click.pass_obj
 def records(
-    path: str, domain: Name | None, form: str, profile_name: str | None, *, is_policy: bool
+    path: str,
+    domain: Name | None,
+    form: str,
+    profile_name: str | None,
+    *,
+    is_policy: bool,
+    as_json: bool,
 ) -> None:
     """Print the MX records to hand to a customer, from the profile of DOMAIN.
 
-    A DOMAIN that is not configured gets the records of the first profile; without DOMAIN they are
-    shown for customer.example. Where the configuration has no profiles (only the MX hosts are
-    delegated to rrdns), its hosts are listed in their order with preferences 10, 20, ...
+    A DOMAIN that is not configured gets the records of the profile `default`, or else of the first
+    one that accepts mail; without DOMAIN they are shown for customer.example. Where the
+    configuration has no profiles (only the MX hosts are delegated to rrdns), its hosts are listed
+    in their order with preferences 10, 20, ...
 
     \b
     Example: rrdns records customer.test --format plain
     """
+    form = "json" if as_json else form
     if domain is not None and websites([domain], lambda _: None):
         website = to_text(domain).removesuffix(".")
         mailed = website.partition(".")[2]
@@ -91,7 +100,7 @@ def _show(
 ) -> None:
     """Print records as zone, plain or json; each row is (owner, type, *RDATA fields)."""
     if form == "json":
-        click.echo(json.dumps(document, indent=2))
+        print_json(document)
     elif form == "zone":
         for owner, rrtype, *data in rows:
             click.echo(f"{owner}\t{ttl_seconds}\tIN\t{rrtype}\t{' '.join(data)}")
@@ -112,10 +121,10 @@ def _profile_for(
             raise RrdnsError(f"{config.path} has no profile {name!r}; it has: {names}")
         return config.profiles[name]
     profile = None if domain is None else config.profile_of(domain)
-    first = next(iter(config.profiles.values()), None)
-    if profile is None and domain is not None and first is not None:
+    default = config.profiles.get(default_profile(config.profiles) or "")
+    if profile is None and domain is not None and default is not None:
         profile = config.profiles.get(profile_elsewhere(path, config, domain) or "")
         if profile is None:
             text = to_text(domain)
-            click.echo(f"{text} is not configured: records of profile {first.name!r}", err=True)
-    return profile or first
+            click.echo(f"{text} is not configured: records of profile {default.name!r}", err=True)
+    return profile or default

@@ -8,7 +8,7 @@ from http import HTTPStatus
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import EXIT_REFUSED, config_option
+from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
 from rrdns.model.errors import ControlError
 
 WATCH_SECONDS = 1.0
@@ -102,9 +102,10 @@ def _show_tables(server: client.Server, watch: bool) -> None:
 
 @click.command("reload")
 @click.option("--accept", is_flag=True, help="Take it even if many zones or domains are gone.")
+@json_option
 @config_option()
 @click.pass_obj
-def reload(path: str, accept: bool) -> None:
+def reload(path: str, accept: bool, as_json: bool) -> None:
     """Make the running server read its configuration again, and wait for its verdict.
 
     Tells what changed: nodes, zones, hosts, profiles, domains, settings, and which of these count
@@ -119,23 +120,21 @@ def reload(path: str, accept: bool) -> None:
     # No warning here: the server's reply reports the errors in the file.
     server = client.find_server(path, warn=False)
     reply = client.post_reload(server, accept=accept)
-    if reply.status == HTTPStatus.OK:
-        body = reply.body if isinstance(reply.body, dict) else {}
-        click.echo("reloaded: the new configuration is in force")
-        for line in body.get("changes") or ["nothing is different"]:
-            click.echo(f"  {line}")
-        for line in body.get("warnings", ()):
-            click.echo(line, err=True)
-        errors = body.get("errors", ())
-        for line in errors:
-            click.echo(line, err=True)
-        if errors:
-            sys.exit(EXIT_REFUSED)
-        return
-    errors = reply.body.get("errors") if isinstance(reply.body, dict) else None
-    if not errors:
+    body = reply.body if isinstance(reply.body, dict) else {}
+    is_applied = reply.status == HTTPStatus.OK
+    changes, warnings, errors = (body.get(key, []) for key in ("changes", "warnings", "errors"))
+    if not is_applied and not errors:
         raise ControlError(f"the server at {server.socket} answered {reply.status}")
-    for line in errors:
+    if as_json:
+        verdict = {"ok": not errors, "changed": bool(changes), "applied": is_applied}
+        print_json(verdict | {"changes": changes, "warnings": warnings, "errors": errors})
+    elif is_applied:
+        click.echo("reloaded: the new configuration is in force")
+        for line in changes or ["nothing is different"]:
+            click.echo(f"  {line}")
+    for line in (*warnings, *errors):
         click.echo(line, err=True)
-    click.echo("refused: the old configuration stays in force", err=True)
-    sys.exit(EXIT_REFUSED)
+    if not is_applied:
+        click.echo("refused: the old configuration stays in force", err=True)
+    if errors:
+        sys.exit(EXIT_REFUSED)

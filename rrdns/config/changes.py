@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import fields, replace
 from typing import Any, TypeVar
 
+from rrdns.features.secondaries.model import Transfers
 from rrdns.model.abridged import abridged
 from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
@@ -19,9 +20,15 @@ Key = TypeVar("Key")
 _SHOWN = 5
 # Settings that a reload changes; the rest of `server` takes effect at the next start.
 LIVE_SETTINGS = frozenset({"identity", "version", "cookie_secrets", "watch", "http_hosts"})
-_KEYS = {"log_level": "log.level", "log_format": "log.format"}
-# Sections for which only the names of changed keys are reported: the values may be secret.
-_SECTIONS = ("dnssec", "transfers", "audit", "cluster", "alerts")
+# The settings whose names differ from their keys in the file.
+_KEYS = {
+    "log_level": "log.level",
+    "log_format": "log.format",
+    "queries_per_second": "rate",
+    "exceptions_file": "exceptions",
+    "domains_file": "file",
+    "headers_file": "url.headers_file",
+}
 
 
 def changes(
@@ -53,13 +60,12 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     if old.probe_concurrency != new.probe_concurrency:
         yield "health: concurrency changed"
     yield from _describe("sources of domains", _sources(old), _sources(new))
-    for section in _SECTIONS:
-        before, now = getattr(old, section), getattr(new, section)
-        if before != now:
-            keys = ["all of it"] if None in (before, now) else [*_different(before, now)]
-            # `cluster.tells` is derived from `alerts`, which gets its own line.
-            if keys != ["tells"]:
-                yield f"{section}: {', '.join(keys)} changed"
+    for section, keys in _changed_keys(old, new):
+        if keys:
+            yield f"{section}: {', '.join(keys)} changed"
+    if (old.cluster is None) != (new.cluster is None):
+        yield f"cluster: {'added' if old.cluster is None else 'removed'}"
+    yield from _describe("mta_sts of profiles", old.mta_sts, new.mta_sts)
     if old.other_servers != new.other_servers:
         yield "other_servers: changed"
     if old.peer_secret != new.peer_secret:
@@ -70,6 +76,22 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     later = needs_restart(old.server, new.server)
     if later:
         yield f"server: {', '.join(later)} changed, which counts from the next start"
+
+
+def _changed_keys(old: Config, new: Config) -> Iterator[tuple[str, list[str]]]:
+    """Yield sections with the names of their changed keys, but no values: they may be secret."""
+    yield "sources", [key for key in _different(old.sources, new.sources) if key != "others"]
+    yield "dnssec", [*_different(old.dnssec, new.dnssec)]
+    # The settings of transfers are grouped by direction, and include the section `acme`.
+    outgoing = [*_different(old.transfers or Transfers(), new.transfers or Transfers())]
+    incoming = _different(old.intake, new.intake)
+    yield "transfers", [key for key in (*outgoing, *incoming) if key not in ("acme", "feeds")]
+    yield "acme", ["key"] if "acme" in outgoing else []
+    yield "audit", [*_different(old.audit, new.audit)]
+    if old.cluster is not None and new.cluster is not None:
+        # `tells` is derived from `alerts`, which gets its own line.
+        yield "cluster", [key for key in _different(old.cluster, new.cluster) if key != "tells"]
+    yield "alerts", [*_different(old.alerts, new.alerts)]
 
 
 def _different(old: Any, new: Any) -> Iterator[str]:

@@ -5,7 +5,7 @@ import re
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import CustomerName, config_option
+from rrdns.cli.options import CustomerName, config_option, json_option, print_json
 from rrdns.model.names import Name, to_text
 
 # Matches a base64url digest (RFC 8555, section 8.4) that starts with a dash. One in 64 does, and
@@ -32,9 +32,10 @@ class _WithDigests(click.Command):
     show_default=True,
     help="How long the answer is there; an hour at most.",
 )
+@json_option
 @config_option()
 @click.pass_obj
-def acme(path: str, host: Name, values: tuple[str, ...], duration: str) -> None:
+def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json: bool) -> None:
     """Answer TXT questions for `_acme-challenge.HOST` with each VALUE.
 
     When the command ends, the answer is there, also on the `other_servers` and on secondaries. For
@@ -49,7 +50,11 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str) -> None:
     done = client.change(
         client.find_server(path), "PUT", f"/api/v1/acme/{client.quoted(name)}", body
     )
-    click.echo(f"_acme-challenge.{name}: answered for {duration}")
+    if as_json:
+        # Repeating a value extends its lifetime, so every accepted request is a change.
+        print_json({"ok": not done["troubles"], "changed": True, "troubles": done["troubles"]})
+    else:
+        click.echo(f"_acme-challenge.{name}: answered for {duration}")
     for trouble in done["troubles"]:
         click.echo(f"warning: {trouble}", err=True)
     if done["troubles"]:

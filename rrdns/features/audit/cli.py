@@ -12,7 +12,7 @@ from typing import Any
 
 import click
 
-from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option
+from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option, print_error
 from rrdns.config.document import Scalar
 from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
@@ -134,7 +134,7 @@ def audit(
             asyncio.run(survey(subjects, terms, note))
         except CannotAskError as error:
             stack.close()
-            click.echo(str(error), err=True)
+            print_error(error)
             sys.exit(EXIT_NOT_ASKED)
         except KeyboardInterrupt:
             stack.close()
@@ -155,7 +155,7 @@ def _beginning() -> Iterator[None]:
     try:
         yield
     except RrdnsError as error:
-        click.echo(str(error), err=True)
+        print_error(error)
         sys.exit(EXIT_NOT_ASKED)
 
 

@@ -19,6 +19,7 @@ from rrdns.features.audit.input_files import (
     read_domains,
     read_exceptions,
 )
+from rrdns.model.default_profile import default_candidates, default_profile
 from rrdns.model.errors import (
     ControlError,
     Problem,
@@ -72,7 +73,8 @@ class _Served:
         self._path, self._config = path, config
         profiles = config.profiles.items()
         self._by_profile = {name: expected(config, profile) for name, profile in profiles}
-        self._first = next(iter(self._by_profile.values()), None) or expected(config, None)
+        default = default_profile(config.profiles)
+        self._default = expected(config, None) if default is None else self._by_profile[default]
         self._feeds = {feed.name for feed in config.intake.feeds}
         # The domains known only to the running server; None until they are fetched.
         self._more = None if self._feeds or config.sources.others else NOTHING
@@ -80,7 +82,7 @@ class _Served:
     def one(self, domain: Name, name: str | None) -> Expected:
         """Return a domain's expected records, using the profile `name` if one is given.
 
-        A domain that is not served is compared with the first profile.
+        A domain that is not served is compared with the default profile.
         """
         if name is not None:
             return self._by_profile[name]
@@ -88,11 +90,11 @@ class _Served:
             common, zone = self._by_profile[profile.name], self._config.zones.get(domain)
             return common if zone is None else expected_of_zone(zone, common)
         try:
-            return self._known_to_server().get(domain, self._first)
+            return self._known_to_server().get(domain, self._default)
         except ControlError:
             # Not an error: a single domain can be audited without a running server.
             self._more = NOTHING
-            return self._first
+            return self._default
 
     def all(self) -> Iterator[tuple[Name, Expected]]:
         """Yield all served domains; raises ControlError if the server is needed but down."""
@@ -108,7 +110,7 @@ class _Served:
         return self._more
 
     def _of_entry(self, entry: Mapping[str, Any]) -> Expected:
-        wanted = self._by_profile.get(entry["profile"], self._first)
+        wanted = self._by_profile.get(entry["profile"], self._default)
         # A transferred zone has its own NS records, which are unknown here, so expect none.
         return (
             replace(wanted, nameservers=frozenset()) if entry["source"] in self._feeds else wanted
@@ -122,7 +124,7 @@ def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
     """
     listed = _listed_quietly(config)
     if domain in listed:
-        return listed[domain] or next(iter(config.profiles), None)
+        return listed[domain] or default_profile(config.profiles)
     if config.intake.feeds or config.sources.others:
         try:
             page = f"/api/v1/domains/{client.quoted(to_text(domain))}"
@@ -146,7 +148,15 @@ def about_files(path: str, config: Config) -> Iterator[Problem]:
     """Yield warnings about problems in the files named in the `audit` section."""
     problems = [*accepted(config)[1]]
     try:
-        problems += _listed(config)[1]
+        listed, bad_lines = _listed(config)
+        candidates = default_candidates(config.profiles)
+        if len(candidates) > 1 and None in listed.values():
+            message = (
+                f"domains without a profile get {candidates[0]} only because it comes first:"
+                " name their profile, or call one profile default"
+            )
+            problems.append(Problem(path, 1, 1, "audit.file", message))
+        problems += bad_lines
     except UnreadableError as error:
         problems.append(Problem(path, 1, 1, "audit.file", str(error)))
     for problem in problems[:MAX_TOLD]:

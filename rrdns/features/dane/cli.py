@@ -5,12 +5,12 @@ import sys
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import config_option
+from rrdns.cli.options import config_option, json_option, print_json
 from rrdns.config.files.loader import load
 from rrdns.features.dane.matching import fitting
 from rrdns.model.errors import RrdnsError
@@ -41,9 +41,10 @@ class Shown(NamedTuple):
 
 @click.command()
 @click.argument("host", required=False)
+@json_option
 @config_option()
 @click.pass_obj
-def tlsa(path: str, host: str | None) -> None:
+def tlsa(path: str, host: str | None, as_json: bool) -> None:
     """Ask each node for its certificate by the host's name, and compare the TLSA records.
 
     Shows which node fits which record, the records that no node needs, and whether a new key may be
@@ -60,12 +61,16 @@ def tlsa(path: str, host: str | None) -> None:
     if not hosts:
         raise RrdnsError("no host has tlsa" if host is None else f"the host {host} has no tlsa")
     ages = _ages(path)
-    failed = False
+    failed, entries = False, []
     for each in hosts:
         probed = asyncio.run(_ask_all(each))
-        for line in _lines(each, probed, ages):
-            click.echo(line)
+        if as_json:
+            entries.append(_host_entry(each, probed, ages))
+        else:
+            click.echo("\n".join(_lines(each, probed, ages)))
         failed = failed or any(shown.has_certificate and not shown.records for shown in probed)
+    if as_json:
+        print_json({"ok": not failed, "hosts": entries})
     if failed:
         sys.exit(EXIT_MISMATCH)
 
@@ -92,6 +97,27 @@ async def _ask(host: Host, member: Member, helo: str | None) -> Shown:
     chain: list[bytes] = []
     result = await probe(target, helo=helo, certificates=chain)
     return Shown(member, fitting(host.tlsa, chain, name, time.time()), result, bool(chain))
+
+
+def _host_entry(host: Host, probed: list[Shown], ages: Ages) -> dict[str, Any]:
+    name = to_text(host.name)
+    return {
+        "host": name,
+        "ttl": host.ttl_seconds,
+        "records": [
+            {"record": text, "age": ages.get((name, text))} for text in map(tlsa_text, host.tlsa)
+        ],
+        "addresses": [
+            {
+                "node": shown.member.node,
+                "address": shown.member.target.address,
+                "result": shown.result.reason,
+                "certificate": shown.has_certificate,
+                "matches": [tlsa_text(record) for record in shown.records],
+            }
+            for shown in probed
+        ],
+    }
 
 
 def _lines(host: Host, found: list[Shown], ages: Ages) -> Iterator[str]:

@@ -1,6 +1,5 @@
 """The `rrdns dnssec` commands: status, DS records, rollover, withdrawal, import and export."""
 
-import json
 import time
 from collections.abc import Iterator
 from dataclasses import replace
@@ -11,14 +10,14 @@ from typing import Any
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import DomainName, config_option
+from rrdns.cli.options import DomainName, config_option, json_option, print_json
 from rrdns.config.files.loader import load
 from rrdns.features.dnssec.algorithms import ALGORITHMS
 from rrdns.features.dnssec.export import have_no_zsk, state_text, steps
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.key_import import import_file, read_file_name
 from rrdns.features.dnssec.key_timing import lasting
-from rrdns.features.dnssec.keys import Timing
+from rrdns.features.dnssec.keys import Key, Timing
 from rrdns.features.dnssec.rollover import Phase, UnsafeError, first_timing, phase
 from rrdns.features.dnssec.signed_zone_list import holder_of, holder_text
 from rrdns.features.dnssec.zones import Holder, contents_of, owner_of
@@ -56,7 +55,7 @@ def dnssec() -> None:
 
 @dnssec.command(short_help="Keys, signatures, the DS at the parent, what happens next.")
 @click.argument("name", required=False, type=HolderName())
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @config_option()
 @click.pass_obj
 def status(path: str, name: str | None, as_json: bool) -> None:
@@ -64,7 +63,7 @@ def status(path: str, name: str | None, as_json: bool) -> None:
     report = client.fetch_signed(client.find_server(path), name)
     zones = report["zones"] if name is None else [report]
     if as_json:
-        click.echo(json.dumps(report, indent=1))
+        print_json(report)
         return
     for trouble in (*report.get("troubles", ()), *report.get("others", ())):
         click.echo(trouble)
@@ -79,9 +78,10 @@ def status(path: str, name: str | None, as_json: bool) -> None:
 @click.argument("name", required=False, type=HolderName())
 @click.option("--digest", type=click.Choice(["sha256", "sha384"]), default="sha256")
 @click.option("--format", "form", type=click.Choice(["ds", "dnskey", "cds"]), default="ds")
+@json_option
 @config_option()
 @click.pass_obj
-def ds(path: str, name: str | None, digest: str, form: str) -> None:
+def ds(path: str, name: str | None, digest: str, form: str, as_json: bool) -> None:
     """Print the DS records of a zone or domain, as the parent zone or the registrar wants them.
 
     Without NAME: those of all signed zones. Each domain of a profile has a DS of its own.
@@ -93,9 +93,16 @@ def ds(path: str, name: str | None, digest: str, form: str) -> None:
         raise click.UsageError("each domain of a profile has a DS of its own: name the domain")
     zones = report["zones"] if name is None else [report]
     _warn(report)
-    for zone in zones:
-        for rdata in zone["records"].get(kind, ()):
-            click.echo(f"{name or zone['zone']}. IN {form.upper()} {rdata}")
+    records = [
+        {"name": f"{name or zone['zone']}.", "type": form.upper(), "value": rdata}
+        for zone in zones
+        for rdata in zone["records"].get(kind, ())
+    ]
+    if as_json:
+        print_json({"records": records})
+        return
+    for record in records:
+        click.echo("{name} IN {type} {value}".format_map(record))
 
 
 def _warn(report: dict[str, Any]) -> None:
@@ -107,35 +114,38 @@ def _warn(report: dict[str, Any]) -> None:
 @dnssec.command(short_help="Replace the key.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.option("--ds-seen", is_flag=True, help="Confirm that the parent has only the new DS.")
+@json_option
 @config_option()
 @click.pass_obj
-def roll(path: str, name: str, ds_seen: bool) -> None:
+def roll(path: str, name: str, ds_seen: bool, as_json: bool) -> None:
     """Replace the key of a zone, or of all domains of a profile.
 
     The new key signs beside the old one until the parent has its DS and the old DS is in no cache.
     With dnssec.parent_resolver the server sees that by itself; else say it with --ds-seen.
     """
-    _change(path, name, "roll", confirmed=ds_seen)
+    _change(path, name, "roll", confirmed=ds_seen, as_json=as_json)
 
 
 @dnssec.command(short_help="Make a zone unsigned, safely.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.option("--ds-gone", is_flag=True, help="Confirm that the parent has no DS.")
+@json_option
 @config_option()
 @click.pass_obj
-def withdraw(path: str, name: str, ds_gone: bool) -> None:
+def withdraw(path: str, name: str, ds_gone: bool, as_json: bool) -> None:
     """Make a zone unsigned once its DS is gone from the parent and from all caches.
 
     CDS asks the parent to remove the DS (RFC 8078); many registrars want to be told by hand.
     """
-    _change(path, name, "withdraw", confirmed=ds_gone)
+    _change(path, name, "withdraw", confirmed=ds_gone, as_json=as_json)
 
 
 @dnssec.command(short_help="Make a new key for a zone whose key is lost.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
+@json_option
 @config_option()
 @click.pass_obj
-def generate(path: str, name: str) -> None:
+def generate(path: str, name: str, as_json: bool) -> None:
     """Write a new key into dnssec.keys, for a zone whose key is lost, or was withdrawn.
 
     The server makes the first key of a zone itself. This is for the day on which no backup has it.
@@ -153,16 +163,17 @@ def generate(path: str, name: str) -> None:
             raise RrdnsError(f"{directory.path / file}: there is a key of {name}: {hint}")
     timing = first_timing(contents_of(config, holder), now)
     key = directory.generate(owner, ALGORITHMS[config.dnssec.algorithm], timing)
-    click.echo(f"{directory.path}/{key.file_stem}.private: key {key.tag}")
+    _show_written(directory, key, as_json=as_json)
 
 
 @dnssec.command("import", short_help="Take over a key from another server.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.argument("file", type=click.Path(exists=True, dir_okay=False))
 @click.option("--zsk", is_flag=True, help="The key signs the zone's records, and not its keys.")
+@json_option
 @config_option()
 @click.pass_obj
-def import_(path: str, name: str, file: str, zsk: bool) -> None:
+def import_(path: str, name: str, file: str, zsk: bool, as_json: bool) -> None:
     """Write the key of a private file into dnssec.keys, before the zone is signed here.
 
     FILE is a PEM file of Knot's keys directory, or what `pdnsutil export-zone-key` prints. Files of
@@ -181,15 +192,24 @@ def import_(path: str, name: str, file: str, zsk: bool) -> None:
     except ValueError as error:
         raise click.UsageError(f"{file}: {error}") from None
     directory.write(key)
-    click.echo(f"{directory.path}/{key.file_stem}.private: key {key.tag}")
+    _show_written(directory, key, as_json=as_json)
+
+
+def _show_written(directory: KeyDirectory, key: Key, *, as_json: bool) -> None:
+    file = f"{directory.path}/{key.file_stem}.private"
+    if as_json:
+        print_json({"ok": True, "changed": True, "file": file, "tag": key.tag})
+    else:
+        click.echo(f"{file}: key {key.tag}")
 
 
 @dnssec.command(short_help="Write the keys for BIND, Knot or PowerDNS.")
 @click.argument("name", type=HolderName())
 @click.argument("directory", type=click.Path(file_okay=False))
+@json_option
 @config_option()
 @click.pass_obj
-def export(path: str, name: str, directory: str) -> None:
+def export(path: str, name: str, directory: str, as_json: bool) -> None:
     """Write the keys of a zone into DIRECTORY, for another server that goes on signing with them.
 
     Prints what BIND, Knot and PowerDNS need beside the files.
@@ -215,7 +235,11 @@ def export(path: str, name: str, directory: str) -> None:
     target = KeyDirectory(Path(directory))
     for key in keys:
         target.write(key, state_text(key, now, is_single=have_no_zsk(keys)))
-    for server, lines in steps(name, str(target.path.absolute()), keys).items():
+    instructions = steps(name, str(target.path.absolute()), keys)
+    if as_json:
+        print_json({"ok": True, "changed": True, "steps": instructions})
+        return
+    for server, lines in instructions.items():
         click.echo(f"{server}:")
         for line in lines:
             click.echo(f"  {line}")
@@ -237,8 +261,14 @@ def _directory(config: Config) -> KeyDirectory:
     return KeyDirectory(Path(config.dnssec.keys))
 
 
-def _change(path: str, name: str, action: str, *, confirmed: bool) -> None:
-    report = client.post_signed(client.find_server(path), name, action, confirmed=confirmed)
+def _change(path: str, name: str, action: str, *, confirmed: bool, as_json: bool) -> None:
+    server = client.find_server(path)
+    before = client.fetch_signed(server, name) if as_json else None
+    report = client.post_signed(server, name, action, confirmed=confirmed)
+    if before is not None:
+        changed = any(before[key] != report[key] for key in ("state", "keys"))
+        print_json({"ok": True, "changed": changed, **report})
+        return
     for line in _lines(report):
         click.echo(line)
 

@@ -76,6 +76,16 @@ domains:
             ["limits: slip, tcp_idle_timeout changed"],
         ),
         ("{interval: 3s}", "{interval: 3s, concurrency: 9}", ["health: concurrency changed"]),
+        (
+            "domains:\n",
+            "audit: {rate: 5, file: a.txt, exceptions: b.txt}\ndomains:\n",
+            ["audit: rate, exceptions, file changed"],
+        ),
+        (
+            "domains:\n",
+            "sources: {max_shrink: 50%}\ntransfers: {max_records: 9, timeout: 5s}\ndomains:\n",
+            ["sources: max_shrink changed", "transfers: max_records, timeout changed"],
+        ),
         ("domains:\n", "alerts: {mail: root}\ndomains:\n", ["alerts: mail changed"]),
         (
             "domains:\n",
@@ -85,7 +95,7 @@ domains:
         (
             "domains:\n",
             "cluster: {etcd: {endpoints: 'http://127.0.0.1:2379'}}\ndomains:\n",
-            ["cluster: all of it changed"],
+            ["cluster: added"],
         ),
         (
             "domains:\n",
