@@ -42,6 +42,13 @@ RUN python3 -m venv /tools \
     done \
  && /opt/rrdns/bin/pip install --no-index --no-deps /wheels/*.whl \
  && /opt/rrdns/bin/python -I -c "import rrdns.server._loop"
+# Notifications refer to the manual.
+COPY CHANGELOG.md ./
+COPY agent ./agent
+COPY config ./config
+COPY deploy ./deploy
+COPY docs ./docs
+RUN deploy/install-manual /opt/rrdns/share
 
 # hadolint ignore=DL3006
 FROM ${IMAGE}
@@ -55,8 +62,9 @@ ENV PATH=/opt/rrdns/bin:$PATH \
 USER 10053:10053
 EXPOSE 53/udp 53/tcp 9353/tcp
 # The health of the loops, not of the nodes; 9353 is the default of server.http.
+# Docker and Podman may set http_proxy in a container, and this request must not use it.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=15s --retries=3 \
-  CMD ["/opt/rrdns/bin/python", "-c", "import urllib.request as http; http.urlopen('http://127.0.0.1:9353/healthz', timeout=4)"]
+  CMD ["/opt/rrdns/bin/python", "-c", "import urllib.request as http; http.build_opener(http.ProxyHandler({})).open('http://127.0.0.1:9353/healthz', timeout=4)"]
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["rrdns"]
 CMD ["-c", "/etc/rrdns/rrdns.yaml", "serve"]

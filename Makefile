@@ -88,7 +88,7 @@ check: setup ## lint, formatting, types, the rules of the house
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/pytest --quiet tests/tools/test_structure.py
-	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs deploy/debian/[pt]*; fi
+	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs deploy/install-manual deploy/debian/[apt]*; fi
 
 bench: setup ## measure rrdns beside other servers: bench/results.md and a chart
 	$(BIN)/python -m bench $(BENCH_ARGS)
@@ -136,9 +136,10 @@ wheel: ## build a wheel for PYTHON=python3 into build/wheel
 	build/python/bin/pip $(LOCKED) -r requirements/build.txt
 	build/python/bin/pip wheel $(BUILT) --wheel-dir build/wheel .
 
-install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and man pages; also DESTDIR=, WHEEL=, EXTRAS=
+install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and the manual; also DESTDIR=, WHEEL=, EXTRAS=
 	@# A running server keeps its current files until it is restarted.
 	$(if $(DESTDIR),,RRDNS_ENVIRONMENT=$(INSTALLED) deploy/debian/preinst upgrade)
+	$(if $(DESTDIR),,[ "$$(id -u)" != 0 ] || deploy/debian/add-user)
 	$(PYTHON) -m venv $(INSTALLED)
 	$(INSTALLED)/bin/python -m pip $(LOCKED) -r requirements/run.txt \
 	  $(EXTRAS:%=-r requirements/run-%.txt)
@@ -150,6 +151,7 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	  fish/fish/vendor_completions.d/rrdns.fish; do \
 	  $(INSTALLED)/bin/python -m rrdns completion $${shell%%/*} >$(SHARE)/$${shell#*/} || exit; \
 	done
+	deploy/install-manual $(SHARE)
 	@# Remove DESTDIR from the paths in the environment, which will run from PREFIX.
 	find $(INSTALLED)/bin $(INSTALLED)/pyvenv.cfg -type f \
 	  -exec sed -i 's|$(DESTDIR)$(PREFIX)|$(PREFIX)|g' {} +

@@ -9,7 +9,6 @@
 
 x-rrdns: &rrdns
   build: {context: .., dockerfile: Dockerfile}
-  image: rrdns-cluster
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

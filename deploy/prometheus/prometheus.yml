@@ -12,5 +12,7 @@ alerting:
 
 scrape_configs:
   - job_name: rrdns
+    # Keeps the labels node and role of rrdns where the target has labels of those names.
+    honor_labels: true
     static_configs:
       - targets: ["rrdns:9353"]

@@ -306,6 +306,40 @@ def test_the_debian_package_through_an_operators_year(package: Path, tmp_path: P
         assert dig.addresses("mx1.example.com") == rest
 
 
+def test_an_upgrade_of_the_debian_package_replaces_a_transient_user(
+    package: Path, tmp_path: Path
+) -> None:
+    with systemd_machine(tmp_path, Path(os.environ.get(TRIED_ROOT, "/"))) as machine:
+        machine.run("rm", "--force", "/usr/sbin/policy-rc.d")
+        put(machine, package)
+        for shipped in ("prometheus/rules.yml", "grafana/dashboards/rrdns.json"):
+            assert machine.path(f"/usr/share/rrdns/{shipped}").is_file()
+
+        # Earlier releases created no user.
+        machine.run("userdel", "rrdns")
+        machine.run("systemctl", "enable", "--now", "rrdns.socket", "rrdns.service")
+        machine.run("rrdns", "node", "down", "server1")
+        put(machine, newer(package, tmp_path / "newer"))
+        (uid,) = re.findall(r"(?m)^rrdns:x:(\d+):", machine.path("/etc/passwd").read_text())
+        assert machine.run("systemctl", "show", "--property=UID", "rrdns") == f"UID={uid}\n"
+        dig = Dig("127.0.0.1", prefix=machine.command())
+        assert dig.addresses("mx1.example.com") == ANSWERS - {"192.0.2.11"}
+
+        # The manual's recipe for a secret works without another restart.
+        secret = "/etc/rrdns/cookie.secrets"
+        machine.run("install", "-g", "rrdns", "-m", "0640", "/dev/null", secret)
+        machine.path(secret).write_text("0123456789abcdef" * 2)
+        config = machine.path("/etc/rrdns/rrdns.yaml")
+        config.write_text(f"server: {{cookie_secrets: {secret}}}\n{config.read_text()}")
+        assert "cookie.secrets" not in machine.run("rrdns", "check-config")
+        machine.run("systemctl", "reload", "rrdns.service")
+
+        # The new user can write to the old state directory.
+        machine.run("rrdns", "node", "auto", "server1")
+        machine.run("systemctl", "restart", "rrdns.service")
+        assert dig.addresses("mx1.example.com") == ANSWERS
+
+
 # The nodes of the configuration that the package installs.
 SHIPPED_NODES = {f"server{n}": [f"192.0.2.{n}1", f"192.0.2.{n}2"] for n in (1, 2, 3)}
 PROMETHEUS_CONFIG = f"""\

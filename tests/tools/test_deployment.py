@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from packaging.specifiers import SpecifierSet
 from support.machines.programs import require_systemd_analyze
 
 from rrdns.config.schema import DEFAULT_LISTEN
@@ -155,7 +156,8 @@ def test_the_image_is_built_with_a_python_that_the_project_supports() -> None:
     default = next(one.rest for one in dockerfile() if one.word == "ARG")
     minor = int(default.removeprefix("PYTHON_VERSION=3."))
     wanted = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["requires-python"]
-    assert minor >= int(wanted.removeprefix(">=3."))
+    assert f"3.{minor}" in SpecifierSet(wanted)
+    assert "3.14.1" not in SpecifierSet(wanted)
 
 
 def test_the_compiler_stays_behind_and_what_it_makes_is_required() -> None:
@@ -179,6 +181,7 @@ def test_the_server_in_the_image_is_not_root_and_tells_its_health() -> None:
     assert last_stage("CMD") == ['["-c", "/etc/rrdns/rrdns.yaml", "serve"]']
     (health,) = last_stage("HEALTHCHECK")
     assert "http://127.0.0.1:9353/healthz" in health
+    assert "ProxyHandler({})" in health
 
 
 def test_what_the_image_is_built_from_is_there_and_is_let_in() -> None:
@@ -209,3 +212,19 @@ def test_the_package_tells_of_an_earlier_installation(tmp_path: Path, earlier: b
     )
     assert ("rrdns:   rm /usr/local/bin/rrdns\n" in done.stderr) is earlier
     assert ("put your nodes and zones" in done.stdout) is not earlier
+
+
+def test_the_links_of_the_installed_manual_lead_to_installed_files(tmp_path: Path) -> None:
+    subprocess.run(["deploy/install-manual", tmp_path], cwd=ROOT, check=True)
+    manual = tmp_path / "doc/rrdns"
+    targets = {
+        target
+        for page in (ROOT / "docs").glob("*.md")
+        for target in re.findall(r"\]\((?!\w+:)([^)#]+)", (manual / page.name).read_text())
+    }
+    assert targets >= {
+        "../../rrdns/prometheus/rules.yml",
+        "../../rrdns/grafana/dashboards/rrdns.json",
+        "examples/minimal.yaml",
+    }
+    assert {target for target in targets if not (manual / target).exists()} == set()
