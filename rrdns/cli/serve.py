@@ -12,6 +12,7 @@ import click
 
 from rrdns.cli.options import config_option
 from rrdns.process import logs
+from rrdns.process.container_init import continue_below_init
 
 if TYPE_CHECKING:
     from rrdns.config.files.loader import Loaded
@@ -41,6 +42,7 @@ def serve(path: str, strict: bool) -> None:
     # Imports create no garbage, and collections would take a tenth of the start. `_load` turns the
     # collector on again.
     gc.disable()
+    continue_below_init()
     from rrdns.prober.spawn import fork_checker
 
     # Fork before any thread exists, and before importing modules that only the server needs.
