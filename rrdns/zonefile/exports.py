@@ -60,7 +60,10 @@ def meant_owner(text: str) -> str:
 
 def in_comments(text: str, apex: Name) -> Iterator[tuple[int, Name, str]]:
     """Yield the line number, owner and type of each ALIAS or URL record inside a comment."""
+    line, counted_to = 1, 0
     for found in _IN_COMMENT.finditer(text):
+        line += text.count("\n", counted_to, found.start())
+        counted_to = found.start()
         with suppress(ValueError):
             owner = name_from_text(found[1], apex)
-            yield text.count("\n", 0, found.start()) + 1, owner, found[2]
+            yield line, owner, found[2]

@@ -15,12 +15,8 @@ _QUOTED = re.compile(
 _BITS = 32
 
 
-def generate(text: str) -> Iterator[str]:
-    """Yield the lines that ``RANGE OWNER [TTL] [CLASS] TYPE RDATA`` makes.
-
-    RANGE is START-STOP or START-STOP/STEP; ``$`` is the number, ``${OFFSET,WIDTH,BASE}`` the same
-    in another form, ``\\$`` a dollar sign. Raises ValueError.
-    """
+def numbers(text: str) -> range:
+    """Return the range of a `$GENERATE` directive; raises ValueError."""
     words = text.split(None, 1)
     found = _RANGE.fullmatch(words[0]) if words else None
     if found is None or len(words) == 1:
@@ -30,10 +26,20 @@ def generate(text: str) -> Iterator[str]:
         raise ValueError(f"$GENERATE has the range {words[0]}, which is empty")
     if (stop - start) // step >= MAX_LINES:
         raise ValueError(f"$GENERATE stands for more than {MAX_LINES} lines: write two of them")
-    line = words[1]
+    return range(start, stop + 1, step)
+
+
+def generate(text: str) -> Iterator[str]:
+    """Yield the lines that ``RANGE OWNER [TTL] [CLASS] TYPE RDATA`` makes.
+
+    RANGE is START-STOP or START-STOP/STEP; ``$`` is the number, ``${OFFSET,WIDTH,BASE}`` the same
+    in another form, ``\\$`` a dollar sign. Raises ValueError.
+    """
+    counter = numbers(text)
+    line = text.split(None, 1)[1]
     if quoted := _QUOTED.fullmatch(line):
         line = quoted[1] + quoted[2].replace('\\"', '"')
-    for number in range(start, stop + 1, step):
+    for number in counter:
         yield _PLACE.sub(lambda place, number=number: _filled(place, number), line)  # type: ignore[misc]
 
 

@@ -9,6 +9,10 @@ from typing import Final, NamedTuple
 
 from rrdns.model.texts import in_utf_8
 
+# The longest RDATA, 65,535 bytes, takes about 263,000 characters if each is written as \DDD.
+MAX_ENTRY_CHARACTERS: Final = 300_000
+TOO_LONG: Final = f"the line or record exceeds the limit of {MAX_ENTRY_CHARACTERS:,} characters"
+_SPLIT_CHARACTERS: Final = 1 << 16
 # Comment markers of named.conf, shells and SQL. Real names hardly ever begin with them.
 OTHER_COMMENTS: Final = ("#", "//", "--", "/*")
 _OTHER_COMMENT = re.compile(r"(?:^|\s)(?:#|//|--|/\*).*", re.DOTALL)
@@ -72,11 +76,16 @@ def other_format(data: bytes) -> str | None:
 
 def entries(text: str) -> Iterator[Entry]:
     """Yield the entries of a zone file, without empty lines and comments."""
-    # Some DOS editors write a Ctrl-Z at the end of the file.
-    lines = text.removesuffix("\x1a").split("\n" if "\n" in text else "\r")
     start, depth, gathered = 0, 0, ""
-    for number, with_ends in enumerate(lines, 1):
+    for number, with_ends in enumerate(_lines(text), 1):
         line = with_ends.strip("\r")
+        if len(line) > MAX_ENTRY_CHARACTERS:
+            if depth:
+                yield Entry(start, gathered, TOO_LONG)
+            else:
+                yield Entry(number, line[:_START_OCTETS], TOO_LONG)
+            depth = 0
+            continue
         if not depth:
             start, gathered = number, ""
             if not _GROUPING.search(line):
@@ -89,15 +98,34 @@ def entries(text: str) -> Iterator[Entry]:
             depth = 0
             yield Entry(number, line)
             continue
-        gathered += found
+        if len(gathered) <= MAX_ENTRY_CHARACTERS:
+            gathered += found
+        if len(gathered) > MAX_ENTRY_CHARACTERS:
+            problem = TOO_LONG
         if not depth and (problem or gathered.strip()):
             yield Entry(start, gathered, problem)
     if depth:
         yield Entry(start, gathered, "a ( is not closed")
 
 
+def _lines(text: str) -> Iterator[str]:
+    """Yield the lines of a text; a list of all would take several times the text's memory."""
+    # Some DOS editors write a Ctrl-Z at the end of the file.
+    text = text.removesuffix("\x1a")
+    line_end, start = "\n" if "\n" in text else "\r", 0
+    while (end := text.find(line_end, start + _SPLIT_CHARACTERS)) >= 0:
+        yield from text[start:end].split(line_end)
+        start = end + 1
+    yield from text[start:].split(line_end)
+
+
 def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
     """Strip a line's comment and parentheses; also return the new nesting depth and any error."""
+    if '"' not in line and "\\" not in line:
+        # Most lines have no quotes or escapes, and need not be split into parts.
+        record = line.partition(";")[0]
+        if "(" not in record and ")" not in record:
+            return record + " ", depth, None
     kept = []
     for part in _PARTS.findall(line):
         if part == ";":

@@ -5,8 +5,9 @@ opens no files: the content and the loader for `$INCLUDE` are arguments.
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Final
 
 from rrdns.model.canonical import canonical_rdata
@@ -36,10 +37,22 @@ from rrdns.zonefile.exports import (
     without_zone,
 )
 from rrdns.zonefile.generate import generate
-from rrdns.zonefile.lines import decode, entries, first_word, other_format, without_other_comment
+from rrdns.zonefile.limits import Include, IncludedFiles, exceeded_limit
+from rrdns.zonefile.lines import (
+    TOO_LONG,
+    Entry,
+    decode,
+    entries,
+    first_word,
+    other_format,
+    without_other_comment,
+)
 from rrdns.zonefile.rdata import in_words, name_from_text, read_rdata
 
-_MAX_INCLUDES: Final = 10
+# Of a zone that exceeds a limit, this many entries are read: enough to find its name.
+_ENTRIES_OVER_LIMIT: Final = 1000
+# The TTL, the class and annotations, with room to spare.
+_MAX_WORDS_BEFORE_TYPE: Final = 16
 _MAX_SHOWN: Final = 60
 _MAX_NUMBER: Final = 0xFFFFFFFF
 _CLASSES: Final = frozenset({"IN", "CH", "HS", "CLASS1", "CLASS3", "CLASS4"})
@@ -48,13 +61,6 @@ _UNSUPPORTED: Final = {
     "$INCLUDE": "put the records of the other file into this one",
     "$GENERATE": "write the records out",
 }
-
-
-Include = Callable[[str, str], tuple[str, bytes]]
-"""Loads an `$INCLUDE`: (name, including file) -> (file name for messages, content).
-
-Raises ValueError with a message for the operator.
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,16 +112,23 @@ def read_zone(
     An omitted TTL is taken from `$TTL`, else `default_ttl_seconds`, else the last stated TTL, else
     the SOA's minimum. Differing TTLs in one RRset (RFC 2181, section 5.2) cause a warning. As in
     BIND, the first one wins, or the later one if other names come between. `$INCLUDE` and
-    `$GENERATE` are allowed only with `include`. Reading continues after a broken entry.
+    `$GENERATE` are allowed only with `include`. Reading continues after a broken entry. Of a zone
+    that exceeds a total in `limits`, only the first records are returned, with an error.
     """
     why = other_format(data) if isinstance(data, bytes) else None
     if why is not None:
         return ZoneText(None, [], [Problem(file, 1, 1, "", why)])
-    reader = _Reader(file, origin, default_ttl_seconds, include)
+    included = None if include is None else IncludedFiles(include)
+    reader = _Reader(file, origin, default_ttl_seconds, included)
     text = decode(data) if isinstance(data, bytes) else data
-    reader.read(text)
-    if include is not None and reader.apex is not None:
-        reader.read_comments(text, reader.apex)
+    if problem := exceeded_limit(text, file, included):
+        reader.problems.append(problem)
+        reader.expands = False
+        reader.read(islice(entries(text), _ENTRIES_OVER_LIMIT))
+    else:
+        reader.read(entries(text))
+        if include is not None and reader.apex is not None:
+            reader.read_comments(text, reader.apex)
     rrsets = [
         FileRRset(
             owner,
@@ -133,7 +146,11 @@ class _Reader:
     """Reads entry by entry; omitted fields are taken from the entry before."""
 
     def __init__(
-        self, file: str, origin: Name | None, default_ttl: int | None, include: Include | None
+        self,
+        file: str,
+        origin: Name | None,
+        default_ttl: int | None,
+        included: IncludedFiles | None,
     ) -> None:
         self.apex: Name | None = None
         self.sets: dict[tuple[Name, int], _Set] = {}
@@ -141,16 +158,18 @@ class _Reader:
         self.specials: list[tuple[Name, Problem]] = []
         self.remarks: list[Problem] = []
         self.nameless = False
+        self.expands = True
         self._warned: set[str] = set()
-        self._file, self._line, self._depth = file, 0, 0
+        self._file, self._line = file, 0
+        self._open_files = [file]
         self._origin, self._owner = Origin(origin), origin
         self._ttls = Ttls(default_ttl)
         # A block is a run of consecutive records with the same owner.
         self._last_owner, self._block = ROOT, 0
-        self._include = include
+        self._included = included
 
-    def read(self, text: str) -> None:
-        for entry in entries(text):
+    def read(self, file_entries: Iterable[Entry]) -> None:
+        for entry in file_entries:
             self._line = entry.line
             try:
                 if entry.problem is not None:
@@ -158,7 +177,7 @@ class _Reader:
                     raise ValueError(entry.problem)
                 self._entry(entry.text)
             except Exception as error:
-                if self._is_read_without_comment(entry.text):
+                if entry.problem != TOO_LONG and self._is_read_without_comment(entry.text):
                     continue
                 # Quote the entry, because dnspython's exceptions rarely say where the error is.
                 shown = " ".join(entry.text.split())
@@ -220,7 +239,7 @@ class _Reader:
 
     def _record(self, owner: Name, text: str) -> None:
         ttl: int | None = None
-        while True:
+        for _ in range(_MAX_WORDS_BEFORE_TYPE):
             word, text = first_word(text)
             upper = word.upper()
             if (stated := seconds(word)) is not None:
@@ -296,9 +315,11 @@ class _Reader:
     # --- directives ---------------------------------------------------------------------------
 
     def _directive(self, word: str, rest: str) -> None:
-        include = self._include
-        if include is None and word in _UNSUPPORTED:
+        included = self._included
+        if included is None and word in _UNSUPPORTED:
             self._problem(f"{word} is not supported: {_UNSUPPORTED[word]}")
+        elif not self.expands and word in _UNSUPPORTED:
+            return
         elif word == "$TTL":
             default = seconds(first_word(rest)[0])
             if default is None:
@@ -306,24 +327,23 @@ class _Reader:
             self._ttls.default = default
         elif word == "$ORIGIN":
             self._origin = Origin(self._name(first_word(rest)[0]))
-        elif word == "$INCLUDE" and include is not None:
-            self._read_included(include, *first_word(rest))
+        elif word == "$INCLUDE" and included is not None:
+            self._read_included(included, *first_word(rest))
         elif word == "$GENERATE":
             for line in generate(rest):
                 self._entry(line)
         elif word != "$DATE":  # BIND writes $DATE in cache dumps; ignore it
             raise ValueError("no such directive: there are $TTL, $ORIGIN, $INCLUDE and $GENERATE")
 
-    def _read_included(self, include: Include, name: str, rest: str) -> None:
-        if self._depth == _MAX_INCLUDES:
-            raise ValueError(f"$INCLUDE goes deeper than {_MAX_INCLUDES} files")
-        shown, data = include(name.strip('"'), self._file)
+    def _read_included(self, included: IncludedFiles, name: str, rest: str) -> None:
+        file, text = included.load(name, self._open_files)
         before = self._file, self._line, self._origin, self._owner
         if rest.strip():
             self._origin = Origin(self._name(first_word(rest)[0]))
-        self._file, self._depth = shown, self._depth + 1
-        self.read(decode(data))
-        self._depth -= 1
+        self._file = file
+        self._open_files.append(file)
+        self.read(entries(text))
+        self._open_files.pop()
         # The included file does not change the origin of this one (section 5.1).
         self._file, self._line, self._origin, self._owner = before
 
@@ -374,7 +394,7 @@ class Origin:
 
 # --- TTLs ---------------------------------------------------------------------------------------
 
-_TTL = re.compile(r"(?:[0-9]{1,12}[wdhms]?)+", re.IGNORECASE)
+_TTL = re.compile(r"[0-9]+(?:[wdhms][0-9]+)*[wdhms]?", re.IGNORECASE)
 _PART = re.compile(r"([0-9]+)([a-z]?)")
 _UNIT_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 

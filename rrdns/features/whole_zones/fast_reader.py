@@ -19,6 +19,7 @@ from rrdns.model.names import Name, Prefix
 from rrdns.model.packed_zones import packed_origin, packed_set
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS
 from rrdns.model.zones import Profile, RRset
+from rrdns.zonefile.lines import MAX_ENTRY_CHARACTERS
 
 # The owner, type and packed form of each overlay RRset. Owner None replaces every RRset of that
 # type below the apex.
@@ -70,7 +71,8 @@ class Cover:
         self, data: bytes, file: str, *, skips_others: bool = False
     ) -> tuple[Name, bytes, bool] | None:
         """Call `pack_plain` with this overlay; `file` is the file's name for messages."""
-        if any(mark in data for mark in _IN_COMMENTS):
+        # A file that is shorter than the longest allowed line cannot exceed a limit.
+        if len(data) > MAX_ENTRY_CHARACTERS or any(mark in data for mark in _IN_COMMENTS):
             return None
 
         def named(shown: str) -> Name | None:

@@ -282,7 +282,7 @@ def test_generated_records_and_those_of_other_files() -> None:
 def test_files_that_include_each_other_end() -> None:
     found = whole("$INCLUDE f.zone\n", include=lambda _name, _file: ("f.zone", b"$INCLUDE f.zone"))
     (problem,) = found.problems
-    assert problem.message.startswith("$INCLUDE goes deeper than 10 files")
+    assert problem.message.startswith("f.zone includes itself")
 
 
 def test_what_is_of_no_dns_type_is_told_apart() -> None:

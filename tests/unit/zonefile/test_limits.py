@@ -1,0 +1,132 @@
+"""The limits of a zone file: each passes at its value, and is refused before parsing beyond it."""
+
+import pytest
+
+from rrdns.model.names import from_text, to_text
+from rrdns.zonefile import limits
+from rrdns.zonefile.lines import entries
+from rrdns.zonefile.reader import read_zone, seconds
+
+HEAD = "$ORIGIN shop.test.\n$TTL 60\n@ SOA ns1 hostmaster 1 2 3 4 5\n"
+
+
+def read(text, **files):
+    def include(name, _file):
+        if name not in files:
+            raise ValueError("no such file")
+        return name, files[name].encode()
+
+    return read_zone(HEAD + text, "shop.zone", None, include=include)
+
+
+def errors(zone):
+    return [str(problem) for problem in zone.problems]
+
+
+def owners(zone):
+    return [to_text(each.owner) for each in zone.rrsets]
+
+
+def test_an_include_cycle_is_one_error_for_each_directive():
+    zone = read("$INCLUDE a\nwww A 192.0.2.1\n", a="$INCLUDE b\n", b="$INCLUDE a\n" * 3)
+    assert errors(zone) == [f"b:{line}:1: a includes itself: $INCLUDE a" for line in (1, 2, 3)]
+    assert owners(zone) == ["shop.test.", "www.shop.test."]
+
+
+def test_a_file_may_be_included_several_times():
+    zone = read("$INCLUDE a one\n$INCLUDE a two\n", a="@ A 192.0.2.1\n")
+    assert (errors(zone), owners(zone)[1:]) == ([], ["one.shop.test.", "two.shop.test."])
+
+
+def test_includes_nest_ten_deep():
+    files = {f"f{n}": f"$INCLUDE f{n + 1}\n" for n in range(1, 11)}
+    assert errors(read("$INCLUDE f2\n", **files, f11="")) == []
+    assert errors(read("$INCLUDE f1\n", **files, f11="")) == [
+        "f10:1:1: $INCLUDE goes deeper than 10 files: $INCLUDE f11"
+    ]
+
+
+def test_includes_that_multiply_without_a_cycle_are_refused():
+    files = {f"f{n}": f"$INCLUDE f{n + 1}\n" * 10 for n in range(1, 10)}
+    (error,) = errors(read("$INCLUDE f1\n", **files, f10=""))
+    assert error.endswith("the zone exceeds the limit of 10,000 $INCLUDE directives")
+
+
+@pytest.mark.parametrize("directive", ["$GENERATE", "$generate", "[shop.test.] $GENERATE"])
+def test_the_total_of_generate_is_refused_without_expanding_any(directive):
+    zone = read(f"{directive} 0-65535 host$ A 192.0.2.1\n" * 256 + "www A 192.0.2.1\n")
+    assert errors(zone) == [
+        "shop.zone:8:1: the zone exceeds the limit of 262,144 records from $GENERATE"
+    ]
+    assert zone.apex == from_text("shop.test.")
+    assert owners(zone) == ["shop.test.", "www.shop.test."]
+
+
+def test_generate_counts_in_included_files():
+    (error,) = errors(read("$INCLUDE a\n" * 5, a="$GENERATE 0-65535 host$ A 192.0.2.1\n"))
+    assert error == "a:1:1: the zone exceeds the limit of 262,144 records from $GENERATE"
+
+
+@pytest.mark.parametrize(
+    ("places", "amount"), [(3, "134,217,728 characters"), (400, "300,000 characters in a record")]
+)
+def test_generated_text_counts(places, amount):
+    zone = read("$GENERATE 0-65535 host$ TXT " + "${0,999} " * places)
+    assert errors(zone) == [f"shop.zone:4:1: the zone exceeds the limit of {amount}"]
+
+
+def test_records_count_but_not_their_lines_or_comments(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_RECORDS", 3)
+    two = "; a comment\na TXT (\n one\n two )\nb A 192.0.2.1\n"
+    assert errors(read(two)) == []
+    assert errors(read(two + "c A 192.0.2.1\n")) == [
+        "shop.zone:9:1: the zone exceeds the limit of 3 records"
+    ]
+
+
+def test_empty_lines_count():
+    assert errors(read("\n" * 5_000_000)) == [
+        "shop.zone:1:1: the zone exceeds the limit of 5,000,000 lines"
+    ]
+
+
+@pytest.mark.parametrize(
+    "record",
+    [
+        "a A 192.0.2.1 # " + "x" * 300_000,
+        "a TXT (\n" + "x" * 300_001,
+        "a TXT (\n" + ("x" * 200 + "\n") * 1600 + ")",
+    ],
+    ids=["line", "line in parentheses", "record"],
+)
+def test_a_long_record_is_skipped_and_the_rest_is_read(record):
+    zone = read(f"{record}\nwww A 192.0.2.1\n")
+    (error,) = errors(zone)
+    assert error.startswith("shop.zone:4:1: the line or record exceeds the limit of 300,000")
+    assert owners(zone) == ["shop.test.", "www.shop.test."]
+
+
+def test_the_longest_rdata_fits_on_a_line():
+    zone = read("a TXT " + " ".join(['"' + "\\200" * 254 + '"'] * 257))
+    assert errors(zone) == []
+    assert len(zone.rrsets[1].rrset.rdatas[0]) == 65_535
+
+
+def test_a_record_cannot_repeat_its_ttl_without_end():
+    assert len(errors(read("a " + "1 " * 100_000 + "A 192.0.2.1"))) == 1
+
+
+def test_a_long_number_is_not_matched_in_exponential_time():
+    assert seconds("1" * 200 + "x") is None
+
+
+def test_line_numbers_hold_in_a_large_file():
+    numbered = "".join(f"{number}\n" for number in range(1, 40_001))
+    assert [(each.line, each.text) for each in entries(numbered)] == [
+        (number, str(number)) for number in range(1, 40_001)
+    ]
+
+
+def test_each_alias_comment_has_its_line():
+    zone = read("; a IN ALIAS x.test.\n\n; b IN ALIAS x.test.\n")
+    assert [problem.line for problem in zone.problems] == [4, 6]
