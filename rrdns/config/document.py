@@ -20,7 +20,11 @@ _Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 Path = tuple[str | int, ...]
 
 MAX_DEPTH = 32
-MAX_ALIASED = 10_000
+MAX_CHARACTERS = 32 << 20
+MAX_VALUES = 2_000_000
+MAX_ALIASED = 1_000_000
+# In an alias, a long text counts as one value for each so many characters.
+_VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
 _TAG = "tag:yaml.org,2002:"
@@ -119,6 +123,9 @@ def path_text(path: Sequence[Hashable]) -> str:
 def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
     """Parse YAML text; the tree is ``{}`` if the text cannot be parsed at all."""
     document = Document(file, None)
+    if len(text) > MAX_CHARACTERS:
+        message = f"the file exceeds the size limit of {MAX_CHARACTERS >> 20} MiB"
+        return document, [Problem(file, 1, 1, "", f"{message}: move domains to a list file")]
     bad = _UNPRINTABLE.search(text)
     if bad:
         line = text.count("\n", 0, bad.start()) + 1
@@ -128,9 +135,8 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
             Problem(file, line, column, "", f"{character} cannot stand here: remove it")
         ]
     try:
-        too_deep = _too_deep(file, text)
-        if too_deep:
-            return document, [too_deep]
+        if problem := _exceeded_limit(file, text):
+            return document, [problem]
         # The C loader behaves as a SafeLoader, without being a subclass of it.
         root = yaml.compose(text, Loader=_Loader)
     except yaml.MarkedYAMLError as error:
@@ -152,17 +158,53 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
     return document, converter.problems
 
 
-def _too_deep(file: str, text: str) -> Problem | None:
-    depth = 0
+@dataclass(slots=True)
+class _Extent:
+    """The number of values and of nesting levels in a value, with its aliases expanded."""
+
+    values: int = 1
+    levels: int = 0
+    is_open: bool = False
+
+
+def _exceeded_limit(file: str, text: str) -> Problem | None:
+    """Return an error for the first limit that a text exceeds; no alias is expanded for this."""
+    parents = [_Extent()]
+    anchors: dict[str | None, _Extent] = {}
+    written = aliased = 0
     for event in yaml.parse(text, Loader=_Loader):
-        if isinstance(event, yaml.CollectionStartEvent):
-            depth += 1
-            if depth > MAX_DEPTH:
-                line, column = _mark(event)
-                message = f"nested deeper than {MAX_DEPTH} levels: no setting is that deep"
-                return Problem(file, line, column, "", message)
+        if isinstance(event, yaml.ScalarEvent):
+            written += 1
+            extent = anchors[event.anchor] = _Extent(1 + len(event.value) // _VALUE_CHARACTERS)
+        elif isinstance(event, yaml.CollectionStartEvent):
+            written += 1
+            anchors[event.anchor] = _Extent(levels=1, is_open=True)
+            parents.append(anchors[event.anchor])
+            extent = _Extent(values=0)
         elif isinstance(event, yaml.CollectionEndEvent):
-            depth -= 1
+            extent = parents.pop()
+            extent.is_open = False
+        elif isinstance(event, yaml.AliasEvent):
+            # The composer reports an alias without an anchor.
+            extent = anchors.get(event.anchor, _Extent())
+            aliased += extent.values
+        else:
+            continue
+        parent = parents[-1]
+        parent.values += extent.values
+        if extent.levels >= parent.levels:
+            parent.levels = extent.levels + 1
+        if extent.is_open:
+            message = "an alias that contains itself: write the value out"
+        elif len(parents) - 1 + extent.levels > MAX_DEPTH:
+            message = f"nested deeper than {MAX_DEPTH} levels: no setting is that deep"
+        elif aliased > MAX_ALIASED:
+            message = f"aliases repeat more than the limit of {MAX_ALIASED:,} keys and values"
+        elif written > MAX_VALUES:
+            message = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
+        else:
+            continue
+        return Problem(file, *_mark(event), "", message)
     return None
 
 
@@ -186,30 +228,8 @@ class _Converter:
         self.document = document
         self.problems: list[Problem] = []
         self.unsure: set[str] = set()
-        self._open: set[int] = set()
-        self._seen: set[int] = set()
-        self._aliased = 0
 
     def convert(self, node: yaml.Node, path: Path) -> Tree:
-        if id(node) in self._open:
-            return self._broken(node, path, "an alias that contains itself: write the value out")
-        if id(node) in self._seen:
-            self._aliased += 1
-            if self._aliased > MAX_ALIASED:
-                # One message is enough, since every alias would repeat it.
-                if self._aliased == MAX_ALIASED + 1:
-                    self._broken(
-                        node, path, f"aliases repeat more than {MAX_ALIASED} values: write them out"
-                    )
-                return Broken()
-        self._seen.add(id(node))
-        self._open.add(id(node))
-        try:
-            return self._value(node, path)
-        finally:
-            self._open.discard(id(node))
-
-    def _value(self, node: yaml.Node, path: Path) -> Tree:
         if isinstance(node, yaml.SequenceNode) and node.tag == _TAG + "seq":
             return [self.convert(item, (*path, n)) for n, item in enumerate(node.value)]
         if isinstance(node, yaml.MappingNode) and node.tag == _TAG + "map":
