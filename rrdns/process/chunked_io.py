@@ -5,16 +5,17 @@ one call takes milliseconds, which would delay a thread that answers queries on 
 """
 
 from io import BytesIO
+from math import inf
 from typing import BinaryIO
 
 # Reading or writing one chunk of this size takes the kernel about 20 microseconds.
 PIECE_OCTETS = 1 << 17
 
 
-def read_in_pieces(file: BinaryIO) -> bytes:
-    """Return the rest of a file."""
+def read_in_pieces(file: BinaryIO, stop_after: float = inf) -> bytes:
+    """Return the rest of a file, or its start once that is longer than `stop_after` bytes."""
     content = BytesIO()
-    while piece := file.read(PIECE_OCTETS):
+    while content.tell() <= stop_after and (piece := file.read(PIECE_OCTETS)):
         content.write(piece)
     return content.getvalue()
 

@@ -10,19 +10,22 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from rrdns.config.files.reading import Reader, Stamp, listing
+from rrdns.config.files.reading import Reader, Stamp, listing, read_bytes
 from rrdns.config.resolve import Resolved
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.file_names import doubt, named_after
 from rrdns.features.whole_zones.model import Known, KnownFile, WholeFile
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
-from rrdns.zonefile.reader import Include, ZoneText, read_zone
+from rrdns.zonefile.limits import Include
+from rrdns.zonefile.reader import ZoneText, read_zone
 
 # The number of small files that are read ahead.
 _AT_ONCE = 200
 # File timestamps are coarse: only after this time is a further change sure to alter the stamp.
 _SETTLED_NS = 1_000_000_000
+# Each suffix of a missing `$INCLUDE` path costs a lookup on disk.
+_MAX_SUFFIXES = 16
 
 
 def read_zone_file(path: Path, origin: Name | None) -> ZoneText:
@@ -261,7 +264,7 @@ def _include_below(directory: Path, read: Callable[[Path], bytes]) -> Include:
         except ValueError:
             # The path may be one on the server that the files were copied from: try its suffixes
             # below `directory`.
-            parts = Path(name).parts[1:]
+            parts = Path(name).parts[1:][-_MAX_SUFFIXES:]
             for start in range(len(parts)):
                 with suppress(ValueError):
                     return find(directory.joinpath(*parts[start:]))
@@ -274,6 +277,6 @@ def _octets(path: Path) -> bytes:
     try:
         if path.exists() and not path.is_file():
             raise ValueError("it is no regular file")
-        return path.read_bytes()
+        return read_bytes(path)
     except OSError as error:
         raise ValueError(error.strerror or str(error)) from None
