@@ -1,5 +1,6 @@
 """Reads files with a timeout, along with the metadata that shows whether they have changed."""
 
+import errno
 import fnmatch
 import glob
 import os
@@ -8,13 +9,14 @@ from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import BinaryIO, NamedTuple
 
 from rrdns.config.sources import SourceFile
 from rrdns.model.texts import in_utf_8, is_utf_16
 from rrdns.process.chunked_io import read_in_pieces
 from rrdns.process.threads import Patience
 
+MAX_FILE_BYTES = 128 << 20
 # The base timeout for reading a file; large files and batches get extra time.
 _SECONDS = 2.0
 _BYTES_PER_SECOND = 5_000_000
@@ -166,9 +168,28 @@ def listing(names: Sequence[str]) -> Stamp:
     return Stamp(_LISTING, 0, len(names), zlib.crc32("\0".join(names).encode("utf-8", "replace")))
 
 
+def read_limited(file: BinaryIO) -> bytes:
+    """Return the rest of an open file or pipe; raises OSError, also if it exceeds the limit."""
+    data = read_in_pieces(file, MAX_FILE_BYTES)
+    _check_size(len(data))
+    return data
+
+
+def read_bytes(path: str | os.PathLike[str]) -> bytes:
+    """Return a file's contents; raises OSError, also if the file exceeds the size limit."""
+    with Path(path).open("rb", buffering=0) as file:
+        _check_size(os.fstat(file.fileno()).st_size)
+        return read_limited(file)
+
+
+def _check_size(size_bytes: int) -> None:
+    if size_bytes > MAX_FILE_BYTES:
+        raise OSError(errno.EFBIG, f"it exceeds the size limit of {MAX_FILE_BYTES >> 20} MiB")
+
+
 def read_text(path: str | os.PathLike[str]) -> str:
     """Return a text file's contents; raises OSError, or UnicodeDecodeError if it is not UTF-8."""
-    return in_utf_8(Path(path).read_bytes()).decode()
+    return in_utf_8(read_bytes(path)).decode()
 
 
 def read_file(path: str) -> SourceFile:
@@ -176,8 +197,9 @@ def read_file(path: str) -> SourceFile:
     try:
         # Unbuffered, which is faster when very many small files are read.
         with open(path, "rb", buffering=0) as file:  # noqa: PTH123
-            changed_ns = os.fstat(file.fileno()).st_mtime_ns
-            return _source_file(path, read_in_pieces(file), changed_ns)
+            status = os.fstat(file.fileno())
+            _check_size(status.st_size)
+            return _source_file(path, read_limited(file), status.st_mtime_ns)
     except (OSError, ValueError) as error:
         # ValueError: a NUL in the path.
         return SourceFile(path, failure=getattr(error, "strerror", None) or str(error))
@@ -203,7 +225,7 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
         if len(data) != at.st_size:
             # The size was wrong: this is a pipe, or the file is being written. Read to the end.
             with open(descriptor, "rb", buffering=0, closefd=False) as file:
-                data += read_in_pieces(file)
+                data += read_limited(file)
         return file_stamp, _source_file(path, data, at.st_mtime_ns)
     except OSError as error:
         return file_stamp, SourceFile(path, failure=error.strerror or str(error))
