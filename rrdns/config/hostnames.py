@@ -98,7 +98,7 @@ def value_as_written(written: str, apex: Name | None) -> bytes:
     if apex is None:
         if ascii_text in ("", "@"):
             raise ValueError("the name is empty: write an absolute name")
-        raise ValueError(f"{written!r} has no dot: in a profile, write the name in full")
+        raise ValueError(f"{written!r} has no dot: write the name in full")
     return as_written(ascii_text, apex)
 
 

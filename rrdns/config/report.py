@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from rrdns.config.document import Document, path_text
+from rrdns.config.short_forms import WrittenPaths
 from rrdns.model.errors import Problem, Severity
 
 
@@ -30,15 +31,19 @@ class Report:
     def __init__(self, document: Document, unsure: Iterable[str] = ()) -> None:
         self.document = document
         self.unsure = frozenset(unsure)
+        if "delegated" in self.unsure:
+            self.unsure |= {"zones"}
+        self.written = WrittenPaths(document.tree)
         self.problems: list[Problem] = []
 
     def at(self, *path: str | int) -> Place:
         """Return the position of a YAML path, or of its longest prefix that exists."""
-        line, column, known = self.document.locate(path)
+        line, column, known = self.document.locate(self.written(path))
         return Place(self.document.file, line, column, path_text(known))
 
     def at_key(self, *path: str | int) -> Place:
         """Return the place of a path's last key."""
+        path = self.written(path)
         line, column = self.document.locate_key(path)
         return Place(self.document.file, line, column, path_text(path))
 
@@ -70,4 +75,5 @@ class Report:
         order = {self.document.file: 0}
         for problem in self.problems:
             order.setdefault(problem.file, len(order))
-        return sorted(self.problems, key=lambda p: (order[p.file], p.line, p.column))
+        # All zones of `delegated` share their settings, and would each repeat a problem there.
+        return sorted(dict.fromkeys(self.problems), key=lambda p: (order[p.file], p.line, p.column))

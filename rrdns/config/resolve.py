@@ -9,6 +9,7 @@ from functools import partial
 from rrdns.config import features
 from rrdns.config.advice import advise
 from rrdns.config.cookie_secrets import read_secrets
+from rrdns.config.delegated import with_delegated_zones
 from rrdns.config.hostnames import absolute, check_hostname
 from rrdns.config.hosts import HostMaker
 from rrdns.config.lint import World, lint
@@ -94,9 +95,9 @@ def referenced_files(root: RootModel) -> list[str]:
     names = [zone.file for zone in root.zones.values()]
     names += [entry.file for entry in root.domains]
     names += [root.server.cookie_secrets, root.peers.secret_file]
-    records = (
-        each for zone in root.zones.values() for host in zone.hosts.values() for each in host.tlsa
-    )
+    hosts = [host for zone in root.zones.values() for host in zone.hosts.values()]
+    hosts += root.delegated.hosts.values() if root.delegated else ()
+    records = (each for host in hosts for each in host.tlsa)
     names += [each.name for each in records if isinstance(each, CertificateFile)]
     names += [key.secret_file for key in root.transfers.keys.values()]
     return list(dict.fromkeys(file for file in names if file is not None))
@@ -104,9 +105,9 @@ def referenced_files(root: RootModel) -> list[str]:
 
 def resolve(checked: Checked, inputs: Inputs) -> Resolved:
     """Check that the sections of a configuration are consistent, and build the Config."""
-    root, directory = checked.root, posixpath.dirname(inputs.path)
     report = Report(checked.document, checked.unsure)
     report.problems.extend(checked.problems)
+    root, directory = with_delegated_zones(report, checked.root), posixpath.dirname(inputs.path)
     targets = Targets(report, root.health)
     nodes = targets.nodes(root.nodes)
     read_tlsa = partial(features.read_tlsa, report, inputs.files, inputs.key_digest)
@@ -119,9 +120,10 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
     taken = _taken(report, zones)
     domains = DomainSet(report, taken, _expected_domains(root, inputs), inputs.earlier.domains)
     made_profiles = {made.path[1]: Profile(made.path[1], made.contents) for made in profiles}
+    profile_names = list(made_profiles)
     for index, entry in enumerate(root.domains):
         file = None if entry.file is None else inputs.files[entry.file]
-        domains.add(index, entry, made_profiles.get(entry.profile), list(made_profiles), file)
+        domains.add(index, entry, made_profiles.get(entry.profile), profile_names, file)
     read = domains.finish()
     listed = read.lists.get(CONFIGURATION) or ()
     sources = features.read_domain_sources(report, root, directory)
@@ -203,7 +205,8 @@ def _zones(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) ->
             report.error(place, str(error))
             continue
         if apex in zones:
-            message = f"the zone {to_text(apex)} stands already at {'.'.join(zones[apex].path)}"
+            first = report.at_key(*zones[apex].path).path
+            message = f"the zone {to_text(apex)} stands already at {first}"
             report.error(place, f"{message}: keep one of the two")
             continue
         file, mtime = _zone_file(report, key, model, inputs)
@@ -234,17 +237,16 @@ def _zone_file(
 
 
 def _profiles(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) -> list[Made]:
+    mtimes: dict[str, list[float]] = {}
+    for entry in root.domains:
+        if entry.file is not None:
+            mtimes.setdefault(entry.profile, []).append(inputs.files[entry.file].mtime)
     made = []
     for key, model in root.profiles.items():
         if not is_word(key):
             message = f"{shown(key)} is no name: use letters, digits, '.', '_' and '-'"
             report.error(report.at_key("profiles", key), message)
-        mtimes = [
-            inputs.files[entry.file].mtime
-            for entry in root.domains
-            if entry.profile == key and entry.file is not None
-        ]
-        made.append(maker.profile(key, model, _serial(inputs.mtime, *mtimes)))
+        made.append(maker.profile(key, model, _serial(inputs.mtime, *mtimes.get(key, ()))))
     return made
 
 

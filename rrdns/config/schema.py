@@ -33,6 +33,7 @@ from rrdns.config.fields import (
 )
 from rrdns.config.scalars import DAY_SECONDS
 from rrdns.config.schema_reader import BeforeValidator, Model, PlainValidator, WrapValidator
+from rrdns.config.short_forms import host_forms, node_forms
 from rrdns.config.slow_checks import (
     AgentModel,
     CommandModel,
@@ -236,6 +237,26 @@ class ZoneModel(Model):
     file: FilePath | None = None
 
 
+class DelegatedHostModel(HostModel):
+    """One of `delegated.hosts`: the keys of a host, and the static records of its zone."""
+
+    records: Records = {}
+
+
+class DelegatedModel(Model):
+    """`delegated`: hosts that are each a zone of their own, and the settings that they share."""
+
+    nameservers: Annotated[
+        list[Annotated[bytes, PlainValidator(hostnames.host_name)]],
+        BeforeValidator(listed),
+        WrapValidator(some([])),
+    ]
+    hosts: Annotated[dict[str, DelegatedHostModel], WrapValidator(host_forms)]
+    soa: SoaModel = SoaModel()
+    ttl: Ttl = _RECORD_TTL
+    dnssec: Flag = False
+
+
 class MtaStsModel(Model):
     """`mta_sts` of a profile; a policy lasts for a year at most (RFC 8461, section 3.2)."""
 
@@ -293,7 +314,8 @@ class RootModel(Model):
     limits: LimitsModel = LimitsModel()
     health: HealthModel = HealthModel()
     dnssec: DnssecModel = DnssecModel()
-    nodes: dict[str, NodeModel] = {}
+    nodes: dict[str, Annotated[NodeModel, WrapValidator(node_forms)]] = {}
+    delegated: DelegatedModel | None = None
     zones: dict[str, ZoneModel] = {}
     profiles: dict[str, ProfileModel] = {}
     domains: list[DomainsModel] = []

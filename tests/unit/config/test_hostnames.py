@@ -57,7 +57,7 @@ def test_a_value_is_relative_unless_it_has_a_dot() -> None:
         ("192.0.2.1", "is no name but an address, or a part of one"),
         ("2001:db8::1", "is no name but an address"),
         ("@", "the name is empty: write an absolute name"),
-        ("mx", "'mx' has no dot: in a profile, write the name in full"),
+        ("mx", "'mx' has no dot: write the name in full"),
     ],
 )
 def test_a_value_that_is_no_name_in_a_profile(written: str, expected: str) -> None:

@@ -28,6 +28,7 @@ SECTIONS: dict[str, type[Model]] = {
     "`health.agent`": slow_checks.AgentModel,
     "`health.command`": slow_checks.CommandModel,
     "`nodes`": schema.NodeModel,
+    "`delegated`": schema.DelegatedModel,
     "`zones`": schema.ZoneModel,
     "`soa`": schema.SoaModel,
     "`hosts`": schema.HostModel,
@@ -79,9 +80,8 @@ def test_an_example_loads(example: str, tmp_path: Path) -> None:
     (tmp_path / "domains.txt").write_text("other.test\n")
     (tmp_path / "fleet.key").write_text("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n")
     (tmp_path / "example.zone").write_text("www A 192.0.2.80\n")
-    missing = "".join(
-        text for key, text in REST.items() if not re.search(f"^{key}:", example, re.MULTILINE)
-    )
+    keys = re.findall(r"^(\w+):", example.replace("delegated:", "zones:"), re.MULTILINE)
+    missing = "".join(text for key, text in REST.items() if key not in keys)
     path = tmp_path / "rrdns.yaml"
     path.write_text(example + missing)
     warnings = [p for p in load(path).problems if p.severity is not Severity.INFO]
