@@ -134,8 +134,6 @@ def _problem(schema: type[RootModel], document: Document, finding: Finding) -> P
     message = _message(finding)
     if finding.kind == "mapping" and finding.value is not None:
         keys = _keys_at(schema, path)
-        if path[0] == "nodes" and keys == list(NodeModel.model_fields):
-            keys.insert(0, "the node's roles (such as primary)")
         message += f": the keys here are {', '.join(keys)}" if keys else ""
     return Problem(document.file, line, column, path_text(known), message)
 
