@@ -8,6 +8,7 @@ is reused too, so a wildcard socket replies from the address that was queried.
 import ctypes
 import errno
 import os
+import socket
 from typing import NamedTuple
 
 from rrdns.model.targets import Family
@@ -19,6 +20,8 @@ MSG_TRUNC = 0x20
 
 _NAME_OCTETS = 28  # sockaddr_in6; sockaddr_in has 16
 _CONTROL_OCTETS = 64
+# 16 bytes on 64-bit systems, 12 on 32-bit ones.
+_CMSGHDR_OCTETS = socket.CMSG_LEN(0)
 
 
 class _IoVec(ctypes.Structure):
@@ -173,17 +176,17 @@ class Batch:
             return groups
         controls = self._controls
         for index in range(count):
-            at = index * _CONTROL_OCTETS
-            # After a cmsghdr of 16 octets: in_pktinfo (interface, source, destination) or
-            # in6_pktinfo (address, interface). A link-local address needs its interface.
+            at = index * _CONTROL_OCTETS + _CMSGHDR_OCTETS
+            # in_pktinfo (interface, source, destination) or in6_pktinfo (address, interface). A
+            # link-local address needs its interface.
             if self._family is Family.IPV4:
-                controls[at + 16 : at + 20] = b"\0\0\0\0"
-                if controls[at + 20 : at + 24] != controls[at + 24 : at + 28]:
+                controls[at : at + 4] = b"\0\0\0\0"
+                if controls[at + 4 : at + 8] != controls[at + 8 : at + 12]:
                     groups.append(index)
-            elif controls[at + 16] == 0xFF:
+            elif controls[at] == 0xFF:
                 groups.append(index)
-            elif controls[at + 16] != 0xFE or controls[at + 17] & 0xC0 != 0x80:
-                controls[at + 32 : at + 36] = b"\0\0\0\0"
+            elif controls[at] != 0xFE or controls[at + 1] & 0xC0 != 0x80:
+                controls[at + 16 : at + 20] = b"\0\0\0\0"
         return groups
 
     def envelope(self, index: int) -> Envelope:
