@@ -49,16 +49,18 @@ class Policies:
     async def _fetch(self, host: str) -> str | None:
         import aiohttp
 
+        from rrdns.features.domain_sources.http_client import request_options, tls_context
+
         if self._session is None:
             self._session = aiohttp.ClientSession(
-                connector=aiohttp.TCPConnector(resolver=_resolver(self._asker)),
+                connector=aiohttp.TCPConnector(resolver=_resolver(self._asker), ssl=tls_context()),
                 timeout=aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS),
                 raise_for_status=True,
             )
         # Senders must not follow redirects (RFC 8461, section 3.3).
         url = f"https://{host}/.well-known/mta-sts.txt"
         with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, ValueError):
-            async with self._session.get(url, allow_redirects=False) as response:
+            async with self._session.get(**request_options(url, context=True)) as response:
                 # Senders accept only text/plain (RFC 8461, section 3.2).
                 if response.status == 200 and response.content_type == "text/plain":
                     return await _text(response.content)

@@ -31,6 +31,8 @@ _COUNTED = _TOTAL | _PAGES | _PAGE | {"nextpage"}
 _PART = frozenset({"limit", "offset", "perpage", "pagesize"})
 # Matches a Content-Range such as "items 0-24/250" (RFC 9110, section 14.4).
 _RANGE = re.compile(r"(?!bytes)[^/]*/(\d{1,18})")
+_LINK = re.compile(r'<([^<>]*)>((?:"[^"]*"|[^"<])*)')
+_RELATIONS = re.compile(r""";\s*rel\s*=\s*("[^"]*"|'[^']*'|[^\s;,]*)""", re.IGNORECASE)
 
 
 class Next(NamedTuple):
@@ -64,11 +66,15 @@ def following(*levels: Any, headers: Mapping[str, str] = MappingProxyType({})) -
     return Next(None, total, pages if pages > max(page, 1) else 0, bool(following) or is_part)
 
 
-def next_link(links: Mapping[str, Mapping[str, Any]]) -> str | None:
-    """Return the URL with rel="next" from a parsed Link header (RFC 8288), or None."""
-    for relations, link in links.items():
-        if "next" in relations.lower().split():
-            return str(link["url"])
+def next_link(header: str) -> str | None:
+    """Return the URL with rel="next" of a Link header (RFC 8288), or None.
+
+    aiohttp's parser is not used, because it changes the escapes in a cursor.
+    """
+    for url, parameters in _LINK.findall(header):
+        relations = _RELATIONS.search(parameters)
+        if relations and "next" in relations[1].strip("\"'").lower().split():
+            return str(url).strip()
     return None
 
 

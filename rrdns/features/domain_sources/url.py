@@ -121,7 +121,7 @@ class WebFetcher(Fetcher):
         """Return the domains of the page, None if it has not changed."""
         import aiohttp
 
-        with _troubles():
+        with _naming_the_proxy(self._url), _troubles():
             async with (
                 asyncio.timeout(_ALL_SECONDS),
                 aiohttp.ClientSession(
@@ -177,18 +177,17 @@ class WebFetcher(Fetcher):
     async def _request(
         self, session: "ClientSession", url: str, known: dict[str, str]
     ) -> _Page | None:
-        # Do not follow redirects: the headers may hold secrets meant only for the configured
-        # server.
-        async with session.get(
-            url, headers=known, allow_redirects=False, ssl=await trust(url)
-        ) as response:
+        from rrdns.features.domain_sources.http_client import request_options
+
+        options = request_options(url, await trust(url))
+        async with session.get(headers=known, **options) as response:
             if response.status == 304 and known:
                 return None
             if response.status not in _WHOLE:
                 raise self._refused(response)
             body = await read_body(response)
             self._known = validators(response.headers)
-            link = next_link(response.links)
+            link = next_link(", ".join(response.headers.getall("Link", ())))
         read = partial(self._read, body, response.charset, response.headers)
         page = await in_thread(read, _TIMEOUT_SECONDS)
         return page if link is None else page._replace(next=Next(link))
@@ -229,11 +228,24 @@ class WebFetcher(Fetcher):
 
 async def trust(url: str) -> "SSLContext | bool":
     """Return a TLS context with the system's current CAs; True (the default) for http URLs."""
-    from ssl import create_default_context
+    from rrdns.features.domain_sources.http_client import tls_context
 
     if url.startswith("http:"):
         return True
-    return await in_thread(create_default_context, _TIMEOUT_SECONDS)
+    return await in_thread(tls_context, _TIMEOUT_SECONDS)
+
+
+@contextmanager
+def _naming_the_proxy(url: str) -> Iterator[None]:
+    """Add the proxy to an error that it may have caused."""
+    from rrdns.features.domain_sources.http_client import via_proxy
+
+    try:
+        yield
+    except FetchError as error:
+        if error.trouble is not Trouble.LOCAL:
+            error.args = (f"{error}{via_proxy(url)}",)
+        raise
 
 
 @contextmanager
@@ -252,6 +264,8 @@ def _troubles() -> Iterator[None]:
         raise FetchError(Trouble.INVALID, "the page ends before its end") from None
     except (aiohttp.InvalidURL, UnicodeError):
         raise FetchError(Trouble.LOCAL, "its address cannot be understood") from None
+    except aiohttp.ClientHttpProxyError as error:
+        raise FetchError(Trouble.UNREACHABLE, f"the proxy answered {error.status}") from None
     except aiohttp.ClientResponseError:
         text = "its reply is not HTTP, or too long in its first lines: look at the port"
         raise FetchError(Trouble.INVALID, text) from None

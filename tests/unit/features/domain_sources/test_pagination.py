@@ -59,8 +59,9 @@ def test_what_the_headers_of_a_page_say(headers: dict[str, str], said: Next) -> 
 
 
 def test_the_link_in_the_headers() -> None:
-    assert next_link({}) is None
-    assert next_link({"prev": {"url": "/1"}, "last Next": {"url": "/3"}}) == "/3"
+    assert next_link("") is None
+    assert next_link('</1>; rel=prev, </3>; title="<a>"; rel="last Next"') == "/3"
+    assert next_link("</?after=a%2Fb,c>;rel=next") == "/?after=a%2Fb,c"
 
 
 @pytest.mark.parametrize(
