@@ -35,6 +35,8 @@ from rrdns.table.variants import answer_counts, bodies_of, turned_entry
 # How many of a host's variants are taken from the responder: for a new host, and for a known one.
 _SAMPLES = 3
 _SAMPLES_AGAIN = 1
+# A zone with more names than this is not compiled again for a new serial.
+_LARGE = 200
 _sources = attrgetter("zones", "profiles", "domains", "apex_ancestors", "signed")
 
 
@@ -44,7 +46,7 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     Zones, profiles and host answers that are the same objects as in the snapshot of `previous` are
     reused, so the cost is proportional to the change.
     """
-    if previous is None or previous.snapshot.withheld != snapshot.withheld:
+    if previous is None or _mode(previous.snapshot) != _mode(snapshot):
         previous = Table(0, Snapshot({}, {}, {}, {}), Shards.of({}), {}, refused())
     old = previous.snapshot
     turned = _changed_hosts(old.answers, snapshot.answers)
@@ -74,6 +76,21 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
         rotors,
         numbers,
     )
+
+
+def _mode(snapshot: Snapshot) -> tuple[object, bool]:
+    """Return the settings that affect every node: nothing can be reused across a change of them."""
+    return snapshot.withheld, snapshot.transfers is None
+
+
+def _omits_negative_answers(snapshot: Snapshot, zone: Zone) -> bool:
+    """Return whether most negative answers of a zone are left to the responder.
+
+    They contain the SOA, and with transfers each failover changes its serial. Compiling them again
+    for every name of a large zone would delay the failover by seconds.
+    """
+    contents = zone.contents
+    return snapshot.transfers is not None and bool(contents.hosts) and len(contents.rrsets) > _LARGE
 
 
 def _profiles(previous: Table, snapshot: Snapshot) -> Mapping[str, Node]:
@@ -207,11 +224,20 @@ def _resigned_zones(old: Snapshot, new: Snapshot, turned: Sequence[HostKey]) -> 
     return {apex for apex in found if isinstance(apex, bytes)}
 
 
+def _needs_only_new_soa(snapshot: Snapshot, old: Zone, new: Zone) -> bool:
+    had, has = old.contents, new.contents
+    has_same_records = had.rrsets is has.rrsets and had.hosts is has.hosts
+    return has_same_records and _omits_negative_answers(snapshot, new)
+
+
 def _touched_names(old: Snapshot, new: Snapshot) -> Iterator[Name]:
     """Yield the names that a change may affect, possibly with duplicates and unaffected names."""
     had, has = own_zones(old.zones), own_zones(new.zones)
     before, now = newer_domains(old.domains), newer_domains(new.domains)
     for apex in differing(had, has):
+        if apex in had and apex in has and _needs_only_new_soa(new, had[apex], has[apex]):
+            yield from (prefix + apex for prefix in (b"", *has[apex].contents.hosts))
+            continue
         for zone in (had.get(apex), has.get(apex)):
             if zone is not None:
                 yield from (prefix + apex for prefix in zone.contents.prefixes)
@@ -298,13 +324,17 @@ def _node(
             branch = replace(branch, wildcards=dict.fromkeys(branch.wildcards))
         return Node(entries, None, branch, signed=UNKNOWN)
     # A CNAME's target may rotate or change independently, so the responder follows it each time.
-    nodata = None if CNAME in types else _entry(alone, name, absent_type(types), -1)
+    is_lean = _omits_negative_answers(snapshot, zone)
+    is_miss = CNAME in types or (is_lean and prefix and prefix not in zone.contents.hosts)
+    nodata = None if is_miss else _entry(alone, name, absent_type(types), -1)
     node, signed = Node(entries, nodata, branch), snapshot.signed.get(zone.apex)
     if signed is None:
         return node
     from rrdns.features.dnssec.table_proofs import signed_node
 
-    return replace(node, signed=signed_node(snapshot, zone, signed, name, node))
+    return replace(
+        node, signed=signed_node(snapshot, zone, signed, name, node, with_denial=not is_lean)
+    )
 
 
 def _entry(

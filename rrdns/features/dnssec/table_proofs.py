@@ -17,8 +17,13 @@ from rrdns.table.variants import answer_counts, signed_bodies
 _ALONE = Entry(0, (b"", b"", b"", b""))
 
 
-def signed_node(snapshot: Snapshot, zone: Zone, signed: Signed, name: Name, plain: Node) -> Node:
-    """Return the table node for DO queries to a name, given its unsigned node."""
+def signed_node(
+    snapshot: Snapshot, zone: Zone, signed: Signed, name: Name, plain: Node, *, with_denial: bool
+) -> Node:
+    """Return the table node for DO queries to a name, given its unsigned node.
+
+    Without `with_denial`, the responder answers for names that do not exist.
+    """
     alone, apex = alone_signed(snapshot, zone, signed), zone.apex
     types = [int.from_bytes(key[:2], "big") for key in plain.entries]
     entries = {
@@ -31,11 +36,13 @@ def signed_node(snapshot: Snapshot, zone: Zone, signed: Signed, name: Name, plai
     branch = None
     if plain.branch is not None:
         entries[type_and_class(DNSKEY)] = signed_entry(alone, zone, name, DNSKEY, _ALONE)
-        denial = denial_of(
-            zone.contents,
-            signed,
-            lambda prefix, rrtype: proved_absence(alone, prefix + apex, apex, rrtype),
-        )
+        denial = None
+        if with_denial:
+            denial = denial_of(
+                zone.contents,
+                signed,
+                lambda prefix, rrtype: proved_absence(alone, prefix + apex, apex, rrtype),
+            )
         prefixes, cuts = plain.branch.prefixes, plain.branch.cuts
         branch = Branch(prefixes, {}, cuts, {}, None, denial)
     return Node(entries, nodata, branch)
