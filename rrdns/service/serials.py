@@ -70,7 +70,7 @@ class ZoneSerials(Component):
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
             self._journals = _open_journals(publisher.config)
-        # The exit stack for the journals; set by `start`, and cleared once they have started.
+        # Holds the exit stack from `start` until there are journals to start on it.
         self._journal_stack: AsyncExitStack | None = None
         self._publisher = publisher
         self._file = _file(publisher.config)
@@ -211,8 +211,8 @@ class ZoneSerials(Component):
             in_doubt = known.is_copy or not known.is_complete
             # A crash loses the last second's serials, and rapid changes push serials ahead of the
             # clock. So skip ahead after an unclean shutdown.
-            ahead = now if known.is_complete else now + _QUICK_CHANGES
-            zones = serials.resumed(snapshot, known.zones, ahead, in_doubt=in_doubt)
+            skip = 0 if known.is_complete else _QUICK_CHANGES
+            zones = serials.resumed(snapshot, known.zones, now, in_doubt=in_doubt, skip=skip)
             self._stale = _with_other_keys(snapshot, known.profiles)
         journals = {} if self._journals is None else self._journals.current
         snapshot = replace(

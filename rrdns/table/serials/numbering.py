@@ -298,12 +298,17 @@ def with_other_keys(snapshot: Snapshot, served: Snapshot) -> Iterator[str]:
 
 
 def resumed(
-    snapshot: Snapshot, known: Mapping[str, Numbered], unix_now: int, *, in_doubt: bool
+    snapshot: Snapshot,
+    known: Mapping[str, Numbered],
+    unix_now: int,
+    *,
+    in_doubt: bool,
+    skip: int = 0,
 ) -> Mapping[Name, Zone]:
     """Return the zones with their serials for the first answers after a start.
 
     A zone keeps its serial if its addresses and keys are as saved. With `in_doubt`, a zone that has
-    hosts always gets a new one.
+    hosts always gets a new one. A new serial is `skip` above both the saved one and the clock.
     """
     updated = {}
     for apex, zone in own_zones(snapshot.zones).items():
@@ -314,7 +319,7 @@ def resumed(
         is_same = entry.addresses == now and not (now and in_doubt)
         if is_same and entry.signing in (None, signing(snapshot.signed.get(apex), apex)):
             continue
-        serial = changed(contents, entry.serial, unix_now).soa.serial
+        serial = changed(contents, (entry.serial + skip) % 2**32, unix_now + skip).soa.serial
         if is_newer(serial, contents.soa.serial):
             updated[apex] = replace(zone, contents=with_serial(contents, serial))
     return with_own(snapshot.zones, updated)

@@ -202,6 +202,19 @@ async def test_after_a_crash_the_addresses_are_in_doubt(clock: Clock, path: Path
         assert server.serials() == (clock.now + 32, *before[1:])
 
 
+async def test_a_crash_skips_unsaved_serials_that_were_far_ahead_of_the_clock(clock, path):
+    async with AsyncExitStack() as stack:
+        server = Running(path)
+        await server.zone_serials.start(stack)
+        server.publisher.begin()
+        saved = server.serials()[0]
+        await until((path.parent / "state/serials.json").exists, "the file")
+        stack.pop_all()
+    clock.now -= 240
+    async with running(path) as server:
+        assert server.serials()[0] == saved + 33
+
+
 async def test_a_restored_backup_serves_newer_serials(clock: Clock, path: Path) -> None:
     state = path.parent / "state"
     async with running(path):
