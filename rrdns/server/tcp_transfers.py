@@ -89,7 +89,7 @@ class Transfers:
 
     def finish(self, transport: asyncio.Transport) -> bool:
         """Close a connection after its transfers are written; return False if it has none."""
-        if (outgoing := self._open.get(transport)) is None:
+        if (outgoing := self._open.get(transport)) is None or not outgoing.streams:
             return False
         outgoing.is_last = True
         return True
@@ -132,7 +132,8 @@ class Transfers:
         else:
             self._drop_stream(outgoing)
             if not outgoing.streams:
-                del self._open[transport]
+                # The entry stays until the connection ends. A slow client still has megabytes to
+                # read from the buffers, and `is_taking` must keep it from counting as idle.
                 if outgoing.is_last:
                     transport.close()
                 return

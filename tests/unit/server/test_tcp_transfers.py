@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import socket
 import time
 
 import dns.edns
@@ -134,6 +135,27 @@ async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
         assert stage.server.misses.transferred == {("axfr", "cut"): 1}
         assert await reader.readexactly(100_000)
     assert "event=transfer_refused client=127.0.0.1 zone=example.com. kind=axfr" in caplog.text
+
+
+async def test_a_client_that_reads_the_end_of_a_transfer_is_not_idle():
+    ours, theirs = socket.socketpair()
+    with theirs:
+        transport, _ = await asyncio.get_running_loop().create_connection(
+            asyncio.Protocol, sock=ours
+        )
+        transfers, written = transfers_module.Transfers(), []
+
+        def messages():
+            yield bytes(1000)
+            written.append(True)
+
+        transfers.begin(transport, b"client", messages())
+        await until(lambda: written, "all messages are written")
+        transfers.is_taking(transport)
+        assert len(theirs.recv(2000)) == 1002
+        assert [transfers.is_taking(transport) for _ in range(2)] == [True, False]
+        assert not transfers.finish(transport)
+        transport.close()
 
 
 async def test_too_many_transfers_of_one_client_must_wait(
