@@ -19,12 +19,14 @@ from aetcd.rpc import rpc_pb2_grpc
 from rrdns.model.settings import EtcdSettings
 from rrdns.model.texts import in_utf_8
 
-DEADLINE_SECONDS = 2.0
+# Long enough for an etcd with a slow disk, and short enough to change to another endpoint before
+# the default lease ends.
+DEADLINE_SECONDS = 4.0
 # etcd refuses a transaction of more than 128 operations.
 _MOST_OPERATIONS = 100
 _OPTIONS = (
     ("grpc.keepalive_time_ms", 10_000),
-    ("grpc.keepalive_timeout_ms", 2_000),
+    ("grpc.keepalive_timeout_ms", 4_000),
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1_000),
     ("grpc.enable_http_proxy", 0),
@@ -73,7 +75,7 @@ def _errors() -> Any:
 
 
 class Etcd:
-    """An open etcd connection; requests time out after two seconds and raise EtcdError.
+    """An open etcd connection; requests time out after four seconds and raise EtcdError.
 
     The `authenticate` callback returns a new token. etcd invalidates a token after a few idle
     minutes, and all tokens when a user is changed.

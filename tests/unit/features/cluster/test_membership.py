@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import socket
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
@@ -210,6 +211,40 @@ async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer) -> None:
         await until(lambda: "ns8" in one.votes, "the last event")
         assert one.votes == {"ns1": {}, "ns8": {TARGET: Verdict.UP}, "ns9": {}}
         assert (heard.orders, heard.wakes) == ([], [])
+
+
+async def test_an_override_passes_an_etcd_that_answers_two_seconds_late(etcd: EtcdServer) -> None:
+    delay, loop, transports = 0.0, asyncio.get_running_loop(), []
+
+    class Upstream(asyncio.Protocol):
+        def __init__(self, client):
+            self.client = client
+
+        def data_received(self, data):
+            loop.call_later(delay, lambda: self.client.is_closing() or self.client.write(data))
+
+    class Relay(asyncio.Protocol):
+        def connection_made(self, transport):
+            self.socket = socket.create_connection(("127.0.0.1", int(etcd.endpoint.split(":")[-1])))
+            connecting = loop.create_connection(lambda: Upstream(transport), sock=self.socket)
+            transports.append((transport, loop.create_task(connecting)))
+
+        def data_received(self, data):
+            self.socket.sendall(data)
+
+    proxy = await loop.create_server(Relay, "127.0.0.1", 0)
+    endpoint = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
+    settings = ClusterSettings(EtcdSettings((endpoint,)), prefix="/late")
+    async with member(settings, "ns1") as (one, _), member(settings, "ns2") as (two, heard):
+        await until(lambda: one.connected and two.connected, "both are connected")
+        delay = 2.1
+        assert await one.share({PLACE: DOWN}, 60.0) is None
+        await until(lambda: heard.orders, "ns2 has the override")
+        delay = 0.0
+    proxy.close()
+    for transport, connecting in transports:
+        transport.abort()
+        (await connecting)[0].abort()
 
 
 @pytest.fixture(scope="module")
