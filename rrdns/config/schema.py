@@ -44,8 +44,8 @@ from rrdns.config.slow_checks import (
 from rrdns.features.alerts.schema import AlertsModel
 from rrdns.features.audit.schema import AuditModel
 from rrdns.features.cluster.schema import ClusterModel
-from rrdns.features.peers.schema import PeersModel
 from rrdns.features.dane.schema import tlsa_item
+from rrdns.features.peers.schema import PeersModel
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.features.whole_zones.schema import MX_OF_APEX, PARTS, RECORDS
 from rrdns.model import settings

@@ -49,6 +49,8 @@ class Watched:
     holds_seconds: float
     failed_by: tuple[Reason, ...] = ()
     void_since: float | None = None
+    # The hosts whose TLSA records the certificate last failed to match; only for the log.
+    tlsa_mismatches: tuple[str, ...] = ()
     refused_since: float | None = None
     passed_probe_started: float = float("-inf")
 

@@ -335,6 +335,8 @@ class Scheduler:
             logger.log(level, "event=target_state %s %s", watched.words, change)
         if left_or_joined:
             logger.warning("event=target_fits %s %s", watched.words, left_or_joined)
+        if state.last is not None and state.last.tlsa:
+            _log_tlsa(watched, state.last)
 
     # --- periodic supervision -----------------------------------------------------------------
 
@@ -407,3 +409,14 @@ class Scheduler:
                 logger.error("event=probe_hung seconds=%.1f %s", seconds, words)
                 self._pacer.give_up(run.key)
                 self._pacer.plan(run.key, now)
+
+
+def _log_tlsa(watched: Watched, result: ProbeResult) -> None:
+    """Log when a certificate begins or ceases to match; with `dane: warn` no state shows that."""
+    hosts = tuple(host for host, matching in result.tlsa if not matching)
+    if hosts != watched.tlsa_mismatches:
+        watched.tlsa_mismatches = hosts
+        if hosts:
+            logger.warning("event=tlsa_mismatch %s hosts=%s", watched.words, ",".join(hosts))
+        else:
+            logger.info("event=tlsa_match %s", watched.words)
