@@ -1,6 +1,6 @@
 """Lookup tables for a configuration, so that a changed verdict need not visit all hosts."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from rrdns.model.ancestors import Ancestors
@@ -20,14 +20,15 @@ class Index:
 
     `targets` has every target that some host uses, once. `hosts_by_name` is keyed by absolute name.
     `hosts_by_target` gives the hosts that a target's health affects: hosts with the target as a
-    member, and hosts that use one of these as fallback. `used_by` gives a target's users as
-    comma-separated ``NODE/ROLE`` text. `ancestors` has the names that exist only because an apex is
-    below them.
+    member, and hosts that use one of these as fallback. `hosts_by_node` does the same for a node's
+    overrides, by node and role. `used_by` gives a target's users as comma-separated ``NODE/ROLE``
+    text. `ancestors` has the names that exist only because an apex is below them.
     """
 
     targets: tuple[Target, ...]
     hosts_by_name: Mapping[Name, Host]
     hosts_by_target: Mapping[TargetKey, tuple[Host, ...]]
+    hosts_by_node: Mapping[str, Mapping[str, Sequence[Host]]]
     used_by: Mapping[TargetKey, str]
     ancestors: Ancestors
 
@@ -50,6 +51,7 @@ def index_of(config: Config, before: Index | None = None) -> Index:
         targets=targets_of(config),
         hosts_by_name=hosts,
         hosts_by_target=_hosts_by_target(hosts),
+        hosts_by_node=_hosts_by_node(hosts),
         used_by=_used_by(config),
         ancestors=ancestors,
     )
@@ -76,6 +78,17 @@ def _hosts_by_target(hosts: Mapping[Name, Host]) -> dict[TargetKey, tuple[Host, 
         for member in (*host.members, *fallback):
             hosts_by_key.setdefault(member.target.key, {})[host.name] = host
     return {key: tuple(users.values()) for key, users in hosts_by_key.items()}
+
+
+def _hosts_by_node(hosts: Mapping[Name, Host]) -> dict[str, dict[str, list[Host]]]:
+    hosts_by_node: dict[str, dict[str, list[Host]]] = {}
+    for host in hosts.values():
+        fallback = () if host.fallback is None else hosts[host.fallback].members
+        for member in (*host.members, *fallback):
+            users = hosts_by_node.setdefault(member.node, {}).setdefault(member.role, [])
+            if not users or users[-1] is not host:
+                users.append(host)
+    return hosts_by_node
 
 
 def _used_by(config: Config) -> dict[TargetKey, str]:

@@ -4,6 +4,7 @@ Pure functions over immutable mappings. Times are arguments, in unix seconds. `s
 overrides to the answers.
 """
 
+import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
@@ -12,8 +13,10 @@ from rrdns.features.peers.model import OtherServer
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Selection
+from rrdns.model.index import Index
 from rrdns.model.names import to_text
 from rrdns.model.settings import Config
+from rrdns.model.shards import differing
 from rrdns.model.similar_names import near_names
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Override, Verdict
@@ -92,6 +95,14 @@ def known_roles(config: Config) -> dict[str, tuple[str, ...]]:
     return found
 
 
+def indexed_roles(config: Config, index: Index) -> dict[str, tuple[str, ...]]:
+    """Return the same as `known_roles`, without visiting every host."""
+    roles = {node.name: tuple(node.roles) for node in config.nodes}
+    for node, hosts_by_role in index.hosts_by_node.items():
+        roles[node] = tuple(dict.fromkeys((*roles.get(node, ()), *hosts_by_role)))
+    return roles
+
+
 def carried_out(
     overrides: Overrides,
     request: OverrideRequest,
@@ -120,7 +131,8 @@ def still_held(
     for node, role in _matching(request.pattern, _with_overridden(roles, overrides)):
         if role is not None and (node, None) in overrides:
             state = overrides[node, None].state
-            yield f"{node}/{role} stays {state}, as the whole node is: rrdns node auto {node}"
+            command = shlex.join(["rrdns", "node", "auto", node])
+            yield f"{node}/{role} stays {state}, as the whole node is: {command}"
 
 
 def _without(overrides: Overrides, places: Iterable[Place]) -> dict[Place, Override]:
@@ -258,15 +270,16 @@ def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
                 told.add(was.target.address)
                 yield (
                     f"overrides: {was.target.address} is answered again, since the override of"
-                    f" {place_text(held[0])} holds nothing any more: rrdns node down {now.node}"
+                    f" {place_text(held[0])} holds nothing any more: "
+                    f"rrdns node down {shlex.quote(now.node)}"
                 )
 
 
 def troubles(before: Snapshot, after: Snapshot, nodes: Iterable[str]) -> Iterator[str]:
     """Yield a line for each host with a member of `nodes` that became degraded or fail-open."""
     touched = set(nodes)
-    for key, answer in after.answers.items():
-        selection = answer.selection
+    for key in filter(after.answers.__contains__, differing(before.answers, after.answers)):
+        selection = after.answers[key].selection
         choices = (*selection.choices, *selection.stand_ins)
         if not any(choice.member.node in touched for choice in choices):
             continue

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from itertools import chain, islice
+from operator import attrgetter
 from typing import TypeVar
 
 from rrdns.model.conditions import NO_CONDITIONS, Conditions
@@ -51,19 +52,25 @@ def make_snapshot(
     before = _answers({} if previous is None else previous.answers)
     zones = [] if previous is None else _changed_own(previous, config)
     hosts: Iterable[Host] = index.hosts_by_name.values()
-    healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
-    if previous is not None:
+    if previous is None:
+        healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
+    else:
         targets = (
             *differing(previous.healths, healths),
             *_changed_keys(previous.unfit, unfit),
             *_changed_keys(previous.conditions, conditions),
         )
-        changed = _changed_hosts(previous, config, index, targets, zones, overrides)
+        changed = _distinct(_changed_hosts(previous, config, index, targets, zones, overrides))
+        if len(previous.healthy_hosts) < 2:
+            # No other host was healthy, so the unchanged ones need not be searched again.
+            still_there = filter(None, map(index.hosts_by_name.get, previous.healthy_hosts))
+            hosts = sorted(_distinct(chain(still_there, changed)), key=attrgetter("rank"))
+        healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
         if healthy_hosts != previous.healthy_hosts and (
             len(healthy_hosts) < 2 or len(previous.healthy_hosts) < 2
         ):
-            changed = chain(changed, _degraded_hosts(previous, index))
-        hosts = {host.name: host for host in changed}.values()
+            changed = _distinct(chain(changed, _degraded_hosts(previous, index)))
+        hosts = changed
     new_answers: dict[HostKey, HostAnswer] = {}
     for host in hosts:
         fallback = None if host.fallback is None else index.hosts_by_name[host.fallback]
@@ -109,6 +116,10 @@ def make_snapshot(
         conditions=conditions,
         healthy_hosts=healthy_hosts,
     )
+
+
+def _distinct(hosts: Iterable[Host]) -> Collection[Host]:
+    return {host.name: host for host in hosts}.values()
 
 
 def _healthy_hosts(
@@ -176,14 +187,11 @@ def _changed_hosts(
     overrides: Overrides,
 ) -> Iterator[Host]:
     """Yield the hosts whose selection may have changed, given the targets and zones that did."""
-    overridden = {node for node, _ in _changed_keys(previous.overrides, overrides)}
-    overridden_targets = {
-        member.target.key
-        for host in (index.hosts_by_name.values() if overridden else ())
-        for member in host.members
-        if member.node in overridden
-    }
-    for key in (*targets, *overridden_targets):
+    for node, role in _changed_keys(previous.overrides, overrides):
+        for own_role, users in index.hosts_by_node.get(node, {}).items():
+            if role in (None, own_role):
+                yield from users
+    for key in targets:
         yield from index.hosts_by_target.get(key, ())
     changed = set()
     for apex in zones:
