@@ -12,6 +12,7 @@ from bench.scenarios import (
     failing,
     fire,
     floods,
+    growth,
     latency,
     loops,
     members,
@@ -31,7 +32,7 @@ from bench.scenarios import (
 Scenario = Callable[[Options], list[Section]]
 
 # Asked for by name only: they make the whole run too long.
-EXTRA = frozenset({"tcpsingle", "members"})
+EXTRA = frozenset({"tcpsingle", "members", "growth"})
 SCENARIOS: Mapping[str, Scenario] = {
     "mix": udp.mix,
     "closed": udp.closed_loop,
@@ -52,6 +53,7 @@ SCENARIOS: Mapping[str, Scenario] = {
     "publish": publish.after_a_verdict,
     "signing": signing.of_signed_answers,
     "zones": zones.one_changed_zone,
+    "growth": growth.tenfold_input,
     "probes": probes.thousands_of_targets,
     "secondaries": secondaries.of_four_makes,
     "catalog": catalog.of_a_catalog,

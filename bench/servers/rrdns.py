@@ -31,6 +31,7 @@ def write(
     health: str = NO_PROBES,
     nodes: str | None = None,
     hosts: str = "",
+    profiles: str = "",
     domains: str = "",
     state: str = "null",
     audit: str = "{}",
@@ -42,8 +43,9 @@ def write(
     `http` is where pages are served; `limits` and `health` are what stands in the braces of the
     configuration's keys of these names.
     `nodes` are the lines of that key, by default the addresses that all servers have; `hosts` are
-    lines for more hosts, `domains` for more sources of domains. `state` is the state directory, and
-    `audit` and `transfers` the values of these keys. With `dnssec` zone and domains are signed.
+    lines for more hosts, `profiles` for more profiles, `domains` for more sources of domains.
+    `state` is the state directory, and `audit` and `transfers` the values of these keys. With
+    `dnssec` zone and domains are signed.
     """
     signed = str(dnssec).lower()
     if nodes is None:
@@ -83,7 +85,7 @@ nodes:
       mx4: {{role: secondary}}
 {hosts}profiles:
   default: {{dnssec: {signed}, nameservers: [ns1.example.com.], mx: [{mx}]}}
-domains:
+{profiles}domains:
   - {{profile: default, file: domains.txt}}
 {domains}""")
     return [program, "-m", "rrdns", "-c", str(job.directory / "rrdns.yaml"), "serve"]

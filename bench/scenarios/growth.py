@@ -1,0 +1,111 @@
+"""Whether cost follows the job: ten times the input, at most twelve times the time and memory."""
+
+import os
+import time
+from collections.abc import Callable
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+from bench.measure.control import ask
+from bench.measure.cpu import peak_bytes, spent, usage
+from bench.measure.options import Options
+from bench.measure.running import Running, started, workplace
+from bench.report.tables import Section
+from bench.servers.rrdns import variant
+
+MAX_RATIO = 12
+STARTS = 3
+OVERRIDES = 6
+# Longer than the server waits to combine changes, so that each override is published alone.
+_PAUSE_SECONDS = 0.2
+_NODES = "".join(f"  server{n}: {{primary: 192.0.2.{n}, secondary: 192.0.2.1{n}}}\n" for n in "123")
+
+
+class Cost(NamedTuple):
+    """CPU seconds, and the peak memory of all processes of the server."""
+
+    seconds: float
+    megabytes: float
+
+
+def tenfold_input(options: Options) -> list[Section]:
+    """Run a server with each kind of input at two sizes."""
+    jobs: dict[str, tuple[int, Callable[[Options, int], Cost]]] = {
+        "profiles: start": (300, _profiles),
+        "ALIAS comments in a zone file: start": (2000, _alias_comments),
+        "hosts: start": (1600, _hosts),
+        "hosts: override of a node that all use": (1600, _override_of("server1")),
+        "hosts: override that concerns one host": (1600, _override_of("own.example.com")),
+    }
+    lines = [
+        f"| input | sizes | CPU, s | ratio | peak memory, MB | ratio | at most {MAX_RATIO} |",
+        "|---|--:|--:|--:|--:|--:|---|",
+    ]
+    figures = {}
+    for name, (full_size, measure) in jobs.items():
+        size = options.size(full_size, 10)
+        small, large = measure(options, size), measure(options, 10 * size)
+        cpu, memory = large.seconds / small.seconds, large.megabytes / small.megabytes
+        figures |= {f"{name}, CPU ratio": cpu, f"{name}, memory ratio": memory}
+        lines.append(
+            f"| {name} | {size:,} / {10 * size:,} | {small.seconds:.3f} / {large.seconds:.3f}"
+            f" | {cpu:.1f} | {small.megabytes:.0f} / {large.megabytes:.0f} | {memory:.1f}"
+            f" | {'yes' if max(cpu, memory) <= MAX_RATIO else 'NO'} |"
+        )
+    return [Section("growth", "Ten times the input", lines, figures)]
+
+
+def _profiles(options: Options, count: int) -> Cost:
+    records = "{nameservers: [ns1.example.com.], mx: [10 mx1.example.com.]}"
+    profiles = "".join(f"  p{n}: {records}\n" for n in range(count))
+    domains = "".join(f"  - {{profile: p{n}, names: [shop{n}.test]}}\n" for n in range(count))
+    return _start(options, profiles=profiles, domains=domains)
+
+
+def _alias_comments(options: Options, count: int) -> Cost:
+    head = "$ORIGIN shop.test.\n$TTL 60\n@ SOA ns1 hostmaster 1 2 3 4 5\n@ NS ns1.example.com.\n"
+    comments = "".join(f"; www{n} 3600 IN ALIAS web.example.net.\n" for n in range(count))
+    with workplace() as directory:
+        file = Path(directory, "shop.test.zone")
+        file.write_text(head + comments)
+        return _start(options, domains=f'  - {{profile: default, zone_files: "{file}"}}\n')
+
+
+def _host_lines(count: int) -> str:
+    shared = "".join(f"      host{n}: {{role: primary}}\n" for n in range(count))
+    return f"{shared}      own: {{addresses: [192.0.2.101, 192.0.2.102]}}\n"
+
+
+def _hosts(options: Options, count: int) -> Cost:
+    return _start(options, hosts=_host_lines(count))
+
+
+def _start(options: Options, **settings: str) -> Cost:
+    server = variant("rrdns", options.executor, answers=False, nodes=_NODES, **settings)
+    costs = []
+    for _ in range(options.size(STARTS, 1)):
+        with started([server]) as (one,):
+            costs.append(Cost(usage(one.pid).seconds, peak_bytes(one.pid) / 1e6))
+    return sorted(costs)[len(costs) // 2]
+
+
+def _override_of(node: str) -> Callable[[Options, int], Cost]:
+    def measure(options: Options, count: int) -> Cost:
+        hosts = _host_lines(count)
+        server = variant("rrdns", options.executor, answers=False, nodes=_NODES, hosts=hosts)
+        with started([server]) as (one,):
+            states = ["down", "auto"] * options.size(OVERRIDES // 2, 1)
+            # The first request also imports the HTTP application.
+            _override_seconds(one, node, "auto")
+            seconds = median(_override_seconds(one, node, state) for state in states)
+            return Cost(seconds, peak_bytes(one.pid) / 1e6)
+
+    return measure
+
+
+def _override_seconds(server: Running, node: str, state: str) -> float:
+    before = usage(server.pid)
+    ask(server.directory / "rrdns.sock", "PUT", f"/api/v1/nodes/{node}", {"state": state})
+    time.sleep(_PAUSE_SECONDS)
+    return spent(before, usage(server.pid), os.sysconf("SC_CLK_TCK"))
