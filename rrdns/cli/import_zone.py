@@ -21,6 +21,7 @@ from rrdns.model.abridged import abridged
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name, Prefix, is_below, labels, to_text
 from rrdns.model.rrtypes import NS, SOA, TYPE_NUMBERS
+from rrdns.model.texts import escaped
 from rrdns.model.zones import RRset
 from rrdns.zonefile.rdata import rdata_text
 from rrdns.zonefile.reader import FileRRset, ZoneText
@@ -212,7 +213,7 @@ def _check_distinct(zones: Sequence[ImportedZone]) -> None:
 
 
 def _note(text: str) -> None:
-    click.echo(text, err=True)
+    click.echo(escaped(text), err=True)
 
 
 def _report(lines: Iterable[str]) -> None:

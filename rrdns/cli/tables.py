@@ -1,5 +1,7 @@
 """The document of `/api/v1/status` as tables for a terminal."""
 
+import shlex
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -9,6 +11,7 @@ from rich.table import Table
 from rich.text import Text
 
 from rrdns.cli.columns import others_table, plain_table
+from rrdns.cli.terminal import for_colours
 from rrdns.model.settings import Endpoint
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import headline
@@ -38,7 +41,7 @@ COLOURS = {"up": "green", "down": "red", "unknown": "yellow"}
 def console() -> Console:
     """Return a console on stdout: colours on a terminal, plain text elsewhere."""
     # Markup is off: rich would take an address such as [fd00::1] for a tag, and drop it.
-    plain = Console(highlight=False, markup=False, emoji=False)
+    plain = Console(file=for_colours(sys.stdout), highlight=False, markup=False, emoji=False)
     if not plain.is_terminal:
         plain.width = PIPE_COLUMNS
     return plain
@@ -134,7 +137,8 @@ def _sources(document: Document) -> Iterable[Text]:
     for source in document.get("sources", ()):
         name = source["source"]
         if why := source["held_back"]:
-            yield Text(f"{name} is held back: {why}; to take it: rrdns domain accept {name}", "red")
+            command = shlex.join(["rrdns", "domain", "accept", name])
+            yield Text(f"{name} is held back: {why}; to take it: {command}", "red")
         if why := source["trouble"]:
             yield Text(f"{name}: {why}", "red")
         if count := source["odd"]:

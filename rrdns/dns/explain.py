@@ -13,6 +13,7 @@ from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import RCODE_MNEMONICS, type_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Family
+from rrdns.model.texts import escaped
 from rrdns.zonefile.rdata import rdata_text
 
 _POLICIES_WITH_WEIGHTS = (Policy.WEIGHTED, Policy.PROPORTIONAL)
@@ -97,7 +98,8 @@ class Explanation:
             if records:
                 lines.append(f"{title}:")
                 lines += [f"  {record}" for record in records]
-        return lines
+        # A zone file's name may contain control characters.
+        return [escaped(line) for line in lines]
 
     def as_dict(self) -> dict[str, Any]:
         """Return the explanation as an object for JSON."""

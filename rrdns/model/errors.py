@@ -55,6 +55,10 @@ class ConfigError(RrdnsError):
 class UnreadableError(RrdnsError):
     """The configuration, or a file that it names, cannot be read."""
 
+    def __str__(self) -> str:
+        # A file name may contain a line end.
+        return escaped(super().__str__())
+
 
 class StartError(RrdnsError):
     """The server cannot start: a busy port, a missing directory, a missing privilege."""

@@ -11,6 +11,8 @@ _FAILED_CELL = re.compile(
     rb"#(?:N/?A|NV|NAME\?|NOM\?|REF!|BEZUG!|VALUE!|WERT!|VALEUR!|NULL!|DIV/0!)\s*(?:[,;|]|$)"
 )
 _SHOWN_CHARACTERS = 60
+# C0 without tab and line feed, DEL, C1, Unicode's line ends, and overrides of the text direction.
+_CONTROL = re.compile("[\0-\x08\v-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 
 
 def shortened(text: str) -> str:
@@ -29,6 +31,11 @@ def escaped(text: str) -> str:
     if text.isprintable():
         return text
     return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in text)
+
+
+def escape_controls(text: str) -> str:
+    """Escape the control characters other than tab and line feed; JSON keeps its meaning."""
+    return _CONTROL.sub(lambda control: f"\\u{ord(control[0]):04x}", text)
 
 
 def without_comment(line: bytes) -> bytes:

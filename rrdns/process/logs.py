@@ -13,7 +13,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, TextIO
 
-from rrdns.model.texts import escaped
+from rrdns.model.texts import escape_controls, escaped
 from rrdns.process.log_writer import LogWriter
 
 _STANDARD = frozenset(logging.makeLogRecord({}).__dict__) | {"message", "asctime", "taskName"}
@@ -84,7 +84,7 @@ def _as_json(fields: dict[str, Any], message: str) -> str:
         fields = fields | {key: _unquoted(value) for key, value in _PAIR.findall(message)}
     else:
         fields = fields | {"msg": message}
-    return json.dumps(fields, default=str, ensure_ascii=False)
+    return escape_controls(json.dumps(fields, default=str, ensure_ascii=False))
 
 
 def _as_text(fields: dict[str, Any], message: str) -> str:
@@ -97,7 +97,7 @@ def _as_text(fields: dict[str, Any], message: str) -> str:
 def _quoted(value: str) -> str:
     if value and value.isprintable() and not any(char in value for char in ' "=\\'):
         return value
-    return json.dumps(value, ensure_ascii=False)
+    return escape_controls(json.dumps(value, ensure_ascii=False))
 
 
 def _unquoted(value: str) -> str:

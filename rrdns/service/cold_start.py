@@ -13,6 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.reading import read_bytes
 from rrdns.config.lists.shrinking import Counts, lost
 from rrdns.features.whole_zones.model import Known
 from rrdns.model.errors import Problem, RrdnsError, Severity
@@ -122,7 +123,7 @@ def _writer(owner: int) -> str | None:
 def _state_directories(path: Path) -> Iterator[Path]:
     """Yield the candidates for the state directory of a configuration that may not parse."""
     try:
-        text = in_utf_8(path.read_bytes()).decode(errors="replace")
+        text = in_utf_8(read_bytes(path)).decode(errors="replace")
     except OSError:
         text = ""
     named = _STATE_DIRECTORY.search(text)

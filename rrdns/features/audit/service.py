@@ -17,6 +17,7 @@ from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
+from rrdns.config.files.reading import read_bytes
 from rrdns.features.audit.store import AuditFile
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
@@ -225,7 +226,7 @@ def _octets(file: str | None) -> bytes:
     if file is None:
         return b""
     try:
-        return Path(file).read_bytes()
+        return read_bytes(file)
     except OSError as error:
         _log.warning("event=audit_file_unread file=%s: %s", file, error)
         return b""

@@ -2,6 +2,7 @@
 
 import os
 import pwd
+import shlex
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -97,7 +98,8 @@ def _ownership_warnings(path: str, config: Config, directory: Path) -> Iterator[
         for file in (directory, *directory.glob("K*.private")):
             if file.stat().st_uid != uid:
                 text = (
-                    f"{file}: the service's user cannot read it: run chown -R {owner} {directory}"
+                    f"{file}: the service's user cannot read it: run "
+                    f"{shlex.join(['chown', '-R', str(owner), str(directory)])}"
                 )
                 yield Problem(path, 1, 1, "dnssec.keys", text, Severity.WARNING)
                 return

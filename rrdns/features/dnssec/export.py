@@ -4,12 +4,14 @@ All three read BIND's key files. Only PowerDNS treats a lone key with flags 257 
 signing key (CSK); BIND and Knot must be configured for that.
 """
 
+import shlex
 from collections.abc import Sequence
 
 from rrdns.features.dnssec.algorithms import ECDSAP256SHA256, MNEMONICS
 from rrdns.features.dnssec.keys import Key
 from rrdns.features.dnssec.timestamps import stamp
 from rrdns.model.names import to_text
+from rrdns.model.texts import escaped
 
 _BITS = 256
 
@@ -48,9 +50,9 @@ def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]
     algorithm = MNEMONICS[keys[0].algorithm].lower()
     files = [f"{directory}/{key.file_stem}" for key in keys]
     are_single = have_no_zsk(keys)
-    knot = [f"keymgr {zone} import-bind {file}.key" for file in files]
+    knot = [shlex.join(["keymgr", zone, "import-bind", f"{file}.key"]) for file in files]
     if are_single:
-        knot += [f"keymgr {zone} set {key.tag} ksk=yes zsk=yes" for key in keys]
+        knot += [f"keymgr {shlex.quote(zone)} set {key.tag} ksk=yes zsk=yes" for key in keys]
     single = " and single-type-signing: on" if are_single else ""
     kinds = {key.file_stem: "ksk" if key.is_entry_point else "zsk" for key in keys}
     policy = f"a dnssec-policy for {algorithm} without a lifetime, such as default"
@@ -63,12 +65,13 @@ def steps(zone: str, directory: str, keys: Sequence[Key]) -> dict[str, list[str]
         policy = f"a dnssec-policy with keys {{{each} }};"
     return {
         "BIND": [
-            f"# into the zone's key-directory, and readable for BIND: {directory}/K*",
+            f"# into the zone's key-directory, and readable for BIND: {escaped(directory)}/K*",
             f"# in named.conf: {policy}",
         ],
         "Knot": [*knot, f"# in its policy: algorithm: {algorithm}{single}"],
         "PowerDNS": [
-            f"pdnsutil import-zone-key {zone} {directory}/{stem}.private {kind} active published"
+            shlex.join(["pdnsutil", "import-zone-key", zone, f"{directory}/{stem}.private"])
+            + f" {kind} active published"
             for stem, kind in kinds.items()
         ],
     }

@@ -4,6 +4,7 @@ import math
 import os
 import pwd
 import secrets
+import shlex
 import stat
 import threading
 import time
@@ -153,7 +154,8 @@ class KeyDirectory:
 
     def _activation_hint(self, name: str, key: Key) -> str:
         """Return advice naming the command that activates a key immediately."""
-        return f"run rrdns dnssec import {name} {self.path / key.file_stem}.private"
+        file = f"{self.path / key.file_stem}.private"
+        return f"run rrdns dnssec import {name} {shlex.quote(file)}"
 
     def files(self) -> Mapping[str, KeyFileName]:
         """Return the owner, algorithm and tag of each key, by file name without the suffix."""

@@ -1,0 +1,45 @@
+"""Text from outside never reaches a terminal with its control characters."""
+
+import io
+import json
+import sys
+
+import click
+
+from rrdns.cli import terminal
+
+HOSTILE = "a\x1b[31m\r\x9b\u202eb"
+ESCAPED = r"a\u001b[31m\u000d\u009b\u202eb"
+
+
+def protected_stdout(monkeypatch):
+    screen = io.StringIO()
+    monkeypatch.setattr(sys, "stdout", screen)
+    monkeypatch.setattr(sys, "stderr", io.StringIO())
+    terminal.protect_streams()
+    return screen
+
+
+def test_the_streams_escape_all_but_tabs_and_line_feeds(monkeypatch):
+    screen = protected_stdout(monkeypatch)
+    click.echo(f"{HOSTILE}\tbücher", color=True)
+    assert screen.getvalue() == f"{ESCAPED}\tbücher\n"
+    assert terminal.for_colours(sys.stdout) is screen
+
+
+def test_json_keeps_its_meaning(monkeypatch):
+    screen = protected_stdout(monkeypatch)
+    click.echo(json.dumps([HOSTILE], ensure_ascii=False))
+    assert json.loads(screen.getvalue()) == [HOSTILE]
+    assert screen.getvalue().isascii()
+
+
+def test_strings_from_the_server_are_one_line_each():
+    sent = {"zones": [{"a\nb": HOSTILE, "serial": 1}], "file": "x\ny\tz", "error": "one\ntwo\x1b"}
+    document = terminal.load_escaped(json.dumps(sent).encode())
+    assert document == {
+        "zones": [{r"a\nb": ESCAPED, "serial": 1}],
+        "file": r"x\ny\tz",
+        "error": "one\ntwo\\u001b",
+    }
+    assert terminal.as_sent(document) == sent
