@@ -9,7 +9,8 @@ import io
 import json
 import re
 import sys
-from typing import Any, TextIO, cast
+from collections.abc import Callable
+from typing import TextIO, cast
 
 from rrdns.model.texts import escape_controls
 
@@ -46,35 +47,41 @@ def for_colours(stream: TextIO) -> TextIO:
     return stream.raw_stream if isinstance(stream, _EscapingStream) else stream
 
 
-class _EscapedDocument(dict[str, Any]):
-    original: dict[str, Any]
+class _Escaped(str):
+    """A string in escaped form, which remembers its original."""
+
+    __slots__ = ("original",)
+    original: str
 
 
 def load_escaped(data: bytes) -> object:
     """Parse the server's JSON reply, and make each string one line; raises ValueError."""
     document = json.loads(data)
-    if not isinstance(document, dict) or not _MAY_HAVE_CONTROLS.search(data):
+    if not _MAY_HAVE_CONTROLS.search(data):
         return document
-    escaped = _EscapedDocument({_one_line(key): _escaped(each) for key, each in document.items()})
-    escaped.original = document
-    if isinstance(error := document.get("error"), str):
-        # A refusal has a line for each problem.
-        escaped["error"] = escape_controls(error)
+    escaped = _map_strings(document, _one_line)
+    if isinstance(escaped, dict) and isinstance(document.get("error"), str):
+        # A refusal has a line for each problem. The streams escape the rest.
+        escaped["error"] = document["error"]
     return escaped
 
 
-def as_sent(document: dict[str, Any]) -> dict[str, Any]:
-    """Return a document from `load_escaped` with its original strings, for output as JSON."""
-    return document.original if isinstance(document, _EscapedDocument) else document
+def as_sent(document: object) -> object:
+    """Restore the strings that `load_escaped` changed, for output as JSON."""
+    return _map_strings(document, lambda text: getattr(text, "original", text))
 
 
-def _escaped(value: object) -> object:
+def _map_strings(value: object, convert: Callable[[str], str]) -> object:
     if isinstance(value, dict):
-        return {_one_line(key): _escaped(each) for key, each in value.items()}
+        return {_map_strings(key, convert): _map_strings(value[key], convert) for key in value}
     if isinstance(value, list):
-        return [_escaped(each) for each in value]
-    return _one_line(value) if isinstance(value, str) else value
+        return [_map_strings(each, convert) for each in value]
+    return convert(value) if isinstance(value, str) else value
 
 
 def _one_line(text: str) -> str:
-    return escape_controls(text).replace("\n", "\\n").replace("\t", "\\t")
+    if text.isprintable():
+        return text
+    escaped = _Escaped(escape_controls(text).replace("\n", "\\n").replace("\t", "\\t"))
+    escaped.original = text
+    return escaped

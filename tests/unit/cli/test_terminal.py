@@ -40,6 +40,6 @@ def test_strings_from_the_server_are_one_line_each():
     assert document == {
         "zones": [{r"a\nb": ESCAPED, "serial": 1}],
         "file": r"x\ny\tz",
-        "error": "one\ntwo\\u001b",
+        "error": "one\ntwo\x1b",
     }
     assert terminal.as_sent(document) == sent

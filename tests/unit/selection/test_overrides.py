@@ -4,6 +4,7 @@ import pytest
 from support.worlds.views import APEX, host, make_view, member
 
 from rrdns.model.hosts import Node
+from rrdns.model.index import index_of
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
@@ -17,6 +18,7 @@ from rrdns.selection.overrides import (
     carried_out,
     changes,
     idle,
+    indexed_roles,
     known_roles,
     override_of,
     place_text,
@@ -207,6 +209,7 @@ def test_a_host_named_like_a_node_adds_its_own_role() -> None:
     contents = Contents(zone.contents.soa, {}, prefixes)
     made = replace(config(), zones={APEX: Zone(APEX, contents)})
     assert known_roles(made)["mx1.example.com"] == ("x", "address")
+    assert indexed_roles(made, index_of(made)) == known_roles(made)
 
 
 def test_overrides_of_what_is_not_there_are_idle() -> None:

@@ -256,3 +256,25 @@ def test_a_secret_is_made_up_only_where_none_is_given() -> None:
     assert make_snapshot(config, {}, made_up_secret=made_up).cookie_secrets == (made_up,)
     given = replace(config, server=replace(config.server, cookie_secrets=(own,)))
     assert make_snapshot(given, {}, made_up_secret=made_up).cookie_secrets == (own,)
+
+
+def test_an_override_visits_only_the_hosts_of_its_role(monkeypatch: pytest.MonkeyPatch) -> None:
+    config = configure()
+    before = make_snapshot(config, {})
+    overrides = {("server1", "primary"): Override(Verdict.DOWN, 0)}
+    expected = make_snapshot(config, {}, overrides=overrides)
+    visited = set()
+
+    def healths_for(host, _fallback, healths, _unfit):
+        visited.add(host.name)
+        return healths
+
+    monkeypatch.setattr("rrdns.selection.snapshot._healths_for", healths_for)
+    after = make_snapshot(config, {}, overrides=overrides, previous=before)
+    assert dict(after.answers) == dict(expected.answers)
+    users = {
+        host.name
+        for host in config.hosts()
+        if any((member.node, member.role) in overrides for member in host.members)
+    }
+    assert visited == users != {host.name for host in config.hosts()}

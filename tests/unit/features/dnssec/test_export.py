@@ -1,5 +1,7 @@
 """What BIND, Knot and PowerDNS need of a key; `tests/e2e/test_signed_moves.py` runs them."""
 
+import shlex
+
 from support.worlds.signing import make_key
 
 from rrdns.features.dnssec.export import state_text, steps
@@ -40,3 +42,10 @@ def test_keys_without_a_zsk_all_sign_everything() -> None:
     # BIND's default policy is for another algorithm.
     assert " ".join(found["BIND"]).count("csk lifetime unlimited algorithm ed25519;") == 2
     assert " ".join(found["Knot"]).count("ksk=yes zsk=yes") == 2
+
+
+def test_commands_quote_the_directory() -> None:
+    key, directory = make_key(ZONE), "/old keys/$(it's)"
+    commands = steps("example.com", directory, [key])
+    assert shlex.split(commands["Knot"][0])[3:] == [f"{directory}/{key.file_stem}.key"]
+    assert shlex.split(commands["PowerDNS"][0])[3] == f"{directory}/{key.file_stem}.private"
