@@ -6,8 +6,6 @@ code; a traceback means a bug.
 """
 
 import importlib
-import io
-import sys
 from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -22,6 +20,7 @@ from rrdns.cli.options import (
     print_error,
     print_json,
 )
+from rrdns.cli.terminal import protect_streams
 from rrdns.model.errors import RrdnsError, UnreadableError
 
 if TYPE_CHECKING:
@@ -158,8 +157,5 @@ def cli() -> None:
 
 def main() -> None:
     """Run the command line; the entry point of the `rrdns` program."""
-    for stream in (sys.stdout, sys.stderr):
-        # An 8-bit locale cannot encode all characters of SMTP replies, names and tables.
-        if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="replace")
+    protect_streams()
     cli(prog_name=PROGRAM)

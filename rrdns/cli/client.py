@@ -17,6 +17,7 @@ import click
 
 from rrdns.cli.control_sockets import control_sockets
 from rrdns.cli.systemd import runs_the_server
+from rrdns.cli.terminal import load_escaped
 from rrdns.config.document import Scalar, Tree, read_document
 from rrdns.config.files.reading import read_text
 from rrdns.model.errors import (
@@ -248,7 +249,7 @@ def _request(
         while is_long and not select([connection.sock], (), (), timeout_seconds)[0]:
             fetch_status(server)
         response = connection.getresponse()
-        reply = Reply(response.status, json.loads(response.read()))
+        reply = Reply(response.status, load_escaped(response.read()))
         # A path with an empty segment matches no route, which would look like an older server.
         if reply in _UNKNOWN and "" in path.partition("?")[0].split("/")[1:]:
             return Reply(HTTPStatus.BAD_REQUEST, {"error": "the name is empty"})

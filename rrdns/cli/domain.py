@@ -8,7 +8,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
-from rrdns.config.files.reading import read_text
+from rrdns.config.files.reading import read_bytes, read_limited
 from rrdns.model.errors import RefusedError, UnreadableError
 from rrdns.model.texts import in_utf_8, printable, without_comment
 from rrdns.web.words import age_text
@@ -77,7 +77,8 @@ def add(
 
 def _names(listed: str) -> list[str]:
     try:
-        text = in_utf_8(sys.stdin.buffer.read()).decode() if listed == "-" else read_text(listed)
+        data = read_limited(sys.stdin.buffer) if listed == "-" else read_bytes(listed)
+        text = in_utf_8(data).decode()
     except (OSError, UnicodeDecodeError) as error:
         reason = getattr(error, "strerror", None) or "it is not UTF-8 text"
         raise UnreadableError(f"cannot read {listed}: {reason}") from None

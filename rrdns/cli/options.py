@@ -6,6 +6,7 @@ from typing import Any, TypeVar
 
 import click
 
+from rrdns.cli.terminal import as_sent
 from rrdns.model import names, rrtypes
 
 EXIT_REFUSED = 1
@@ -49,7 +50,7 @@ json_option = click.option(
 
 def print_json(document: object) -> None:
     """Print a command's result on stdout."""
-    click.echo(json.dumps(document, indent=2))
+    click.echo(json.dumps(as_sent(document), indent=2))
 
 
 def print_error(error: Exception) -> None:

@@ -9,6 +9,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
+from rrdns.cli.terminal import as_sent
 from rrdns.model.errors import ControlError
 
 WATCH_SECONDS = 1.0
@@ -73,7 +74,8 @@ def status(path: str, as_json: bool, watch: bool, check: bool) -> None:
 
 def _show_json(server: client.Server, watch: bool) -> None:
     while True:
-        click.echo(json.dumps(client.fetch_status(server), indent=None if watch else 2))
+        status = as_sent(client.fetch_status(server))
+        click.echo(json.dumps(status, indent=None if watch else 2))
         if not watch:
             break
         time.sleep(WATCH_SECONDS)

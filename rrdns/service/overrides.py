@@ -29,7 +29,7 @@ from rrdns.selection.overrides import (
     carried_out,
     changes,
     idle,
-    known_roles,
+    indexed_roles,
     place_text,
     remaining_seconds,
     still_held,
@@ -146,7 +146,7 @@ class OperatorOverrides(Component):
         If that takes more than a few seconds, the result has a warning. Raises NoSuchNodeError.
         """
         publisher = self._publisher
-        before, roles = publisher.table.snapshot, known_roles(publisher.config)
+        before, roles = publisher.table.snapshot, indexed_roles(publisher.config, publisher.index)
         held = tuple(still_held(self.current, request, roles))
         changes, not_kept = await self.carry_out(request, roles)
         not_shared = None if self.share is None or not changes else await self.share(changes)
@@ -264,12 +264,12 @@ def name_servers(config: Config) -> tuple[str, ...]:
 
     The result is empty if there is only one name server.
     """
-    servers: dict[str, None] = {}
+    servers: dict[bytes, None] = {}
     for zone in own_zones(config.zones).values():
         if zone.contents.hosts:
-            names = zone.contents.rrsets[b""][NS].rdatas
-            servers |= dict.fromkeys(to_text(name).removesuffix(".") for name in names)
-    return tuple(servers) if len(servers) > 1 else ()
+            servers |= dict.fromkeys(zone.contents.rrsets[b""][NS].rdatas)
+    names = tuple(dict.fromkeys(to_text(name).removesuffix(".") for name in servers))
+    return names if len(names) > 1 else ()
 
 
 def _log_trouble(path: Path, trouble: str | None) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 import click
 
 from rrdns.cli.options import EXIT_INTERRUPTED, CustomerName, config_option, print_error
+from rrdns.cli.terminal import for_colours
 from rrdns.config.document import Scalar
 from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
@@ -189,7 +190,8 @@ def _progress(stack: contextlib.ExitStack, total: int, done: int) -> Callable[[]
     from rich.console import Console
     from rich.progress import Progress
 
-    progress = stack.enter_context(Progress(console=Console(stderr=True), transient=True))
+    console = Console(file=for_colours(sys.stderr))
+    progress = stack.enter_context(Progress(console=console, transient=True))
     task = progress.add_task("asking", total=total, completed=done)
     return lambda: progress.advance(task)
 

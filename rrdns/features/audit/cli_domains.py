@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from rrdns.cli import client
+from rrdns.config.files.reading import read_bytes, read_limited
 from rrdns.config.lists.domains import MAX_TOLD
 from rrdns.config.lists.websites import about_websites, websites
 from rrdns.features.audit.expected import Expected, expected, expected_of_zone, expected_of_zones
@@ -181,7 +182,7 @@ def _listed_quietly(config: Config) -> Mapping[Name, str | None]:
 def read_list(file: str) -> bytes:
     """Return the contents of a file, or of stdin for ``-``; raises UnreadableError."""
     try:
-        return sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()
+        return read_limited(sys.stdin.buffer) if file == "-" else read_bytes(file)
     except OSError as error:
         raise UnreadableError(f"cannot read {file}: {error.strerror}") from None
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from rrdns.config.files.reading import read_bytes
 from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
@@ -59,7 +60,7 @@ class _Policies:
             about = file.stat()
             stamp = file, about.st_ino, about.st_size, about.st_mtime_ns, tuple(config.profiles)
             if stamp != self._stamp:
-                self._listed = read_domains(file.read_bytes(), str(file), config.profiles)[0]
+                self._listed = read_domains(read_bytes(file), str(file), config.profiles)[0]
                 self._stamp = stamp
 
 

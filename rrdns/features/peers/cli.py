@@ -10,6 +10,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import config_option
+from rrdns.cli.terminal import as_sent
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Endpoint
 
@@ -44,7 +45,7 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
         click.echo(str(error), err=True)
         sys.exit(EXIT_SILENT)
     if as_json:
-        click.echo(json.dumps(comparison, indent=2))
+        click.echo(json.dumps(as_sent(comparison), indent=2))
     else:
         from rrdns.cli.columns import others_table
         from rrdns.cli.tables import console, show
