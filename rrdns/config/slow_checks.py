@@ -80,6 +80,9 @@ class CommandModel(Model):
 @reshapes(lambda schema: {"anyOf": [scalars.BOOLEAN, schema]})
 def switchable(value: Any, read: Read) -> Any:
     """Read a mapping, or true for its defaults, or false (as None) to turn the check off."""
+    if value is None:
+        # Refusing null makes the model leave the key out; None would turn the check off.
+        raise ValueError("is empty")
     if isinstance(value, Scalar) and value.kind == "bool":
         return read({}) if scalars.boolean(value) else None
     return read(value)
