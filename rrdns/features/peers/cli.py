@@ -9,8 +9,12 @@ from socket import AI_ADDRCONFIG, SOCK_DGRAM, getaddrinfo
 import click
 
 from rrdns.cli import client
+<<<<<<< HEAD
 from rrdns.cli.options import config_option
 from rrdns.cli.terminal import as_sent
+=======
+from rrdns.cli.options import config_option, print_error
+>>>>>>> 0152b408 (Print the errors of compare as JSON too)
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Endpoint
 
@@ -42,7 +46,7 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
         asked = dict.fromkeys(address for each in servers for address in _addresses(each))
         comparison = client.fetch_comparison(client.find_server(path), asked)
     except RrdnsError as error:
-        click.echo(str(error), err=True)
+        print_error(error)
         sys.exit(EXIT_SILENT)
     if as_json:
         click.echo(json.dumps(as_sent(comparison), indent=2))
