@@ -9,12 +9,8 @@ from socket import AI_ADDRCONFIG, SOCK_DGRAM, getaddrinfo
 import click
 
 from rrdns.cli import client
-<<<<<<< HEAD
-from rrdns.cli.options import config_option
-from rrdns.cli.terminal import as_sent
-=======
 from rrdns.cli.options import config_option, print_error
->>>>>>> 0152b408 (Print the errors of compare as JSON too)
+from rrdns.cli.terminal import as_sent
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Endpoint
 
