@@ -48,7 +48,8 @@ COPY agent ./agent
 COPY config ./config
 COPY deploy ./deploy
 COPY docs ./docs
-RUN deploy/install-manual /opt/rrdns/share
+RUN deploy/install-manual /opt/rrdns/share \
+ && /opt/rrdns/bin/rrdns schema >/opt/rrdns/share/rrdns/rrdns.schema.json
 
 # hadolint ignore=DL3006
 FROM ${IMAGE}

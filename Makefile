@@ -152,6 +152,7 @@ install: $(if $(WHEEL),,wheel) ## install into PREFIX=/opt/rrdns, with units and
 	  $(INSTALLED)/bin/python -m rrdns completion $${shell%%/*} >$(SHARE)/$${shell#*/} || exit; \
 	done
 	deploy/install-manual $(SHARE)
+	$(INSTALLED)/bin/python -m rrdns schema >$(SHARE)/rrdns/rrdns.schema.json
 	@# Remove DESTDIR from the paths in the environment, which will run from PREFIX.
 	find $(INSTALLED)/bin $(INSTALLED)/pyvenv.cfg -type f \
 	  -exec sed -i 's|$(DESTDIR)$(PREFIX)|$(PREFIX)|g' {} +

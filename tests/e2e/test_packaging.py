@@ -314,6 +314,8 @@ def test_an_upgrade_of_the_debian_package_replaces_a_transient_user(
         put(machine, package)
         for shipped in ("prometheus/rules.yml", "grafana/dashboards/rrdns.json"):
             assert machine.path(f"/usr/share/rrdns/{shipped}").is_file()
+        schema = json.loads(machine.path("/usr/share/rrdns/rrdns.schema.json").read_text())
+        assert "nodes" in schema["properties"]
 
         # Earlier releases created no user.
         machine.run("userdel", "rrdns")
