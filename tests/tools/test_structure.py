@@ -33,6 +33,7 @@ OWNERS = {
         "features.domain_sources.http_response",
         "features.audit.mta_sts_lookup",
     ),
+    "apprise": ("features.alerts.apprise_sender",),
     "cryptography": ("smtp.certificates", "features.dane.matching", "features.dnssec"),
     "click": ("cli", "demo", "features.*.cli*"),
     "dns": (

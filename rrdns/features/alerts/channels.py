@@ -1,4 +1,4 @@
-"""The notification channels ("hooks") for alerts: mail, a command and a webhook."""
+"""The notification channels ("hooks") for alerts: mail, a command, a webhook and Apprise."""
 
 import asyncio
 import json
@@ -8,13 +8,15 @@ import shutil
 import signal
 import socket
 import stat
+import sys
 from asyncio.subprocess import DEVNULL, PIPE
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
-from rrdns.features.alerts.messages import chat, mail, one_line
+from rrdns.features.alerts.messages import chat, mail, one_line, without_mentions
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.prober.hostname import full_host_name
 from rrdns.process.programs import how_ended, why_not_started
@@ -26,7 +28,7 @@ if TYPE_CHECKING:
 Document = Mapping[str, Any]
 SmtpReply = tuple[int, bytes]
 
-# The key under which a queued mail lists the recipients that have not received it yet.
+# The key under which a queued notification lists the recipients that have not received it yet.
 PENDING_RECIPIENTS = "pendingRecipients"
 
 _SECONDS = 30.0
@@ -39,6 +41,7 @@ _SHOWN_CHARACTERS = 200
 # Usual directories of sendmail that a service's PATH may lack.
 _PLACES = "/usr/sbin:/usr/lib:/usr/local/sbin"
 _PRIVILEGED_HELPERS = ("postdrop", "nullmailer-queue")
+_APPRISE_SENDER = (sys.executable, "-P", "-m", "rrdns.features.alerts.apprise_sender")
 # HTTP statuses that mean "try later", and those that a corrected token or URL would fix.
 _TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
 _MISCONFIGURED = frozenset({401, 403, 404, 405, 407, 410})
@@ -57,7 +60,7 @@ class RefusedError(HookError):
 
 
 class PartlyError(HookError):
-    """Only some recipients have the mail; it is retried for those in `deferred`."""
+    """Only some recipients have the notification; it is retried for those in `deferred`."""
 
     def __init__(self, text: str, deferred: Sequence[str] = ()) -> None:
         super().__init__(text)
@@ -69,7 +72,11 @@ class _NoServerError(UnavailableError):
 
 
 class _ExitError(HookError):
-    """A program ended with a status other than 0."""
+    """A program ended with a status other than 0; `last_line` is from its stderr."""
+
+    def __init__(self, text: str, last_line: str) -> None:
+        super().__init__(text)
+        self.last_line = last_line
 
 
 class Hook(Protocol):
@@ -87,6 +94,10 @@ def hooks(settings: AlertSettings) -> Iterator[tuple[str, Hook]]:
         yield "command", Command(settings.command)
     if settings.url is not None:
         yield "url", Page(settings.url, settings.headers_file)
+    if settings.url_file is not None:
+        yield "url", PrivatePage(settings.url_file, settings.headers_file)
+    if settings.apprise_file is not None:
+        yield "apprise", Apprise(settings.apprise_file)
 
 
 class Command:
@@ -289,41 +300,107 @@ class Page:
         import aiohttp
 
         from rrdns.features.domain_sources.fetcher import FetchError
+        from rrdns.features.domain_sources.http_client import request_options, via_proxy
         from rrdns.features.domain_sources.http_headers import read_headers
         from rrdns.features.domain_sources.url import about_tls, reason_of, trust
 
         timeout = aiohttp.ClientTimeout(total=_SECONDS)
+        via = via_proxy(self._url)
         try:
             headers = read_headers(self._headers_file)
+            options = request_options(self._url, await trust(self._url))
             async with (
                 aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
-                session.post(
-                    self._url,
-                    json={**message, **chat(message)},
-                    allow_redirects=False,
-                    ssl=await trust(self._url),
-                ) as response,
+                session.post(json={**message, **chat(message)}, **options) as response,
             ):
+                answered = f"it answered {_reply(response.status, response.reason or '')}{via}"
                 if 300 <= response.status < 400:
-                    why = f"it answered {response.status} {response.reason}"
-                    raise HookError(f"{why}: write the address that it leads to")
+                    raise HookError(f"{answered}: write the address that it leads to")
                 if not response.ok:
                     detail = _error_detail(await response.content.read(_KEPT_OCTETS))
-                    text = f"it answered {response.status} {response.reason}{detail}"
-                    raise _error_of_status(response.status)(text)
+                    raise _error_of_status(response.status)(answered + detail)
         except FetchError as error:
             raise HookError(str(error)) from None
         except TimeoutError:
-            raise HookError(f"no answer within {_SECONDS:g} s") from None
+            raise HookError(f"no answer within {_SECONDS:g} s{via}") from None
+        except aiohttp.ClientHttpProxyError as error:
+            text = f"cannot be reached{via}: the proxy answered {error.status}"
+            raise UnavailableError(text) from None
         except aiohttp.ClientSSLError as error:
-            raise UnavailableError(f"TLS failed: {about_tls(error)}") from None
+            raise UnavailableError(f"TLS failed{via}: {about_tls(error)}") from None
         except aiohttp.ServerDisconnectedError:
-            raise HookError("it closed the connection without an answer") from None
+            raise HookError(f"it closed the connection without an answer{via}") from None
         except aiohttp.ClientConnectorError as error:
-            raise UnavailableError(f"cannot be reached: {reason_of(error)}") from None
+            raise UnavailableError(f"cannot be reached{via}: {reason_of(error)}") from None
         except (aiohttp.ClientError, OSError) as error:
             # Some servers reset the connection when one request is too large.
-            raise HookError(f"cannot be reached: {reason_of(error)}") from None
+            raise HookError(f"cannot be reached{via}: {reason_of(error)}") from None
+
+
+class PrivatePage:
+    """A webhook whose URL is a secret, and stands in a file."""
+
+    def __init__(self, url_file: str, headers_file: str | None) -> None:
+        self._url_file = url_file
+        self._headers_file = headers_file
+
+    async def send(self, message: Document) -> None:
+        """Read the URL and post the message."""
+        url, *others = (await _read_urls(self._url_file)).values()
+        if others or not url.startswith(("https://", "http://")):
+            raise UnavailableError(f"{self._url_file}: must hold one https:// or http:// URL")
+        await Page(url, self._headers_file).send(message)
+
+
+class Apprise:
+    """Sends the text of a notification to each Apprise URL of a file."""
+
+    def __init__(self, file: str) -> None:
+        self._file = file
+
+    async def send(self, message: Document) -> None:
+        """Send a notification to the URLs that have not received it yet."""
+        # The queue is saved, so it names a URL by its digest.
+        targets = {
+            sha256(url.encode()).hexdigest()[:16]: (line, url)
+            for line, url in (await _read_urls(self._file)).items()
+        }
+        # The operator may have corrected the pending URL.
+        digests = [each for each in targets if each in message.get(PENDING_RECIPIENTS, ())]
+        digests = digests or list(targets)
+        results = await asyncio.gather(*(self._send_to(*targets[one], message) for one in digests))
+        errors = {digest: error for digest, error in zip(digests, results, strict=True) if error}
+        text = "; ".join(errors.values())
+        if len(errors) == len(digests):
+            raise HookError(text)
+        if errors:
+            raise PartlyError(f"only some URLs were notified: {text}", list(errors))
+
+    async def _send_to(self, line: int, url: str, message: Document) -> str | None:
+        """Return the error or None; an error names the URL by its line, because it is a secret."""
+        subject, text = map(without_mentions, mail(message))
+        request = json.dumps({"url": url, "subject": subject, "text": text})
+        try:
+            await _run(_APPRISE_SENDER, request.encode())
+        except _ExitError as error:
+            return f"{self._file}, line {line}: {error.last_line or error}"
+        except HookError as error:
+            return f"{self._file}, line {line}: {error}"
+        return None
+
+
+async def _read_urls(file: str) -> dict[int, str]:
+    """Return the URLs of a file by line number, at least one; raises UnavailableError."""
+    from rrdns.features.domain_sources.fetcher import FetchError, read_secret
+
+    try:
+        text = await run_in_thread(read_secret, file)
+    except FetchError as error:
+        raise UnavailableError(str(error)) from None
+    lines = enumerate(map(str.strip, text.splitlines()), 1)
+    if url_by_line := {number: line for number, line in lines if line[:1] not in ("", "#")}:
+        return url_by_line
+    raise UnavailableError(f"{file}: holds no URL")
 
 
 def _error_of_status(status: int) -> type[HookError]:
@@ -394,4 +471,4 @@ async def _run(words: Sequence[str], given: bytes) -> None:
             await program.ended.wait()
         transport.close()
     if code := transport.get_returncode():
-        raise _ExitError(f"{words[0]} {how_ended(code)}{program.said}")
+        raise _ExitError(f"{words[0]} {how_ended(code)}{program.said}", program.said[2:])

@@ -1,6 +1,7 @@
 """Turns the section `alerts` into the settings of the notification channels."""
 
 import posixpath
+from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
 from rrdns.config import urls
@@ -39,12 +40,18 @@ def alert_settings(
         report.error(report.at("alerts", "command"), "names no program")
     elif command and "/" in command[0]:
         command = (posixpath.join(directory, command[0]), *command[1:])
-    if url is not None and urls.has_password(url.url):
-        message = "a password stands in the address: put it into a file, named as headers_file"
+    if url is not None and (url.url is None) == (url.file is None):
+        message = "needs either url, or file with the name of a file that holds the URL"
+        report.error(report.at("alerts", "url"), message, needs=["alerts"])
+    if url is not None and url.url is not None and urls.has_password(url.url):
+        message = "the URL contains a password: move it to a private file, as url: {file: FILE}"
         report.warning(report.at("alerts", "url"), message)
+    if alerts.apprise_file is not None and find_spec("apprise") is None:
+        message = "Apprise is not installed: run make install EXTRAS=apprise"
+        report.warning(report.at("alerts", "apprise_file"), message)
     if (
         alerts.mail
-        and not (command or url)
+        and not (command or url or alerts.apprise_file)
         and all(_is_filtered(each, world) for each in alerts.mail)
     ):
         message = (
@@ -52,10 +59,15 @@ def alert_settings(
             " add an address elsewhere, a command or a url"
         )
         report.warning(report.at("alerts", "mail"), message)
-    file = None if url is None else url.headers_file
+
+    def path(file: str | None) -> str | None:
+        return None if file is None else posixpath.join(directory, file)
+
     return AlertSettings(
         mail=tuple(dict.fromkeys(alerts.mail)),
         command=command,
         url=None if url is None else url.url,
-        headers_file=None if file is None else posixpath.join(directory, file),
+        headers_file=None if url is None else path(url.headers_file),
+        url_file=None if url is None else path(url.file),
+        apprise_file=path(alerts.apprise_file),
     )

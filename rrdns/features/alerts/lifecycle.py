@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
-from rrdns.features.alerts.model import Key
+from rrdns.features.alerts.model import Key, with_instance
 
 # An alert resolves only after its condition has been clear for this long.
 CALM_SECONDS: Final = 60.0
@@ -24,7 +24,8 @@ class Alert:
 
     `began` is in Unix seconds. `held_seconds` is how long the condition has held, and
     `away_seconds` how long it has been clear. `told` is the ID of the notification group in which
-    it fired, or None while it is pending.
+    it fired, or None while it is pending. `told_as` is the server's name in that notification; it
+    is empty while the alert is pending.
     """
 
     key: Key
@@ -33,6 +34,7 @@ class Alert:
     held_seconds: float = 0.0
     away_seconds: float = 0.0
     told: str | None = None
+    told_as: str = ""
 
 
 class Change(NamedTuple):
@@ -87,6 +89,12 @@ def look(
     begun = tuple(alerts[key] for key in _due(waiting))
     ended = tuple(alerts.pop(key) for key in _due(leaving))
     return Change(alerts, begun, ended)
+
+
+def renamed(alerts: Mapping[Key, Alert], instance: str) -> dict[Key, Alert]:
+    """Return the alerts under the server's present name, which a new container changes."""
+    moved = (replace(each, key=with_instance(key, instance)) for key, each in alerts.items())
+    return {each.key: each for each in moved}
 
 
 def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> bool:

@@ -13,10 +13,12 @@ from itertools import groupby
 from typing import Any, Final, NamedTuple
 
 from rrdns.features.alerts.lifecycle import Alert
-from rrdns.features.alerts.model import Key
+from rrdns.features.alerts.model import Key, with_instance
+from rrdns.features.alerts.outage import ADVICE, OUTAGE_RULES, RUNBOOK, down_nodes
 from rrdns.features.alerts.promql import Condition, History, Moment, Selector, seconds_of
 from rrdns.features.alerts.reasons import Reasons
 from rrdns.features.alerts.rules import RULES, Rule
+from rrdns.features.alerts.runbooks import runbook_line
 from rrdns.features.alerts.templates import written
 from rrdns.web.flow import is_alarming
 from rrdns.web.headline import headline
@@ -38,6 +40,7 @@ _FIRST_SECONDS: Final = 30.0
 _UNCHECKED: Final = "rrdns_node_unchecked"
 _MOST_ALERTS: Final = 100
 _MOST_PARAGRAPHS: Final = 10
+_MOST_NODES: Final = 100
 _WIDTH: Final = 76
 _SUBJECT_CHARACTERS: Final = 200
 _ANNOTATION_CHARACTERS: Final = 600
@@ -79,6 +82,8 @@ class Conditions:
                 kept[selector] = max(far, kept.get(selector, 0))
         self._history = History(kept)
         self._since: float | None = None
+        # The history keeps this label `instance`, even if a reload changes the server's name.
+        self._instance: str | None = None
         self._slow = {
             name
             for name in self._conditions
@@ -97,13 +102,24 @@ class Conditions:
 
     def ask(self, view: View, known: Collection[Key]) -> Found:
         """Evaluate all rules; `known` are the existing alerts, which may be marked as unsure."""
+        self._instance = self._instance or view.name
+        if view.name == self._instance:
+            return self._evaluate(view, known, view.name)
+        keys = [with_instance(key, self._instance) for key in known]
+        values, unsure = self._evaluate(view, keys, self._instance)
+        return Found(
+            {with_instance(key, view.name): value for key, value in values.items()},
+            {with_instance(key, view.name) for key in unsure},
+        )
+
+    def _evaluate(self, view: View, known: Collection[Key], instance: str) -> Found:
         scrape = Scrape(view, uses(view.config), in_rotation(view))
 
         def samples(metric: str) -> Samples:
             family = self._families[metric]
             for values, value in family.rows(scrape):
                 labels = dict(zip(family.labels, map(str, values), strict=True))
-                yield {"job": _JOB, "instance": view.name, **labels}, value
+                yield {"job": _JOB, "instance": instance, **labels}, value
 
         now = view.unix_now
         self._history.note(now, samples)
@@ -157,9 +173,16 @@ class Conditions:
                 for each in sorted(alerts, key=self._urgency)[:capacity]
             ]
         labels = _common([each["labels"] for each in entries])
+        # Receivers match a resolution to its incident by the group's key, so that must not change.
+        instance = (*resolved, *firing)[0].told_as or view.name
+        outage: Document = {}
+        is_outage = not resolved and is_alarming(flow) and any(map(_is_about_outage, entries))
+        if is_outage and (nodes := down_nodes(document["nodes"])):
+            lines = [_cut(line, _ANNOTATION_CHARACTERS) for line in nodes[:_MOST_NODES]]
+            outage = {"outage": {"nodes": lines, "truncatedNodes": len(nodes) - len(lines)}}
         return {
             "version": "4",
-            "groupKey": f'{{}}:{{instance="{view.name}", told="{group}"}}',
+            "groupKey": f'{{}}:{{instance="{instance}", told="{group}"}}',
             "truncatedAlerts": len(firing) + len(resolved) - len(entries),
             "status": "firing" if firing else "resolved",
             "receiver": _JOB,
@@ -169,6 +192,7 @@ class Conditions:
             "commonAnnotations": _common([each["annotations"] for each in entries]),
             "externalURL": "",
             "alerts": entries,
+            **outage,
         }
 
     def _urgency(self, alert: Alert) -> tuple[bool, str, list[tuple[str, str]]]:
@@ -191,6 +215,9 @@ class Conditions:
             annotations["reason"] = why
         severity = {} if rule is None else {"severity": rule.severity}
         shown = {"alertname": name, **dict(sorted(labels)), **severity}
+        # The fingerprint survives a new name of the server, as the key of the group does.
+        first_key = with_instance(alert.key, alert.told_as) if alert.told_as else alert.key
+        identity = {**shown, **dict(first_key[1])}
         return {
             "status": "resolved" if over else "firing",
             "labels": shown,
@@ -201,7 +228,7 @@ class Conditions:
             "startsAt": _stamp(alert.began),
             "endsAt": _stamp(now - alert.away_seconds) if over else _NO_END,
             "generatorURL": "",
-            "fingerprint": sha256(repr(sorted(shown.items())).encode()).hexdigest()[:16],
+            "fingerprint": sha256(repr(sorted(identity.items())).encode()).hexdigest()[:16],
         }
 
 
@@ -210,7 +237,12 @@ def shortened(message: Mapping[str, Any]) -> Document:
     alerts = message["alerts"]
     kept = alerts[: len(alerts) // 2]
     truncated = message["truncatedAlerts"] + len(alerts) - len(kept)
-    return {**message, "alerts": kept, "truncatedAlerts": truncated}
+    shorter = {**message, "alerts": kept, "truncatedAlerts": truncated}
+    if outage := message.get("outage"):
+        nodes = outage["nodes"][: len(kept) + 2]
+        omitted = outage["truncatedNodes"] + len(outage["nodes"]) - len(nodes)
+        shorter["outage"] = {"nodes": nodes, "truncatedNodes": omitted}
+    return shorter
 
 
 def _cut(text: str, limit: int) -> str:
@@ -231,6 +263,39 @@ def _stamp(at: float) -> str:
 
 def mail(message: Mapping[str, Any]) -> tuple[str, str]:
     """Return a notification's subject, in one line, and its text, in lines that fit a mail."""
+    instance = message["alerts"][0]["labels"].get("instance", "rrdns")
+    subject, lines = _about_outage(message) if "outage" in message else _about_alerts(message)
+    text = "".join(
+        textwrap.fill(line, _LINE_CHARACTERS, subsequent_indent="    ", break_on_hyphens=False)
+        + "\n"
+        for line in (*lines, one_line(f"More: rrdns status on {instance}"))
+    )
+    return one_line(f"{instance}: {subject}")[:_SUBJECT_CHARACTERS], text
+
+
+def _about_outage(message: Mapping[str, Any]) -> tuple[str, list[str]]:
+    """Return the subject and the lines for a total outage: one list in place of its alerts."""
+    alerts, outage = message["alerts"], message["outage"]
+    flow = alerts[0]["annotations"]["mail"]
+    lines = [f"{flow}.", "", *outage["nodes"]]
+    if outage["truncatedNodes"]:
+        lines.append(f"And {outage['truncatedNodes']} more nodes.")
+    began = min(each["startsAt"] for each in alerts)
+    lines += ["", f"Since {_readable(began)}."]
+    labels = (each["labels"] for each in alerts)
+    if hosts := dict.fromkeys(one["host"] for one in labels if one["alertname"] == "RrdnsFailOpen"):
+        lines.append(f"Failing open: {', '.join(hosts)}")
+    lines += [*textwrap.wrap(ADVICE, _WIDTH), runbook_line(RUNBOOK), ""]
+    others = [each for each in alerts if not _is_about_outage(each)]
+    return flow, [*map(one_line, lines), *_paragraphs(others, 0, is_partial=False)]
+
+
+def _is_about_outage(alert: Document) -> bool:
+    return alert["labels"]["alertname"] in OUTAGE_RULES
+
+
+def _about_alerts(message: Mapping[str, Any]) -> tuple[str, list[str]]:
+    """Return the subject and the lines of a notification, with a paragraph for each alert."""
     alerts = message["alerts"]
     first, flow = alerts[0], alerts[0]["annotations"]["mail"]
     over = _is_over(first)
@@ -238,29 +303,27 @@ def mail(message: Mapping[str, Any]) -> tuple[str, str]:
     news = [each for each in alerts if _is_over(each) == over]
     count = len(news) + (message["truncatedAlerts"] if len(news) == len(alerts) else 0)
     is_partial = over and message["status"] == "firing"
-    instance = first["labels"].get("instance", "rrdns")
     summary = first["annotations"]["summary"]
     if count > 1 and not (is_partial and len(news) == len(alerts)):
         summary += f", and {count - 1} more"
     # Put the most important part first: a phone shows only the start of the subject.
     words = [f"over: {summary}" if over else summary, flow]
     subject = ". ".join(words if over or not is_alarming(flow) else reversed(words))
-    lines = [one_line(f"{flow}."), ""]
+    paragraphs = _paragraphs(alerts, message["truncatedAlerts"], is_partial=is_partial)
+    return subject, [one_line(f"{flow}."), "", *paragraphs]
+
+
+def _paragraphs(alerts: Sequence[Document], truncated: int, *, is_partial: bool) -> list[str]:
+    lines: list[str] = []
     shown = alerts[:_MOST_PARAGRAPHS]
     for advice, alike in groupby(shown, _advice):
         for each in alike:
             heading = "Over: " if _is_over(each) else "Not over: " if is_partial else ""
             lines += [*_paragraph(each, heading), ""]
         lines[-1:] = [*advice, ""]
-    if omitted := len(alerts) + message["truncatedAlerts"] - len(shown):
+    if omitted := len(alerts) + truncated - len(shown):
         lines += [f"And {omitted} more{', not all of them over' if is_partial else ''}.", ""]
-    lines += [one_line(f"More: rrdns status on {instance}")]
-    text = "".join(
-        textwrap.fill(line, _LINE_CHARACTERS, subsequent_indent="    ", break_on_hyphens=False)
-        + "\n"
-        for line in lines
-    )
-    return one_line(f"{instance}: {subject}")[:_SUBJECT_CHARACTERS], text
+    return lines
 
 
 def _is_over(alert: Document) -> bool:
@@ -274,20 +337,27 @@ def chat(message: Mapping[str, Any]) -> dict[str, str]:
     """
     subject, text = mail(message)
     # Text from nodes or customers is untrusted: it must not trigger mentions or Slack links.
-    plain = _CALL.sub("@\u200b", f"{subject}\n\n{text}")
+    plain = without_mentions(f"{subject}\n\n{text}")
     escaped = plain.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return {"text": _cut(escaped, _CHAT_CHARACTERS), "content": _cut(plain, _DISCORD_CHARACTERS)}
+
+
+def without_mentions(text: str) -> str:
+    """Return a text in which no chat service sees a mention such as @channel."""
+    return _CALL.sub("@\u200b", text)
 
 
 def _paragraph(alert: Document, heading: str) -> Iterable[str]:
     notes, over = alert["annotations"], _is_over(alert)
     yield one_line(heading + notes["summary"])
-    began, ended = (
-        alert[key].replace("T", " ").replace("Z", " UTC") for key in ("startsAt", "endsAt")
-    )
+    began, ended = _readable(alert["startsAt"]), _readable(alert["endsAt"])
     yield f"  since {began}" + (f", until {ended}" if over else "")
     if "reason" in notes:
         yield f"  {'now' if over else 'why'}: {one_line(notes['reason'])}"
+
+
+def _readable(stamp: str) -> str:
+    return stamp.replace("T", " ").replace("Z", " UTC")
 
 
 def _advice(alert: Document) -> list[str]:
@@ -297,7 +367,7 @@ def _advice(alert: Document) -> list[str]:
     notes = alert["annotations"]
     text = one_line(notes.get("description", ""))
     lines = textwrap.wrap(text, _WIDTH, initial_indent="  ", subsequent_indent="  ")
-    return [*lines, *([f"  {notes['runbook']}"] if "runbook" in notes else [])]
+    return [*lines, *([f"  {runbook_line(notes['runbook'])}"] if "runbook" in notes else [])]
 
 
 def one_line(text: str) -> str:

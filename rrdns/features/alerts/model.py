@@ -18,6 +18,14 @@ def common_name(key: Key) -> str:
     return sha256(repr((key[0], labels)).encode()).hexdigest()[:16]
 
 
+def with_instance(key: Key, instance: str) -> Key:
+    """Return an alert's key as a server of this name has it."""
+    rule, labels = key
+    return rule, frozenset(
+        (name, instance if name == "instance" else text) for name, text in labels
+    )
+
+
 @dataclass(frozen=True, slots=True)
 class AlertSettings:
     """The section `alerts`, with absolute paths. Without a channel no notification is sent."""
@@ -26,3 +34,10 @@ class AlertSettings:
     command: tuple[str, ...] = ()
     url: str | None = None
     headers_file: str | None = None
+    url_file: str | None = None
+    apprise_file: str | None = None
+
+    @property
+    def secret_files(self) -> list[str]:
+        """The files that are read for each notification."""
+        return [file for file in (self.headers_file, self.url_file, self.apprise_file) if file]

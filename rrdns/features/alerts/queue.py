@@ -46,6 +46,10 @@ class _Entry:
         self.error: str | None = None
 
 
+def _is_partly_delivered(entry: _Entry) -> bool:
+    return PENDING_RECIPIENTS in entry.message
+
+
 class AlertQueue:
     """Delivers notifications through one hook; `idle` is set while no attempt is under way."""
 
@@ -98,7 +102,10 @@ class AlertQueue:
         pause = FIRST_PAUSE_SECONDS
         while True:
             self._added.clear()
-            for entry in list(self._entries):
+            # Retries for a failing recipient must not delay the news for the working ones.
+            for entry in sorted(self._entries, key=_is_partly_delivered):
+                if _is_partly_delivered(entry) and self._added.is_set():
+                    break
                 if entry in self._entries:
                     error = await self._deliver(entry)
                     if entry not in self._entries or isinstance(error, PartlyError):

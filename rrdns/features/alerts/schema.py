@@ -25,9 +25,10 @@ def mailbox(value: Tree) -> str:
 
 
 class HookModel(Model):
-    """`alerts.url`: a webhook that receives JSON."""
+    """`alerts.url`: a webhook that receives JSON; `file` holds a URL that is a secret."""
 
-    url: Annotated[str, PlainValidator(urls.page)]
+    url: Annotated[str, PlainValidator(urls.page)] | None = None
+    file: FilePath | None = None
     headers_file: FilePath | None = None
 
 
@@ -42,3 +43,4 @@ class AlertsModel(Model):
     mail: Annotated[list[Annotated[str, PlainValidator(mailbox)]], BeforeValidator(listed)] = []
     command: Texts = ()
     url: Annotated[HookModel, BeforeValidator(_alone)] | None = None
+    apprise_file: FilePath | None = None

@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import Any
 
 from rrdns.features.alerts import channels
-from rrdns.features.alerts.lifecycle import Alert, Change, is_worth_keeping, look
+from rrdns.features.alerts.lifecycle import Alert, Change, is_worth_keeping, look, renamed
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import AlertSettings, Key
 from rrdns.features.alerts.queue import AlertQueue
@@ -225,6 +225,7 @@ def _judge(
     `has_returned` means that this server has just rejoined its cluster, so peers may have sent
     notifications in its place.
     """
+    before = renamed(before, view.name)
     found = conditions.ask(view, before)
     sharing = Sharing(view, conditions.is_shared)
 
@@ -242,7 +243,7 @@ def _judge(
         messages.append(conditions.message(view, begun, group))
     # Alerts that a peer was responsible for sending have no message here.
     told = {
-        each.key: replace(each, told=group if sharing.is_ours(each.key) else "")
+        each.key: replace(each, told=group if sharing.is_ours(each.key) else "", told_as=view.name)
         for each in change.begun
     }
     for group, alerts in groupby(sorted(ours(change.ended), key=_group), key=_group):

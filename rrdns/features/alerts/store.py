@@ -36,6 +36,7 @@ class AlertFile:
                 "held_seconds": each.held_seconds,
                 "away_seconds": each.away_seconds,
                 "told": each.told,
+                "told_as": each.told_as,
             }
             for (rule, labels), each in kept.alerts.items()
         ]
@@ -63,4 +64,6 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         # Files from older releases lack this field.
         float(entry.get("away_seconds", 0.0)),
         told=None if group is None else str(group),
+        # Files from older releases have the name only as a label.
+        told_as=str(entry.get("told_as", dict(labels).get("instance", ""))),
     )

@@ -2,22 +2,28 @@
 
 import asyncio
 import json
+import ssl
 import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
+import trustme
 from aiohttp import web
+from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import AuthResult
 from support.machines.ports import free_port
 
 from rrdns.features.alerts import channels as alerthooks
 from rrdns.features.alerts.channels import (
     PENDING_RECIPIENTS,
+    Apprise,
     Command,
     HookError,
     Mail,
     Page,
     PartlyError,
+    PrivatePage,
     RefusedError,
     UnavailableError,
     hooks,
@@ -164,6 +170,128 @@ async def test_the_status_decides_about_a_retry(status, kind) -> None:
     finally:
         await runner.cleanup()
     assert error.type is kind
+
+
+async def test_a_webhook_goes_through_the_proxy_as_written(monkeypatch: pytest.MonkeyPatch) -> None:
+    requests = []
+
+    async def refuse(reader, writer):
+        requests.append((await reader.readuntil(b"\r\n\r\n")).split()[:2])
+        writer.write(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n")
+        await reader.read()
+        writer.close()
+
+    async with await asyncio.start_server(refuse, "127.0.0.1", 0) as server:
+        proxy = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
+        monkeypatch.setenv("no_proxy", "other.example")
+        for scheme, why in (("http", "answered 403 Forbidden"), ("https", "proxy answered 403")):
+            monkeypatch.setenv(f"{scheme}_proxy", f"http://{proxy}")
+            with pytest.raises(HookError, match=why) as error:
+                await Page(f"{scheme}://chat.example/hook?sp=%2Frun", None).send(MESSAGE)
+            assert f"(via the proxy {proxy})" in str(error.value)
+    assert requests == [
+        [b"POST", b"http://chat.example/hook?sp=%2Frun"],
+        [b"CONNECT", b"chat.example:443"],
+    ]
+
+
+async def test_a_status_line_cannot_control_a_terminal() -> None:
+    async def reply(_):
+        return web.Response(status=500, reason="oops \u009b2J\u202e")
+
+    runner, url = await _page(reply)
+    try:
+        with pytest.raises(HookError, match=r"^it answered 500 oops 2J$"):
+            await Page(url, None).send(MESSAGE)
+    finally:
+        await runner.cleanup()
+
+
+async def test_the_url_of_a_webhook_is_read_from_its_file_each_time(tmp_path: Path) -> None:
+    queries = []
+
+    async def take(request):
+        queries.append(request.query_string)
+        return web.Response()
+
+    file = tmp_path / "hook.url"
+    ((_, hook),) = hooks(AlertSettings(url_file=str(file)))
+    assert isinstance(hook, PrivatePage)
+    with pytest.raises(UnavailableError, match="cannot read"):
+        await hook.send(MESSAGE)
+    for text, why in (("\n", "no URL"), ("s3cret", "one https"), ("s3cret\nb", "one https")):
+        file.write_text(text)
+        with pytest.raises(UnavailableError, match=why) as error:
+            await hook.send(MESSAGE)
+        assert "s3cret" not in str(error.value)
+    runner, url = await _page(take)
+    try:
+        file.write_text(f"# the chat\n{url}?token=s3cret\r\n")
+        await hook.send(MESSAGE)
+    finally:
+        await runner.cleanup()
+    assert queries == ["token=s3cret"]
+
+
+async def test_apprise_retries_only_the_urls_that_failed(tmp_path: Path) -> None:
+    statuses, received = {"a": 200, "b": 404}, []
+
+    async def take(request):
+        name = request.headers["X-Name"]
+        received.append((name, (await request.json())["title"]))
+        return web.Response(status=statuses[name])
+
+    runner, url = await _page(take)
+    file, base = tmp_path / "notify.urls", url.replace("http", "json")
+    file.write_text(f"{base}?+X-Name=a\n\n{base}?+X-Name=b\nnothing://s3cret\n")
+    try:
+        with pytest.raises(PartlyError) as error:
+            await Apprise(str(file)).send(MESSAGE)
+        assert error.match(r"line 3: JSON: .*404.*line 4: Apprise does not accept this URL$")
+        assert "s3cret" not in str(error.value)
+        statuses["b"] = 200
+        file.write_text(file.read_text().replace("nothing", "# nothing"))
+        await Apprise(str(file)).send({**MESSAGE, PENDING_RECIPIENTS: error.value.deferred})
+    finally:
+        await runner.cleanup()
+    subject = "ns1: filter2 täkes no mail. Mail flows"
+    assert sorted(received) == [("a", subject), ("b", subject), ("b", subject)]
+
+
+@pytest.mark.filterwarnings("ignore:Session.login_data:DeprecationWarning")
+async def test_apprise_sends_through_a_relay_with_a_login(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    mails = []
+
+    class Relay:
+        async def handle_DATA(self, server, session, envelope):  # noqa: N802
+            mails.append(envelope.rcpt_tos)
+            return "250 ok"
+
+    def log_in(server, session, envelope, mechanism, login):
+        return AuthResult(success=login.password == b"s3cret", handled=False)
+
+    authority, tls = trustme.CA(), ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    authority.issue_cert("127.0.0.1").configure_cert(tls)
+    authority.cert_pem.write_to_path(tmp_path / "ca.pem")
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+    monkeypatch.delenv("REQUESTS_CA_BUNDLE", raising=False)
+    port, file = free_port(), tmp_path / "notify.urls"
+    relay = Controller(
+        Relay(), "127.0.0.1", port, tls_context=tls, auth_required=True, authenticator=log_in,
+        server_hostname="relay.example", ready_timeout=60,
+    )  # fmt: skip
+    url = f"mailtos://127.0.0.1:{port}?user=rrdns&from=rrdns@example.com&to=ops@example.net&pass="
+    relay.start()
+    try:
+        file.write_text(f"{url}s3cret\n{url}wr0ng\n")
+        with pytest.raises(PartlyError, match="line 2: E-Mail") as error:
+            await Apprise(str(file)).send(MESSAGE)
+    finally:
+        relay.stop()
+    assert "wr0ng" not in str(error.value)
+    assert mails == [["ops@example.net"]]
 
 
 async def test_a_page_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -43,8 +43,20 @@ def test_paths_are_relative_to_the_configuration() -> None:
         "/etc/rrdns/hook.headers",
     )
     assert told == [
-        "warning: a password stands in the address: put it into a file, named as headers_file"
+        "warning: the URL contains a password: move it to a private file, as url: {file: FILE}"
     ]
+
+
+def test_urls_can_stand_in_files() -> None:
+    settings, problems = read("url: {file: hook.url}, apprise_file: notify.urls")
+    assert (settings.url, problems) == (None, [])
+    assert settings.secret_files == ["/etc/rrdns/hook.url", "/etc/rrdns/notify.urls"]
+
+
+@pytest.mark.parametrize("keys", ["headers_file: h", "file: f, url: 'https://chat.example'"])
+def test_a_webhook_has_one_url(keys: str) -> None:
+    (problem,) = read(f"url: {{{keys}}}")[1]
+    assert problem.startswith("error: needs either url, or file")
 
 
 def test_a_command_names_a_program() -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from rrdns.features.alerts.lifecycle import CALM_SECONDS, Alert, is_worth_keeping, look
+from rrdns.features.alerts.lifecycle import CALM_SECONDS, Alert, is_worth_keeping, look, renamed
 from rrdns.features.alerts.model import Key
 
 NODE: Key = ("Down", frozenset({("node", "filter1")}))
@@ -146,3 +146,9 @@ def test_a_kill_costs_little_of_what_was_not_told_yet() -> None:
     assert is_worth_keeping({SLOW: told}, {SLOW: replace(told, away_seconds=20.0)})
     assert not is_worth_keeping({SLOW: told}, {SLOW: replace(told, away_seconds=25.0)})
     assert is_worth_keeping({SLOW: replace(told, away_seconds=0.0)}, {SLOW: told})
+
+
+def test_alerts_move_to_a_new_name_of_the_server() -> None:
+    old, new = (("Rule", frozenset({("instance", name), ("node", "a")})) for name in ("old", "new"))
+    alerts = {old: Alert(old, 1.0, 5.0, told="1", told_as="old")}
+    assert renamed(alerts, "new") == {new: Alert(new, 1.0, 5.0, told="1", told_as="old")}

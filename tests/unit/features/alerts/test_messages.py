@@ -1,8 +1,10 @@
 """The messages about alerts: what Alertmanager would send, and a mail."""
 
+import re
 from dataclasses import replace
+from pathlib import Path
 
-from support.worlds.views import UNIX_NOW, cluster, make_view, state
+from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
@@ -100,7 +102,7 @@ def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once()
     assert len(found[1].keys() - found[0].keys()) == 1
     _, text = mail(conditions.message(make_view(), alerts, "1"))
     assert [text.count(f": {each}\n") for each in about] == [1, 1]
-    assert text.count("docs/other-servers.md") == 1
+    assert text.count("other-servers.md") == 1
 
 
 def test_text_of_others_stays_in_its_line() -> None:
@@ -200,3 +202,35 @@ def test_a_truncated_firing_group_shows_a_firing_alert() -> None:
 def test_annotations_are_bounded() -> None:
     message = Conditions().message(make_view(), dead("x" * 5000), "1")
     assert max(map(len, message["alerts"][0]["annotations"].values())) == 600
+
+
+def test_the_runbook_in_a_mail_is_a_file_of_this_machine() -> None:
+    conditions = Conditions()
+    _, text = mail(conditions.message(replace(cluster(), name="ns1"), [down(conditions)], "1"))
+    (path,) = re.findall(r"Runbook: (/.*)#a-node-is-down", text)
+    assert "# A node is down" in Path(path).read_text()
+
+
+def test_a_total_outage_lists_every_node_once() -> None:
+    members = [
+        member(f"server{n}", role, f"192.0.2.{n}{last}")
+        for n in (1, 2, 3)
+        for last, role in enumerate(("primary", "secondary"))
+    ]
+    hosts = [host(f"mx{n}.example.com.", *members) for n in (1, 2)]
+    failed = next(each for each in cluster().states.values() if each.verdict is Verdict.DOWN)
+    view = make_view(*hosts, states={one.target.key: failed for one in members})
+    conditions = Conditions()
+    keys = conditions.ask(view, []).values
+    # The alerts about server1 were sent earlier.
+    alerts = [Alert(key, 1.0, UNIX_NOW) for key in keys if ("node", "server1") not in key[1]]
+    alerts.append(Alert(("RrdnsReloadFailed", frozenset()), 1.0, UNIX_NOW))
+    message = conditions.message(view, alerts, "1")
+    assert len(message["alerts"]) == len(alerts)
+    subject, text = mail(message)
+    assert subject.endswith(": Mail does not flow: all 3 nodes are down")
+    assert [line for line in text.splitlines() if "192.0.2." in line] == [
+        f"server{n} (192.0.2.{n}0, 192.0.2.{n}1): timeout in banner" for n in (1, 2, 3)
+    ]
+    assert "\nFailing open: mx1.example.com, mx2.example.com\n" in text
+    assert text.count("Runbook: ") == 2

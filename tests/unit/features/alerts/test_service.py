@@ -115,6 +115,32 @@ async def test_an_alert_is_told_when_it_begins_and_when_it_ends(told: Told) -> N
         await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
 
 
+@pytest.mark.parametrize("restarts", [True, False])
+async def test_a_new_name_neither_repeats_nor_resolves_an_alert(
+    told: Told, tmp_path: Path, *, restarts: bool
+) -> None:
+    def instances() -> set[str]:
+        assert stage.part.told is not None
+        return {dict(each.key[1])["instance"] for each in stage.part.told.alerts}
+
+    async with AsyncExitStack() as stack:
+        stage = await stack.enter_async_context(Stage(tmp_path))
+        stage.view = replace(cluster(), name="old")
+        await until(lambda: told.said == [("firing", NODE)])
+        if restarts:
+            await stack.aclose()
+            stage = await stack.enter_async_context(Stage(tmp_path))
+        stage.view = replace(cluster(), name="new")
+        await until(lambda: instances() == {"new"})
+        assert told.said == [("firing", NODE)]
+        stage.view = replace(make_view(), name="new")
+        await until(lambda: told.said == [("firing", NODE), ("resolved", NODE)])
+    firing, resolved = told.messages
+    assert resolved["commonLabels"]["instance"] == "new"
+    assert resolved["groupKey"] == firing["groupKey"]
+    assert resolved["alerts"][0]["fingerprint"] == firing["alerts"][0]["fingerprint"]
+
+
 async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
     members = [member_of(f"server{n}", "primary", f"192.0.2.{n}") for n in (1, 2, 3)]
 

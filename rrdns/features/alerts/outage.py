@@ -1,0 +1,39 @@
+"""Summarizes a total outage, which raises an alert for every address and two for every host."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from rrdns.web.words import result_text
+
+# The alerts that the summary stands for in the text of a notification.
+OUTAGE_RULES: Final = frozenset({
+    "RrdnsFailOpen", "RrdnsHostDegraded", "RrdnsNodeCheckFailed", "RrdnsNodeDown",
+    "RrdnsNodeNotFiltering", "RrdnsNodeRefusesMail", "RrdnsNodeStalls",
+})  # fmt: skip
+ADVICE: Final = (
+    "Either the nodes are down or this server cannot reach them. `rrdns probe NODE` shows the SMTP"
+    " dialogue, and `rrdns status` the addresses that DNS still returns."
+)
+RUNBOOK: Final = "docs/operations.md#all-nodes-are-down"
+
+
+def down_nodes(entries: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return a line for each node of the status, with its reasons; none unless all are down."""
+    nodes: dict[str, dict[str, list[str]]] = {}
+    for entry in entries:
+        if entry["state"] != "down":
+            return []
+        addresses = nodes.setdefault(entry["node"], {}).setdefault(_reason(entry), [])
+        addresses.append(entry["address"])
+    return [
+        f"{node} "
+        + "; ".join(f"({', '.join(addresses)}): {why}" for why, addresses in reasons.items())
+        for node, reasons in nodes.items()
+    ]
+
+
+def _reason(entry: Mapping[str, Any]) -> str:
+    if entry["override"]:
+        return "drained"
+    last = entry["last"]
+    return "down" if last is None or last["result"] == "ok" else result_text(last)

@@ -1,0 +1,27 @@
+"""Turns the runbook of an alert into the path of a file that this installation has."""
+
+import sys
+from functools import cache
+from pathlib import Path
+
+_MANUAL = "share/doc/rrdns"
+# A source tree, the image, the Debian package, and `make install`.
+_DIRECTORIES = (
+    Path(__file__).parents[3] / "docs",
+    Path(sys.prefix, _MANUAL),
+    Path("/usr", _MANUAL),
+    Path("/usr/local", _MANUAL),
+)
+
+
+@cache
+def _manual_directory() -> Path | None:
+    return next((each for each in _DIRECTORIES if (each / "alerts.md").is_file()), None)
+
+
+def runbook_line(runbook: str) -> str:
+    """Return the line of a notification for a runbook such as ``docs/alerts.md#limits``."""
+    directory = _manual_directory()
+    if directory is None:
+        return f"Runbook: {runbook} in the source of rrdns"
+    return f"Runbook: {directory}/{runbook.removeprefix('docs/')}"
