@@ -26,7 +26,7 @@ def read_later(config: Config) -> list[str]:
     if config.cluster is not None:
         etcd = config.cluster.etcd
         files += filter(None, (etcd.ca, etcd.certificate, etcd.key, etcd.password_file))
-    return [*files, *filter(None, [config.alerts.headers_file])]
+    return [*files, *config.alerts.secret_files]
 
 
 def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:
@@ -51,7 +51,7 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
         user = pwd.getpwnam(name)
         groups = os.getgrouplist(name, user.pw_gid)
     except KeyError:
-        # systemd creates the user only when the service starts (DynamicUser).
+        # Without a permanent user, systemd creates one at the start (DynamicUser).
         user, groups = None, []
     for file in files:
         path = Path(file).resolve()
@@ -59,7 +59,7 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
         if not all(_may(place, bit, user, groups) for place, bit in places):
             yield (
                 f"{file}: warning: you are root, and the service's user {name} cannot read this:"
-                f" chgrp it and its directory to a group of {name}, or chmod o+r"
+                f" give it and its directory to a group of {name} (chgrp), and run chmod g+rX"
             )
 
 
