@@ -96,7 +96,8 @@ def check_config(
     count = count_domains(loaded, fetched) if fetched else loaded.config.domain_count
     counts = _counts(loaded.config, count)
     fetch_errors = [str(each) for each in fetched if each.trouble is not None]
-    is_refused = strict and any(problem.severity is Severity.WARNING for problem in problems)
+    has_warnings = any(problem.severity is Severity.WARNING for problem in problems)
+    is_refused = strict and (has_warnings or bool(permissions))
     if as_json:
         print_json(
             {

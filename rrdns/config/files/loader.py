@@ -8,6 +8,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
+from rrdns.config.files.exposed_secrets import exposed_secrets
 from rrdns.config.files.reading import Reader, Stamp, read_file
 from rrdns.config.lists.shrinking import Held, LastList, why_held_back
 from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
@@ -126,7 +127,7 @@ def _load(
         raise ConfigError(resolved.problems)
     return Loaded(
         config,
-        (*resolved.problems, *held_problems),
+        (*resolved.problems, *held_problems, *exposed_secrets(checked, Path(shown))),
         stamps,
         resolved.advice,
         {name: each.why for name, each in held.items()},
