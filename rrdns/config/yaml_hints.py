@@ -1,5 +1,6 @@
 """Guesses the typing mistake behind a YAML error, and suggests a fix."""
 
+import json
 import re
 from contextlib import suppress
 from ipaddress import ip_address
@@ -16,6 +17,7 @@ _DASHES = ("\u2013 ", "\u2014 ", "\u2212 ", "\u2022 ", "\u00b7 ")
 _UNSEEN = re.compile("[\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060\ufeff]")
 _ODD_BLANK = re.compile("[\u00a0\u2000-\u200a\u202f\u205f\u3000]")
 _LEADING_ZEROS = re.compile(r"(?<![0-9a-fA-F])0+(?=[0-9])")
+_SURROGATE_PAIR = re.compile(r"\\\\|(\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2}))")
 _PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a blank"
 _STRAIGHT = 'these are typographic quotes: write straight ones (")'
 # Pairs of a substring of libyaml's error message and the advice for its most common cause.
@@ -72,6 +74,15 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
     if sign and sign in "@`%*&":
         return f": put a value that starts with {sign} in quotes"
     return next((words for said, words in _MISSED if said in problem), "")
+
+
+def join_surrogates(text: str) -> str:
+    """Replace JSON's escaped surrogate pairs, which libyaml refuses, with YAML's long escapes."""
+
+    def join(match: re.Match[str]) -> str:
+        return "\\U{:08X}".format(ord(json.loads(f'"{match[1]}"'))) if match[1] else match[0]
+
+    return _SURROGATE_PAIR.sub(join, text)
 
 
 def odd_value(written: str) -> str | None:

@@ -24,6 +24,7 @@ def run(rrdns):
         ("reload", 1, "no server runs"),
         ("explain a.test A", 1, "no server runs"),
         ("domain add a.test", 1, "no server runs"),
+        ("compare", 2, "no server runs"),
         ("domain list", 1, "no server runs"),
         ("acme mx1.example.com text", 1, "no server runs"),
         ("dnssec roll example.com", 1, "no server runs"),
@@ -154,3 +155,9 @@ def test_sorted_profiles_do_not_change_the_default(run, config_path, names, expe
     assert run("records", "customer.test")[1]["profile"] == expected
     paths = [problem["path"] for problem in run("check-config")[1]["problems"]]
     assert ("audit.file" in paths) is is_ambiguous
+
+
+@pytest.mark.parametrize(("trouble", "code"), [(None, 0), ("HTTP status 401", 1)])
+def test_alerts(run, stub, trouble, code):
+    stub.replies["POST", "/api/v1/alerts/test"] = 200, {"hooks": {"url": trouble}}
+    assert run("alerts", "--test") == (code, {"hooks": {"url": trouble}, "ok": not code})

@@ -102,3 +102,9 @@ def test_null_still_turns_off_http_and_the_state_directory() -> None:
 def test_a_message_names_missing_or_surplus_quotes(text: str, advice: str) -> None:
     (problem,) = check("rrdns.yaml", text).problems
     assert advice in problem.message
+
+
+def test_json_may_escape_a_character_as_a_surrogate_pair() -> None:
+    checked = check("rrdns.json", r'{"server": {"identity": "\ud83d\udce7 \\ud83d\\udce7"}}')
+    assert checked.problems == []
+    assert checked.root.server.identity == "\N{E-MAIL SYMBOL} \\ud83d\\udce7"
