@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from rrdns.config.yaml_hints import advice, odd_key, odd_value
+from rrdns.config.yaml_hints import advice, join_surrogates, odd_key, odd_value
 from rrdns.model.errors import Problem
 
 # PyYAML may have been built without libyaml.
@@ -144,6 +144,8 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
             # libyaml fails at 1,000 levels of nesting before it yields any event. Parse the text up
             # to that point, so that our own depth check reports the error.
             return read_document(file, text[: error.problem_mark.index])
+        if "Unicode character escape" in str(error.problem) and join_surrogates(text) != text:
+            return read_document(file, join_surrogates(text))
         return document, [_syntax_problem(file, text, error)]
     if root is None:
         return document, [Problem(file, 1, 1, "", "the file is empty: nodes, at least, are needed")]

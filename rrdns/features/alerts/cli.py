@@ -6,14 +6,15 @@ import time
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import EXIT_REFUSED, config_option
+from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
 
 
 @click.command()
 @click.option("--test", is_flag=True, help="Send a message that says that nothing is wrong.")
+@json_option
 @config_option()
 @click.pass_obj
-def alerts(path: str, test: bool) -> None:
+def alerts(path: str, test: bool, as_json: bool) -> None:
     """Show the alerts that somebody was told of and that are not over, and how people are told.
 
     With --test, the running server sends a message by each way that the configuration's `alerts`
@@ -24,19 +25,27 @@ def alerts(path: str, test: bool) -> None:
     """
     server = client.find_server(path)
     if test:
-        troubles = client.change(server, "POST", "/api/v1/alerts/test")["hooks"]
+        document = client.change(server, "POST", "/api/v1/alerts/test")
+        troubles = document["hooks"]
+    else:
+        document = client.fetch_status(server).get("alerts", {"active": [], "hooks": []})
+        troubles = {hook["hook"]: hook["trouble"] for hook in document["hooks"]}
+    is_ok = bool(troubles) and not any(troubles.values())
+    if as_json:
+        print_json({**document, "ok": is_ok})
+    elif test:
         for hook, trouble in troubles.items():
             click.echo(f"{hook}: {trouble or 'sent'}")
     else:
-        troubles = _show(client.fetch_status(server).get("alerts", {"active": [], "hooks": []}))
+        _show(document)
     if not troubles:
         click.echo("nobody is told: the configuration has no alerts", err=True)
-    if not troubles or any(troubles.values()):
+    if not is_ok:
         sys.exit(EXIT_REFUSED)
 
 
-def _show(told: dict[str, list[dict[str, object]]]) -> dict[str, object]:
-    """Print active alerts and channel states; return each channel's error or None, by name."""
+def _show(told: dict[str, list[dict[str, object]]]) -> None:
+    """Print active alerts and channel states."""
     for alert in told["active"]:
         click.echo(f"{alert['summary']}, since {_time(alert['since'])}")
     for hook in told["hooks"]:
@@ -45,7 +54,6 @@ def _show(told: dict[str, list[dict[str, object]]]) -> dict[str, object]:
         is_fine = "a message is on its way" if hook["waiting"] else "works"
         trouble = hook["trouble"] and f"{hook['trouble']} ({hook['waiting']} waiting)"
         click.echo(f"{hook['hook']}: {trouble or is_fine}")
-    return {str(hook["hook"]): hook["trouble"] for hook in told["hooks"]}
 
 
 def _time(at: object) -> str:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from rrdns.config.files.reading import read_bytes
 from rrdns.features.mta_sts.model import HOST, PATH, MtaSts
+from rrdns.model.default_profile import default_profile
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX
 from rrdns.model.settings import Config
@@ -47,8 +48,8 @@ class _Policies:
         if self._reading is None or self._reading.done():
             self._reading = asyncio.ensure_future(run_in_thread(self._read, config))
         await asyncio.wait([self._reading], timeout=_PATIENCE_SECONDS)
-        # A domain that is listed without a profile gets the first profile.
-        named = self._listed.get(domain, "") or next(iter(config.profiles))
+        # A domain that is listed without a profile gets the default profile.
+        named = self._listed.get(domain, "") or default_profile(config.profiles) or ""
         return config.mta_sts.get(named) if domain in self._listed else None
 
     def _read(self, config: Config) -> None:
