@@ -1,95 +1,136 @@
-"""The last hour of each address's effective state, for the timelines on the status page."""
+"""The history of the last 30 days: outages, drains, fail-open periods and related events.
 
-from collections import deque
+Immutable values; `history_recorder.py` produces them. Times are Unix seconds.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum
+from functools import cached_property
 from typing import NamedTuple
 
-from rrdns.model.hosts import Choice, Host
-from rrdns.model.shards import differing
-from rrdns.model.snapshot import HostAnswer, Snapshot
-from rrdns.model.targets import Health
-
-SEGMENTS = 60
-SEGMENT_SECONDS = 60.0
-# Beyond this many state changes in an hour, an address's oldest changes are dropped.
-_MAX_CHANGES = 240
-# Each segment of a timeline shows the worst state during that minute.
-_WORST_FIRST = (Health.DOWN, Health.PENDING, Health.UNKNOWN, Health.UP)
-
-Place = tuple[str, str, str, int]
+RETENTION_SECONDS = 30 * 86400.0
+TIMELINE_MINUTES = 60
 
 
-class _Change(NamedTuple):
-    at: float
-    state: Health
+class Kind(StrEnum):
+    """The type of an event. On a timeline, earlier members take precedence over later ones."""
+
+    OUTAGE = "outage"
+    DRAIN = "drain"
+    HELD_OUT = "held_out"
+    INVALID_CERTIFICATE = "invalid_certificate"
+    FORCED_UP = "forced_up"
+    UNCHECKED = "unchecked"
+    FAIL_OPEN = "fail_open"
+    DEGRADED = "degraded"
+    NOT_RUNNING = "not_running"
 
 
-class History:
-    """Records the effective states of each published snapshot.
+class Place(NamedTuple):
+    """One checked address of a node."""
 
-    Places are (node, role, address, port), times are unix seconds. Addresses that leave the
-    configuration are forgotten.
+    node: str
+    role: str
+    address: str
+    port: int
+
+
+class Subject(NamedTuple):
+    """An event's type, and the address or the host that it concerns; neither for NOT_RUNNING."""
+
+    kind: Kind
+    place: Place | None = None
+    host: str | None = None
+    family: str | None = None
+
+
+SERVER_STOPPED = Subject(Kind.NOT_RUNNING)
+
+
+class Event(NamedTuple):
+    """A period in which something was wrong. `end` is None while it lasts.
+
+    `is_interrupted`: the server stopped at `end`, so the real end is unknown. An event that was
+    merged from several has their number in `occurrences`, the time between them in `pause_seconds`,
+    and the reason of the longest.
     """
 
-    def __init__(self) -> None:
-        self._changes: dict[Place, deque[_Change]] = {}
-        self._noted: Snapshot | None = None
+    subject: Subject
+    start: float
+    end: float | None = None
+    reason: str = ""
+    is_interrupted: bool = False
+    occurrences: int = 1
+    pause_seconds: float = 0.0
 
-    def note(self, snapshot: Snapshot, unix_now: float) -> None:
-        """Record the state of each address in a snapshot, from now on.
+    def until(self, now: float) -> float:
+        """Return the end, or `now` if the event lasts; never a time before the start."""
+        return max(self.start, now if self.end is None else self.end)
 
-        A certificate mismatch (UNFIT) concerns only one host, so it is recorded as UP.
-        """
-        noted, self._noted = self._noted, snapshot
-        before, now = {} if noted is None else noted.answers, snapshot.answers
-        changed = differing(before, now)
-        states = {
-            _place(choice): Health.UP if choice.health is Health.UNFIT else choice.health
-            for key in changed
-            if key in now
-            for choice in now[key].selection.choices
-        }
-        if any(_host(before.get(key)) is not _host(now.get(key)) for key in changed):
-            choices = (choice for answer in now.values() for choice in answer.selection.choices)
-            for place in self._changes.keys() - set(map(_place, choices)):
-                del self._changes[place]
-        for place, state in states.items():
-            changes = self._changes.setdefault(place, deque(maxlen=_MAX_CHANGES))
-            if not changes or changes[-1].state is not state:
-                changes.append(_Change(unix_now, state))
-                _forget(changes, unix_now - SEGMENTS * SEGMENT_SECONDS)
-
-    def strip(self, place: Place, unix_now: float) -> tuple[Health | None, ...]:
-        """Return the worst state of each minute of the last hour, the latest last.
-
-        None for minutes in which the state was not known.
-        """
-        changes = tuple(self._changes.get(place, ()))
-        first = unix_now - SEGMENTS * SEGMENT_SECONDS
-        segments: list[Health | None] = [None] * SEGMENTS
-        ends = [*(change.at for change in changes), unix_now][1:]
-        for change, end in zip(changes, ends, strict=True):
-            start_index = max(0, int((change.at - first) // SEGMENT_SECONDS))
-            end_index = min(SEGMENTS - 1, int((end - first) // SEGMENT_SECONDS))
-            for index in range(start_index, end_index + 1):
-                segments[index] = _worse(segments[index], change.state)
-        return tuple(segments)
+    def duration_seconds(self, now: float) -> float:
+        """Return the duration so far, without the pauses between merged events."""
+        return max(0.0, self.until(now) - self.start - self.pause_seconds)
 
 
-def _place(choice: Choice) -> Place:
-    member = choice.member
-    target = member.target
-    return member.node, member.role, target.address, target.settings.port
+class Minute(NamedTuple):
+    """One minute of an address: whether there is data, and its most serious event, if any."""
+
+    has_data: bool
+    kind: Kind | None = None
 
 
-def _host(answer: HostAnswer | None) -> Host | None:
-    return None if answer is None else answer.selection.host
+@dataclass(frozen=True)
+class History:
+    """All recorded events, in no particular order.
+
+    `first_seen` is when each configured address entered the configuration. The record is complete
+    from `complete_since`, which is None before anything was recorded.
+    """
+
+    events: Sequence[Event] = ()
+    first_seen: Mapping[Place, float] = field(default_factory=dict)
+    complete_since: float | None = None
+
+    def between(self, since: float, now: float) -> list[Event]:
+        """Return the events that lasted until `since` or longer, oldest first."""
+        since = max(since, now - RETENTION_SECONDS)
+        recent = (event for event in self.events if event.until(now) >= since)
+        return sorted(recent, key=lambda event: event.start)
+
+    def timeline(self, place: Place, now: float) -> list[Minute]:
+        """Return the last hour of an address, oldest minute first."""
+        first = now - 60 * TIMELINE_MINUTES
+        known_since = max(self.first_seen.get(place, now), self.complete_since or 0.0)
+        minutes = [
+            Minute(first + 60 * (index + 1) > known_since) for index in range(TIMELINE_MINUTES)
+        ]
+        for event in self._events_by_place.get(place, ()):
+            for index in _minutes_of(event, first, now):
+                minutes[index] = Minute(has_data=True, kind=event.subject.kind)
+        for gap in self._gaps:
+            for index in _minutes_of(gap, first, now):
+                if gap.start <= first + 60 * index <= gap.until(now) - 60:
+                    minutes[index] = Minute(has_data=False)
+        return minutes
+
+    @cached_property
+    def _gaps(self) -> list[Event]:
+        return [event for event in self.events if event.subject == SERVER_STOPPED]
+
+    @cached_property
+    def _events_by_place(self) -> Mapping[Place | None, Sequence[Event]]:
+        """The events of each address, the most serious kind last."""
+        rank = {kind: -index for index, kind in enumerate(Kind)}
+        by_place: dict[Place | None, list[Event]] = {}
+        for event in sorted(self.events, key=lambda event: rank[event.subject.kind]):
+            by_place.setdefault(event.subject.place, []).append(event)
+        return by_place
 
 
-def _forget(changes: deque[_Change], before: float) -> None:
-    """Drop the entries for states that ended before the time `before`."""
-    while len(changes) > 1 and changes[1].at < before:
-        changes.popleft()
-
-
-def _worse(one: Health | None, other: Health) -> Health:
-    return next(state for state in _WORST_FIRST if state in (one, other))
+def _minutes_of(event: Event, first: float, now: float) -> Iterator[int]:
+    """Yield the indexes of the minutes that an event touches, in the hour from `first`."""
+    start, end = (int((time - first) // 60) for time in (event.start, event.until(now)))
+    if event.start <= now:
+        last = TIMELINE_MINUTES - 1
+        yield from range(min(max(0, start), last), min(end, last) + 1)

@@ -16,7 +16,6 @@ from functools import partial
 from typing import Protocol, TypeVar
 
 from rrdns.dns.cookie import SECRET_OCTETS
-from rrdns.health.history import History
 from rrdns.model.conditions import NO_CONDITIONS, Conditions
 from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
@@ -75,9 +74,9 @@ class Inputs:
 class Publisher:
     """Owns the state that determines answers, and publishes a new table after each change.
 
-    `config`, `index` and `table` are the active ones. `seconds` is how long the last publish took,
-    and `history` has the last hour's states. A component that affects answers provides one of the
-    `inputs`, and calls `note_change`. `adopt` passes a new configuration to all components.
+    `config`, `index` and `table` are the active ones. `seconds` is how long the last publish took.
+    A component that affects answers provides one of the `inputs`, and calls `note_change`. `adopt`
+    passes a new configuration to all components.
 
     If an input raises, its last value is used and it is retried every second, so health changes
     still reach the answers. Except for `stand_in`, use this class on one event loop only.
@@ -95,13 +94,10 @@ class Publisher:
         self._adopt = adopt
         self._outlet: Outlet | None = None
         self.seconds = 0.0
-        self.history = History()
         self._snapshot = partial(
             make_snapshot, made_up_secret=os.urandom(SECRET_OCTETS), seed=os.urandom(SECRET_OCTETS)
         )
-        self._listeners: list[Listener] = [
-            lambda _, now: self.history.note(now.snapshot, time.time())
-        ]
+        self._listeners: list[Listener] = []
         self._settling = Settling()
         self._revising = asyncio.Lock()
         self._swapping = threading.RLock()

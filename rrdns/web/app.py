@@ -13,6 +13,7 @@ from rrdns.features.audit import web as audit_module
 from rrdns.features.dnssec.web import SignedZones, add_routes
 from rrdns.features.mta_sts.web import add_mta_sts_routes
 from rrdns.model.state_files import StateFileProblem
+from rrdns.web import history
 from rrdns.web import status_page as page
 from rrdns.web.domains import DomainBackend, add_domain_routes
 from rrdns.web.explain import explanation
@@ -72,6 +73,7 @@ def make_app(backend: Backend, *, control: bool = False) -> Routes:
     routes["GET", "/healthz"] = pages.healthz
     routes["GET", "/readyz"] = pages.readyz
     routes["GET", "/api/v1/status"] = pages.status
+    routes["GET", "/api/v1/history"] = pages.history
     routes["GET", "/api/v1/explain"] = pages.explain
     routes["GET", "/audit"] = pages.audit
     routes["GET", "/api/v1/audit"] = pages.audit_document
@@ -165,6 +167,14 @@ class _Pages:
             return json_reply(found)
 
         return await self._kept.get("status", make)
+
+    async def history(self, request: Request) -> Reply:
+        since, node = request.asked("since"), request.asked("node")
+
+        async def make() -> Reply:
+            return await asyncio.to_thread(history.reply, self._backend.view(), since, node)
+
+        return await self._kept.get(("history", since, node), make)
 
     async def explain(self, request: Request) -> Reply:
         name, rrtype = request.asked("name"), request.asked("type")

@@ -15,7 +15,7 @@ class Level(IntEnum):
 # How urgently the operator must act, by severity.
 ADVICE = {
     Level.OK: "all is well",
-    Level.WARNING: "can wait until morning",
+    Level.WARNING: "warning",
     Level.CRITICAL: "act now",
 }
 

@@ -33,7 +33,7 @@ def card(host: Document, down: Container[str]) -> str:
     if host["failopen"]:
         body += '<p class="soft">failing open: too few addresses are healthy</p>'
     if not host["addresses"]:
-        body += '<p class="soft">NODATA: the other family answers</p>'
+        body += '<p class="soft">no records: senders use the other address family</p>'
     words = f"{total:,} answer{'' if total == 1 else 's'}"
     return (
         f'<section class="card"><h3>{escape(host["host"])}'

@@ -1,5 +1,5 @@
-// Fetches the page again and replaces its main part with the new one. Without this script the
-// browser reloads the page.
+// Fetches the page again and replaces its main element. Without this script, the browser reloads
+// the whole page.
 "use strict";
 const seconds = 5;
 let last = Date.now();
@@ -19,7 +19,7 @@ async function refresh() {
     document.getElementById("stale").textContent = "";
   } catch {
     const age = Math.round((Date.now() - last) / 1000);
-    document.getElementById("stale").textContent = `no answer for ${age} s: this is old`;
+    document.getElementById("stale").textContent = `No response from the server for ${age} s: this page is out of date.`;
   }
 }
 setInterval(refresh, seconds * 1000);

@@ -17,11 +17,13 @@ from rrdns.features.dane import web as tlsa
 from rrdns.features.dnssec import web as signedzones
 from rrdns.features.peers import web as others
 from rrdns.features.secondaries.web import table
-from rrdns.health.history import SEGMENTS, History
-from rrdns.model.targets import Health, endpoint_text
+from rrdns.health.history import History, Place
+from rrdns.model.targets import endpoint_text
 from rrdns.web.concerns import ADVICE, Level
 from rrdns.web.headline import Headline, headline
+from rrdns.web.history_html import LEGEND, recent_events, timeline_svg
 from rrdns.web.host_cards import breakable, card
+from rrdns.web.html_table import html_table, state_html
 from rrdns.web.view import View
 from rrdns.web.words import checks_text, hold_text, result_text, votes_text
 
@@ -31,11 +33,7 @@ MAX_ROWS: Final = 500
 # Above this many addresses, collapse the healthy ones, and the failing ones beyond this number.
 _FOLDED_NODES: Final = 20
 _RELOAD_SECONDS: Final = 10
-# The colours of the last hour's bars.
-_LEGEND: Final = (
-    '<p class="legend soft">last hour: <i class="up"></i> up <i class="down"></i> down'
-    ' <i class="unknown"></i> not checked <i></i> not known</p>\n'
-)
+_NODE_HEADERS: Final = ("node", "address", "state", "for", "last hour", "last health check")
 
 
 def _resource(name: str) -> str:
@@ -61,41 +59,47 @@ def render(
 ) -> Iterator[str]:
     """Yield the page in small pieces; the arguments are the documents of the API."""
     first = headline({**summary, "nodes": nodes, "hosts": hosts}, view.unix_now)
-    yield from _begin(summary, _facts(view, summary), first)
+    yield from _begin(summary, first)
     yield from _banners(summary)
+    yield from _nodes(nodes, view.history, view.unix_now)
+    yield from recent_events(view.history, view.unix_now)
     down = {node["address"] for node in nodes if node["state"] == "down"}
-    yield '<h2>Hosts: who led the answers of the last minutes</h2>\n<div class="hosts">\n'
+    yield '<h2>MX hosts: address listed first in recent answers</h2>\n<div class="hosts">\n'
     for host in hosts:
         yield card(host, down)
     yield "</div>\n"
-    yield from _nodes(nodes, view.history, view.unix_now)
     yield from table(summary["secondaries"], view.unix_now)
     yield from others.table(summary["other_servers"])
     yield from signedzones.table(view)
     yield from tlsa.table(view)
+    yield '<h2>This server</h2>\n<dl class="facts">'
+    for name, value in _facts(view, summary).items():
+        yield f"<div><dt>{escape(name)}</dt><dd>{escape(value)}</dd></div>"
+    yield "</dl>\n"
     yield _end()
 
 
 def _facts(view: View, summary: Document) -> dict[str, str]:
     cluster = summary.get("cluster")
+    build = "C extension" if view.executor == "native" else "Python only"
     members = {} if cluster is None else {"cluster": _members(cluster)}
     return {
         **members,
-        "filtered domains": f"{summary['domains']:,}",
-        "generation": str(summary["generation"]),
+        "domains served": f"{summary['domains']:,}",
+        "answer version": str(summary["generation"]),
         "configuration loaded": f"{age(view.unix_now - summary['config']['loaded'])} ago",
-        "running for": age(view.unix_now - view.started_at),
-        "version": f"{__version__}, {view.executor} executor",
-        "as of": time.strftime("%H:%M:%S UTC", time.gmtime(view.unix_now)),
+        "uptime": age(view.unix_now - view.started_at),
+        "version": f"{__version__}, {build}",
+        "page updated": time.strftime("%H:%M:%S UTC", time.gmtime(view.unix_now)),
     }
 
 
 def _members(cluster: Document) -> str:
-    names = ", ".join(member["name"] for member in cluster["members"]) or "nobody"
-    return f"{cluster['name']} among {names}; quorum {cluster['quorum']}"
+    names = ", ".join(member["name"] for member in cluster["members"]) or "none"
+    return f"{cluster['name']}; members: {names}; quorum {cluster['quorum']}"
 
 
-def _begin(summary: Document, facts: dict[str, str], first: Headline) -> Iterator[str]:
+def _begin(summary: Document, first: Headline) -> Iterator[str]:
     title = f"{summary['name']} rrdns".strip()
     if first.level is not Level.OK:
         title = f"({ADVICE[first.level]}) {title}"
@@ -120,16 +124,13 @@ def _begin(summary: Document, facts: dict[str, str], first: Headline) -> Iterato
         yield "<ul>"
         yield from (f"<li>{breakable(each.text)}</li>" for each in first.concerns)
         yield "</ul>\n"
-    yield '</section>\n<dl class="facts">'
-    for name, value in facts.items():
-        yield f"<div><dt>{escape(name)}</dt><dd>{escape(value)}</dd></div>"
-    yield "</dl>\n"
+    yield "</section>\n"
 
 
 def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterator[str]:
     troubled = [entry for entry in entries if not _is_well(entry)]
     well = [entry for entry in entries if _is_well(entry)]
-    yield f"<h2>Nodes</h2>\n{_LEGEND}"
+    yield f"<h2>Nodes</h2>\n{LEGEND}"
     if len(entries) <= _FOLDED_NODES:
         yield from _table(entries, history, now)
         return
@@ -137,14 +138,14 @@ def _nodes(entries: Sequence[Document], history: History, now: float) -> Iterato
         yield from _table(troubled[:_FOLDED_NODES], history, now)
     free_rows = MAX_ROWS - min(len(troubled), _FOLDED_NODES)
     for place, folded, words in (
-        ("troubled", troubled[_FOLDED_NODES:], "more addresses in trouble"),
+        ("troubled", troubled[_FOLDED_NODES:], "more addresses that need attention"),
         ("well", well, "addresses that are up"),
     ):
         if folded:
             yield f'<details id="{place}"><summary>{len(folded)} {words}</summary>\n'
             yield from _table(folded[:free_rows], history, now)
             if (more := len(folded) - free_rows) > 0:
-                yield f'<p class="soft">{more} more: /api/v1/status has all of them.</p>\n'
+                yield f'<p class="soft">{more} more: see /api/v1/status.</p>\n'
             yield "</details>\n"
             free_rows = max(0, -more)
 
@@ -154,14 +155,7 @@ def _is_well(entry: Document) -> bool:
 
 
 def _table(entries: Iterable[Document], history: History, now: float) -> Iterator[str]:
-    yield """<table>
-<thead><tr><th>node</th><th>address</th><th>state</th><th>since</th><th>last hour</th>
-<th>last result</th></tr></thead>
-<tbody>
-"""
-    for entry in entries:
-        yield _node(entry, history, now)
-    yield "</tbody>\n</table>\n"
+    return html_table(_NODE_HEADERS, (_node(entry, history, now) for entry in entries), "nodes")
 
 
 def _end() -> str:
@@ -182,16 +176,19 @@ def _banners(summary: Document) -> Iterator[str]:
         first, _, more = summary["config"]["last_error"].partition("\n")
         count = f" (and {len(more.splitlines())} more)" if more else ""
         in_part = summary["config"]["in_part"]
-        title = "Domains are left out" if in_part else "The last reload was refused"
+        title = "Some domains were skipped" if in_part else "The last reload was refused"
         if summary["config"]["stale"]:
-            title = "An old configuration serves"
+            title = "Running with the last accepted configuration"
         yield _banner("", title, f"{first}{count}")
     for source in summary.get("sources", ()):
         if why := source["held_back"] or source["trouble"]:
-            text = f"{why}; the last good list stays in force"
-            yield _banner("", f"The domains of {source['source']} are not renewed", text)
+            text = f"{why}; the last good list stays active"
+            yield _banner("", f"The domains of {source['source']} are not being updated", text)
     for trouble in summary.get("cluster", {}).get("troubles", ()):
         yield _banner("degraded", "Cluster", trouble)
+    for concern in summary.get("concerns", ()):
+        kind = "" if concern["level"] == "critical" else "degraded"
+        yield _banner(kind, concern["level"].capitalize(), concern["text"])
     for hook in summary.get("alerts", {}).get("hooks", ()):
         if hook["trouble"]:
             yield _banner("degraded", f"Notification by {hook['hook']} failed", hook["trouble"])
@@ -200,7 +197,8 @@ def _banners(summary: Document) -> Iterator[str]:
         words = [override["reason"] or "no reason given"]
         if override["until"] is not None:
             words.append(f"until {_clock(override['until'])}")
-        yield _banner("forced", f"{whom} is forced {override['state']}", ", ".join(words))
+        state = "drained" if override["state"] == "down" else "forced up"
+        yield _banner("forced", f"{whom} is {state}", ", ".join(words))
 
 
 def _banner(kind: str, title: str, text: str) -> str:
@@ -208,52 +206,31 @@ def _banner(kind: str, title: str, text: str) -> str:
     return f'<p class="{classes}" role="status"><b>{escape(title)}</b>: {escape(text)}</p>\n'
 
 
-def _node(entry: Document, history: History, now: float) -> str:
-    place = (entry["node"], entry["role"], entry["address"], entry["port"])
-    forced = entry["override"] is not None
-    state = entry["state"] + (" (forced)" if forced else "")
-    answered = "answered" if entry["in_rotation"] else "not answered"
+def _node(entry: Document, history: History, now: float) -> Sequence[str]:
+    place = Place(entry["node"], entry["role"], entry["address"], entry["port"])
+    state = state_html(entry["state"], entry["state"])
+    if entry["override"] is not None:
+        state = state_html("forced", "drained" if entry["state"] == "down" else "forced up")
+    rotation = "in rotation" if entry["in_rotation"] else "not in rotation"
     if entry["held_out"]:
-        answered = f"flapping, {hold_text(entry['held_out'], now)}"
+        rotation = f"flapping, {hold_text(entry['held_out'], now)}"
     elif entry["full"]:
-        answered += ": full, and the other nodes are busy"
+        rotation += ": overloaded, but so are the other nodes"
     if "votes" in entry:
-        answered += f"; {votes_text(entry['votes'])}"
+        rotation += f"; {votes_text(entry['votes'])}"
     return (
-        f'<tr><td>{escape(entry["node"])} <span class="soft">{escape(entry["role"])}</span></td>'
-        f'<td class="address">{_endpoint(entry["address"], entry["port"])}</td>'
-        f'<td><span class="state {"forced" if forced else entry["state"]}">{state}</span>'
-        f' <span class="soft">{escape(answered)}</span></td>'
-        f"<td>{age(now - entry['since'])}</td>"
-        f'<td class="wide">{_strip(history.strip(place, now))}</td>'
-        f'<td class="wide">{_last(entry["last"], now)}{_checks(entry)}</td></tr>\n'
+        f'{escape(entry["node"])} <span class="soft">{escape(entry["role"])}</span>',
+        _endpoint(entry["address"], entry["port"]),
+        f'{state} <span class="soft">{escape(rotation)}</span>',
+        age(now - entry["since"]),
+        timeline_svg(history.timeline(place, now)),
+        f"{_last(entry['last'], now)}{_checks(entry)}",
     )
 
 
 def _endpoint(address: str, port: int) -> str:
     before, _, after = escape(endpoint_text(address, port)).partition(address)
     return f"{before}{breakable(address)}{after}"
-
-
-def _strip(states: Sequence[Health | None]) -> str:
-    runs: list[tuple[int, int, Health | None]] = []
-    for index, state in enumerate(states):
-        if runs and runs[-1][2] is state:
-            runs[-1] = (runs[-1][0], index + 1, state)
-        else:
-            runs.append((index, index + 1, state))
-    rects = "".join(
-        f'<rect x="{start}" width="{stop - start}" height="8" class="{state or "none"}"/>'
-        for start, stop, state in runs
-    )
-    down = sum(state is Health.DOWN for state in states)
-    label = (
-        f"down in {down} of the last {SEGMENTS} minutes" if down else "never down in the last hour"
-    )
-    return (
-        f'<svg class="strip" viewBox="0 0 {SEGMENTS} 8" preserveAspectRatio="none" role="img"'
-        f' aria-label="{label}"><title>{label}</title>{rects}</svg>'
-    )
 
 
 def _checks(entry: Document) -> str:
@@ -263,7 +240,7 @@ def _checks(entry: Document) -> str:
 
 def _last(last: Document | None, now: float) -> str:
     if last is None:
-        return '<span class="soft">not probed yet</span>'
+        return '<span class="soft">not checked yet</span>'
     phases = " · ".join(f"{phase} {1000 * took:.0f} ms" for phase, took in last["seconds"].items())
     return (
         f'{escape(result_text(last))} <span class="soft">{age(now - last["at"])} ago</span>'

@@ -183,7 +183,7 @@ class View:
 
     `publish_seconds` is how long the last publish took. `monotonic_now` and `unix_now` are the same
     moment on the scheduler's clock and the wall clock; `started_at` is unix seconds. `troubles`
-    describes the server's internal faults. `history` has the states of the last hour. `overrides`
+    describes the server's internal faults. `history` has the last 30 days of events. `overrides`
     are active, and `saved_overrides` are on disk. `sources` has the domain lists by source name.
     `tlsa_since` is when a host's TLSA record (RDATA) was first published, in unix seconds. `others`
     are the peers. `digest` returns a digest of the served data, which may take a second with a

@@ -83,7 +83,8 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
     assert acknowledged >= KILLS
     assert {file.name for file in state.iterdir()} <= {
         "accepted.json", "accepted.tmp", "accepted.zip", "health.json", "health.tmp",
-        "overrides.json", "overrides.tmp", "serials.json", "serials.tmp",
+        "history.json", "history.tmp", "overrides.json", "overrides.tmp", "serials.json",
+        "serials.tmp",
     }  # fmt: skip
 
 

@@ -54,9 +54,9 @@ alerts: {{command: ["true"]}}
 API_LIST = "sources/14c2529eb4498c5d.list"
 IRREPLACEABLE = {API_LIST, "overrides.json", "dnssec.json"}
 REBUILT = {
-    "accepted.json", "accepted.zip", "alerts.json", "audit.json", "health.json", "journals",
-    "orders.json", "others.json", "seals", "serials.json", "tlsa.json", "transferred.sqlite",
-    "zone-files.sqlite",
+    "accepted.json", "accepted.zip", "alerts.json", "audit.json", "health.json", "history.json",
+    "journals", "orders.json", "others.json", "seals", "serials.json", "tlsa.json",
+    "transferred.sqlite", "zone-files.sqlite",
 }  # fmt: skip
 DOMAINS = [f"customer{number}.test" for number in range(20)]
 

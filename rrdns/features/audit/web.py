@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from typing import Any, Final
 
+from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.status_page import CSS, age, digest
 from rrdns.web.view import Audit
@@ -87,18 +88,18 @@ def _search(wanted: str, found: int) -> Iterator[str]:
 
 
 def _entries(entries: Sequence[Document]) -> Iterator[str]:
-    yield "<table>\n<thead><tr><th>domain</th><th>what to tell the customer</th><th>seen</th></tr>"
-    yield "</thead>\n<tbody>\n"
-    for each in entries:
-        for finding in each["findings"]:
-            state = {"error": "down", "warning": "unknown"}.get(finding["severity"], "up")
-            yield (
-                f'<tr><td>{escape(each["domain"])}</td><td class="wide">'
-                f'<span class="state {state}">{escape(finding["code"])}</span>'
-                f" {escape(finding['text'])}</td>"
-                f'<td class="wide soft">{escape(finding["seen"])}</td></tr>\n'
-            )
-    yield "</tbody>\n</table>\n"
+    colours = {"error": "down", "warning": "unknown"}
+    rows = (
+        (
+            escape(entry["domain"]),
+            state_html(colours.get(finding["severity"], "up"), finding["code"])
+            + f" {escape(finding['text'])}",
+            escape(finding["seen"]),
+        )
+        for entry in entries
+        for finding in entry["findings"]
+    )
+    return html_table(("domain", "what to tell the customer", "found in DNS"), rows, "findings")
 
 
 def _audit_domains(scrape: Scrape) -> Rows:

@@ -8,6 +8,7 @@ from typing import Any, Final
 from rrdns.model.hosts import Host, Member, tlsa_text
 from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Dane
+from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
 from rrdns.web.view import Use, View
 
@@ -70,21 +71,19 @@ def table(view: View) -> Iterator[str]:
     ]
     if not rows:
         return
-    yield """<h2>TLSA records and certificates</h2>
-<table>
-<thead><tr><th>host</th><th>node</th><th>address</th><th>certificate</th></tr></thead>
-<tbody>
-"""
     # List problems first.
     rows.sort(key=lambda row: row[2] is TlsaState.MATCH)
-    for name, member, found in rows[:MAX_ROWS]:
-        state = "down" if found is TlsaState.MISMATCH else "up"
-        yield (
-            f"<tr><td>{escape(name)}</td><td>{escape(member.node)}</td>"
-            f'<td class="address">{escape(member.target.address)}</td>'
-            f'<td><span class="state {state}">{found}</span></td></tr>\n'
+    cells = (
+        (
+            escape(name),
+            escape(member.node),
+            escape(member.target.address),
+            state_html("down" if state is TlsaState.MISMATCH else "up", state),
         )
-    yield "</tbody>\n</table>\n"
+        for name, member, state in rows[:MAX_ROWS]
+    )
+    yield "<h2>TLSA records and certificates</h2>\n"
+    yield from html_table(("MX host", "node", "address", "certificate"), cells)
 
 
 def _states(scrape: Scrape) -> Rows:

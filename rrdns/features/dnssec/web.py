@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
+from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Request, Routes
@@ -20,23 +21,18 @@ def table(view: View) -> Iterator[str]:
         return
     from rrdns.features.dnssec.rollover import ParentState
 
-    yield """<h2>Signed zones</h2>
-<table>
-<thead><tr><th>zone</th><th>keys</th><th>signatures end in</th><th>DS at the parent</th>
-<th>next</th></tr></thead>
-<tbody>
-"""
+    styles = {"not asked": ("soft", "not checked"), "foreign": ("down", "matches no key")}
+    rows = []
     for zone in view.signed.zones:
         keys = ", ".join(str(key["tag"]) for key in zone["keys"] if key["active"])
         parent = str(zone["parent"]["state"])
-        state = "down" if parent == ParentState.FOREIGN else "up"
-        yield (
-            f"<tr><td>{escape(zone['zone'])}</td><td>{escape(keys)}</td>"
-            f"<td>{age_text(zone['expires'] - view.unix_now)}</td>"
-            f'<td><span class="state {state}">{escape(parent)}</span></td>'
-            f"<td>{escape(zone['next']['text'])}</td></tr>\n"
-        )
-    yield "</tbody>\n</table>\n"
+        colour = "up" if parent == ParentState.MATCH else "unknown"
+        state = state_html(*styles.get(parent, (colour, parent)))
+        expiry = age_text(zone["expires"] - view.unix_now)
+        rows.append((escape(zone["zone"]), keys, expiry, state, escape(zone["next"]["text"])))
+    yield "<h2>Signed zones</h2>\n"
+    headers = ("zone", "key tags", "signatures expire in", "DS at the parent", "next step")
+    yield from html_table(headers, rows)
 
 
 def in_trouble(view: View) -> Iterator[dict[str, Any]]:

@@ -8,11 +8,13 @@ from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
 from rrdns.features.peers.model import OtherServer, OtherState
 from rrdns.model.settings import Endpoint
+from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import Family, Rows, Scrape
 
 Document = dict[str, Any]
 
 _SHOWN = 20
+_STATE_TEXTS = {"same": "in sync", "differs": "out of sync", "silent": "not responding"}
 
 
 def document(server: OtherServer) -> Document:
@@ -39,22 +41,20 @@ def table(entries: Sequence[Document]) -> Iterator[str]:
     """Yield the table of the status page; nothing without other servers."""
     if not entries:
         return
-    yield """<h2>The other name servers</h2>
-<table>
-<thead><tr><th>server</th><th>state</th><th>name</th><th>here</th><th>there</th></tr></thead>
-<tbody>
-"""
-    for entry in entries:
-        server = escape(str(Endpoint(entry["address"], entry["port"])))
-        colour = "up" if entry["state"] == OtherState.SAME else "down"
-        state = f'<span class="state {colour}">{escape(entry["state"])}</span>'
-        rows = entry["differences"][:_SHOWN] or [
-            {"name": "", "here": "", "there": entry["trouble"] or ""}
-        ]
-        for row in rows:
-            cells = "".join(f"<td>{escape(row[key])}</td>" for key in ("name", "here", "there"))
-            yield f"<tr><td>{server}</td><td>{state}</td>{cells}</tr>\n"
-    yield "</tbody>\n</table>\n"
+    yield "<h2>Peers</h2>\n"
+    headers = ("server", "state", "name", "answer here", "answer of the peer")
+    yield from html_table(headers, (row for entry in entries for row in _rows(entry)))
+
+
+def _rows(entry: Document) -> Iterator[Sequence[str]]:
+    server = escape(str(Endpoint(entry["address"], entry["port"])))
+    colour = "up" if entry["state"] == OtherState.SAME else "down"
+    state = state_html(colour, _STATE_TEXTS[entry["state"]])
+    differences = entry["differences"][:_SHOWN] or [
+        {"name": "", "here": "", "there": entry["trouble"] or ""}
+    ]
+    for each in differences:
+        yield server, state, *(escape(each[key]) for key in ("name", "here", "there"))
 
 
 def _states(scrape: Scrape) -> Rows:

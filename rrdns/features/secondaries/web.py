@@ -7,6 +7,7 @@ from typing import Any
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.model.names import to_text
 from rrdns.model.settings import Endpoint
+from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import Family, Rows, Scrape
 from rrdns.web.view import View
 from rrdns.web.words import last_notify, last_transfer, standing
@@ -39,20 +40,17 @@ def table(entries: Sequence[Document], now: float) -> Iterator[str]:
     """Yield the table of the status page; nothing without secondaries."""
     if not entries:
         return
-    yield """<h2>Secondaries</h2>
-<table>
-<thead><tr><th>secondary</th><th>state</th><th>last transfer</th><th>last notify</th></tr></thead>
-<tbody>
-"""
-    for entry in entries:
-        notify, transfer = last_notify(entry, now), last_transfer(entry, now)
-        state = "down" if entry["behind"] or entry["refuses"] else "up"
-        yield (
-            f"<tr><td>{escape(str(Endpoint(entry['address'], entry['port'])))}</td>"
-            f'<td><span class="state {state}">{escape(standing(entry))}</span></td>'
-            f"<td>{escape(transfer)}</td><td>{escape(notify)}</td></tr>\n"
+    rows = (
+        (
+            escape(str(Endpoint(entry["address"], entry["port"]))),
+            state_html("down" if entry["behind"] or entry["refuses"] else "up", standing(entry)),
+            escape(last_transfer(entry, now)),
+            escape(last_notify(entry, now)),
         )
-    yield "</tbody>\n</table>\n"
+        for entry in entries
+    )
+    yield "<h2>Secondaries</h2>\n"
+    yield from html_table(("secondary", "state", "last transfer", "last NOTIFY"), rows)
 
 
 # --- metrics ----------------------------------------------------------------------------------

@@ -1,91 +1,173 @@
-"""The strips of the last hour: the worst of each minute, and no more memory than that takes."""
+"""The history: what is recorded, how restarts show, and the limits on its size."""
 
 from dataclasses import replace
 
-from support.worlds.views import UNIX_NOW, host, make_view, member
+import pytest
+from support.worlds.views import host, make_view, member
 
-from rrdns.health.history import SEGMENT_SECONDS, SEGMENTS, History
-from rrdns.model.snapshot import Snapshot
-from rrdns.model.targets import Health
+from rrdns.health import history_recorder
+from rrdns.health.history import (
+    RETENTION_SECONDS,
+    SERVER_STOPPED,
+    Event,
+    History,
+    Kind,
+    Minute,
+    Place,
+    Subject,
+)
+from rrdns.health.history_recorder import MAX_EVENTS_PER_SUBJECT, HistoryRecorder
+from rrdns.model.conditions import Condition
+from rrdns.model.targets import Health, Override, Verdict
+from rrdns.selection.snapshot import make_snapshot
 
-PLACE = ("server1", "primary", "192.0.2.11", 25)
-HOUR = SEGMENTS * SEGMENT_SECONDS
-UP, DOWN, UNKNOWN = Health.UP, Health.DOWN, Health.UNKNOWN
-
-
-def snapshot(state: Health, *more: str) -> Snapshot:
-    members = [member("server1", "primary", "192.0.2.11")]
-    members += [member("server2", "primary", address) for address in more]
-    return make_view(host("mx1.example.com.", *members), out={"192.0.2.11": state}).snapshot
-
-
-def history(*changes: tuple[float, Health]) -> History:
-    found = History()
-    for ago, state in changes:
-        found.note(snapshot(state), UNIX_NOW - ago)
-    return found
-
-
-def test_a_strip_begins_when_something_was_known() -> None:
-    strip = history((120, UP)).strip(PLACE, UNIX_NOW)
-    assert strip == (None,) * (SEGMENTS - 2) + (UP, UP)
+MEMBERS = [member(f"node{n}", "primary", f"192.0.2.{n}", verify=True) for n in (1, 2, 3)]
+PLACES = [Place(f"node{n}", "primary", f"192.0.2.{n}", 25) for n in (1, 2, 3)]
+KEYS = [each.target.key for each in MEMBERS]
+MX1, MX2 = (host(f"mx{n}.example.com.", *MEMBERS) for n in (1, 2))
+CONFIG = make_view(MX1, MX2).config
+UP, DOWN = Health.UP, Health.DOWN
+UP_MINUTE, NO_DATA = Minute(has_data=True), Minute(has_data=False)
 
 
-def test_a_minute_shows_its_worst() -> None:
-    strip = history((HOUR * 2, UP), (330, DOWN), (320, UP), (200, UNKNOWN), (190, UP)).strip(
-        PLACE, UNIX_NOW
+def snapshot(*healths, config=CONFIG, **inputs):
+    return make_snapshot(config, dict(zip(KEYS, (*healths, UP, UP, UP), strict=False)), **inputs)
+
+
+def recorder(*timed_snapshots):
+    result = HistoryRecorder(lambda key: f"timeout at {key.address}")
+    for now, each in timed_snapshots:
+        result.record(each, now)
+    return result
+
+
+def events(recorded, now=10_000):
+    return [
+        (each.subject.kind, each.start, each.end, each.reason)
+        for each in recorded.history().between(0, now)
+    ]
+
+
+def test_an_outage_is_one_event_although_two_hosts_have_the_address():
+    recorded = recorder((0, snapshot()), (10, snapshot(DOWN)))
+    assert not recorded.record(snapshot(DOWN), 20)
+    assert events(recorded) == [(Kind.OUTAGE, 10, None, "timeout at 192.0.2.1")]
+    assert recorded.record(snapshot(), 30)
+    assert events(recorded) == [(Kind.OUTAGE, 10, 30, "timeout at 192.0.2.1")]
+
+
+@pytest.mark.parametrize(
+    ("health", "inputs", "kind", "reason"),
+    [
+        (DOWN, {"overrides": {("node1", None): Override(Verdict.DOWN, 0, None, "disks")}},
+         Kind.DRAIN, "disks"),
+        (DOWN, {"overrides": {("node1", None): Override(Verdict.UP, 0)}}, Kind.FORCED_UP, ""),
+        (DOWN, {"conditions": {KEYS[0]: Condition(is_draining=True)}},
+         Kind.DRAIN, "requested by the node's agent"),
+        (UP, {"conditions": {KEYS[0]: Condition(is_damped=True)}},
+         Kind.HELD_OUT, "flap damping"),
+        (UP, {"unfit": {KEYS[0]: frozenset({"mx1.example.com"})}},
+         Kind.INVALID_CERTIFICATE, "not valid for an MX host"),
+        (Health.UNKNOWN, {}, Kind.UNCHECKED, "no health check result"),
+    ],
+)  # fmt: skip
+def test_other_states_of_an_address(health, inputs, kind, reason):
+    recorded = recorder((10, snapshot(health, **inputs)), (70, snapshot()))
+    assert events(recorded) == [(kind, 10, 70, reason)]
+
+
+def test_the_wait_for_a_first_result_is_no_event():
+    assert events(recorder((10, snapshot(Health.PENDING)), (11, snapshot()))) == []
+
+
+def test_hosts_that_fail_open_or_use_their_fallback():
+    config = make_view(
+        replace(host("mx1.example.com.", MEMBERS[0]), fallback=MX2.name),
+        host("mx2.example.com.", MEMBERS[1]),
+    ).config
+    recorded = recorder((1, snapshot(DOWN, config=config)), (2, snapshot(UP, DOWN, config=config)))
+    assert [each[:3] for each in recorded.history().events if each.subject.host] == [
+        (Subject(Kind.DEGRADED, None, "mx1.example.com.", "ipv4"), 1, 2),
+        (Subject(Kind.FAIL_OPEN, None, "mx2.example.com.", "ipv4"), 2, None),
+    ]
+
+
+def test_a_removed_node_keeps_its_events_and_a_new_one_has_no_past():
+    smaller = make_view(host("mx1.example.com.", *MEMBERS[1:])).config
+    recorded = recorder((0, snapshot(DOWN)), (60, snapshot(config=smaller)), (7080, snapshot()))
+    assert events(recorded) == [(Kind.OUTAGE, 0, 60, "timeout at 192.0.2.1")]
+    assert recorded.history().timeline(PLACES[0], 7200) == [NO_DATA] * 58 + [UP_MINUTE] * 2
+    assert recorded.history().timeline(PLACES[1], 7200) == [UP_MINUTE] * 60
+
+
+def test_nothing_is_claimed_for_the_time_between_two_runs():
+    before = recorder((0, snapshot(UP, DOWN)), (10, snapshot()), (3010, snapshot(DOWN)))
+    recorded = recorder()
+    recorded.restore(before.history(), saved_at=3100)
+    recorded.record(snapshot(), 3490)
+    _, outage, gap = recorded.history().between(0, 3600)
+    assert (outage.start, outage.end, outage.is_interrupted) == (3010, 3100, True)
+    assert gap == Event(SERVER_STOPPED, 3100, 3490)
+    down = Minute(has_data=True, kind=Kind.OUTAGE)
+    assert recorded.history().timeline(PLACES[0], 3600) == (
+        [UP_MINUTE] * 50 + [down] * 2 + [NO_DATA] * 6 + [UP_MINUTE] * 2
     )
-    assert strip[-6:] == (DOWN, UP, UNKNOWN, UP, UP, UP)
-    assert set(strip[:-6]) == {UP}
 
 
-def test_what_lasts_is_shown_in_every_minute() -> None:
-    strip = history((HOUR * 3, UP), (HOUR / 2, DOWN)).strip(PLACE, UNIX_NOW)
-    assert strip == (UP,) * 30 + (DOWN,) * 30
+def test_a_minute_shows_its_most_serious_event():
+    outage = Event(Subject(Kind.OUTAGE, PLACES[0]), 3545, 3550)
+    drain = Event(Subject(Kind.DRAIN, PLACES[0]), 3500)
+    timeline = History([outage, drain], {PLACES[0]: 0}).timeline(PLACES[0], 3600)
+    assert [each.kind for each in timeline[-3:]] == [None, Kind.DRAIN, Kind.OUTAGE]
 
 
-def test_equal_states_are_one_and_old_ones_are_forgotten() -> None:
-    found = history(*((HOUR * 2 - second, UP) for second in range(50)))
-    assert len(found._changes[PLACE]) == 1
-    for minute in range(200):
-        found.note(snapshot(DOWN if minute % 2 else UP), UNIX_NOW + minute * SEGMENT_SECONDS)
-    assert len(found._changes[PLACE]) <= SEGMENTS + 2
-    by_turns = snapshot(UP), snapshot(DOWN)
-    for flap in range(2000):
-        found.note(by_turns[flap % 2], UNIX_NOW + HOUR * 4 + flap)
-    assert len(found._changes[PLACE]) == 240
+def test_a_clock_that_is_set_back_makes_no_negative_duration():
+    recorded = recorder((5000, snapshot(DOWN)), (100, snapshot()))
+    (event,) = recorded.history().events
+    assert event.duration_seconds(100) == 0
+    assert {each.kind for each in recorded.history().timeline(PLACES[0], 100)} == {None}
 
 
-def test_an_address_that_left_is_forgotten() -> None:
-    found = History()
-    found.note(snapshot(UP, "192.0.2.21"), UNIX_NOW)
-    assert ("server2", "primary", "192.0.2.21", 25) in found._changes
-    found.note(snapshot(UP), UNIX_NOW + 1)
-    assert found._changes.keys() == {PLACE}
-    assert set(found.strip(("server2", "primary", "192.0.2.21", 25), UNIX_NOW + 2)) == {None}
+def test_events_expire_after_30_days_unless_they_last():
+    recorded = recorder(
+        (0, snapshot(DOWN, DOWN)), (10, snapshot(UP, DOWN)),
+        (20, snapshot(DOWN, DOWN)), (30, snapshot(UP, DOWN)),
+    )  # fmt: skip
+    recorded.expire(RETENTION_SECONDS + 15)
+    assert [each.end for each in recorded.history().events] == [30, None]
+    assert len(recorded.history().between(0, RETENTION_SECONDS + 31)) == 1
+    recorded.expire(RETENTION_SECONDS + 31)
+    assert [each.end for each in recorded.history().events] == [None]
 
 
-def test_a_clock_that_was_set_back_breaks_nothing() -> None:
-    found = history((0, UP))
-    found.note(snapshot(DOWN), UNIX_NOW - 2 * HOUR)
-    assert len(found.strip(PLACE, UNIX_NOW - HOUR)) == SEGMENTS
-    assert len(found.strip(PLACE, UNIX_NOW - 3 * HOUR)) == SEGMENTS
+def flap(recorded, times, start=100_000):
+    down, up = snapshot(DOWN), snapshot()
+    for now in range(start, start + 30 * times, 30):
+        recorded.record(down, now)
+        recorded.record(up, now + 10)
 
 
-def test_a_forced_state_counts_as_it_is_answered() -> None:
-    view = make_view(host("mx1.example.com.", member("server1", "primary", "192.0.2.11")))
-    (key, *_) = (key for key, found in view.snapshot.answers.items() if found.selection.choices)
-    answer = view.snapshot.answers[key]
-    choice = replace(answer.selection.choices[0], health=DOWN)
-    forced = replace(answer, selection=replace(answer.selection, choices=(choice,)))
-    found = History()
-    found.note(replace(view.snapshot, answers={key: forced}), UNIX_NOW - 30)
-    assert found.strip(PLACE, UNIX_NOW)[-1] is DOWN
+def test_a_flapping_node_displaces_nothing_and_keeps_its_totals():
+    recorded = recorder((0, snapshot(DOWN, DOWN)), (600, snapshot()))
+    flap(recorded, 1000)
+    history = recorded.history().between(0, 200_000)
+    assert len(history) == MAX_EVENTS_PER_SUBJECT + 1
+    assert [(each.start, each.end) for each in history[:2]] == [(0, 600), (0, 600)]
+    assert sum(each.occurrences for each in history[2:]) == 1000
+    assert sum(each.duration_seconds(200_000) for each in history[2:]) == 10_000
 
 
-def test_only_what_changed_is_noted_of_the_same_zones() -> None:
-    found, first = History(), snapshot(UP)
-    found.note(first, UNIX_NOW - 90)
-    found.note(replace(first, answers={**first.answers}), UNIX_NOW - 60)
-    assert found.strip(PLACE, UNIX_NOW)[-2:] == (UP, UP)
-    assert len(found._changes[PLACE]) == 1
+def test_the_total_limit_shortens_the_longest_list(monkeypatch):
+    monkeypatch.setattr(history_recorder, "MAX_EVENTS", 5)
+    recorded = recorder((0, snapshot(UP, DOWN)), (600, snapshot()))
+    flap(recorded, 20)
+    assert [each.subject.place for each in recorded.history().events] == (
+        [PLACES[1]] + [PLACES[0]] * 4
+    )
+
+
+def test_dropped_events_move_the_start_of_the_record(monkeypatch):
+    monkeypatch.setattr(history_recorder, "MAX_EVENTS", 1)
+    recorded = recorder((0, snapshot(DOWN)), (600, snapshot(UP, DOWN)), (700, snapshot()))
+    assert events(recorded) == [(Kind.OUTAGE, 600, 700, "timeout at 192.0.2.2")]
+    assert recorded.history().complete_since == 600

@@ -9,12 +9,13 @@ from html.parser import HTMLParser
 from support.stages.web import FakeBackend, tcp_client
 from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, state
 
-from rrdns.health.history import History
+from rrdns.health.history import Event, History, Kind, Place, Subject
 from rrdns.health.state import unprobed_state
 from rrdns.model.targets import Check, Health, Override, ProbeResult, Reason, TargetKey, Verdict
 from rrdns.selection.select import Overrides
 from rrdns.web import status
 from rrdns.web import status_page as page
+from rrdns.web.concerns import Concern, Level
 from rrdns.web.view import HookState, Told, View
 
 VOID = {"meta", "link", "rect", "br", "wbr"}
@@ -68,13 +69,13 @@ def read(view: View) -> Reader:
 
 def test_it_shows_nodes_hosts_shares_and_timings() -> None:
     text = read(cluster()).text
-    assert "server2 primary 192.0.2.21:25 down not answered" in text
-    assert "[2001:db8::21]:25 down answered" in text
+    assert "server2 primary 192.0.2.21:25 down not in rotation" in text
+    assert "[2001:db8::21]:25 down in rotation" in text
     assert "timeout in banner 2 s ago connect 4 ms · banner 10000 ms" in text
     assert "ok 250 mx ready 2 s ago connect 1 ms · ehlo 2 ms" in text
-    assert "not probed yet" in text
+    assert "not checked yet" in text
     assert "mx1.example.com. ipv4, 200 answers 192.0.2.11 60 % 192.0.2.21 40 %" in text
-    assert "filtered domains 1" in text
+    assert "domains served 1" in text
 
 
 def test_the_bars_are_as_long_as_the_shares() -> None:
@@ -83,17 +84,36 @@ def test_the_bars_are_as_long_as_the_shares() -> None:
 
 
 def test_the_strip_shows_the_last_hour_in_runs() -> None:
-    history = History()
     one = host("mx1.example.com.", member("server1", "primary", "192.0.2.11"))
-    for ago, found in ((7200, Health.UP), (1800, Health.DOWN), (600, Health.UP)):
-        snapshot = make_view(one, out={"192.0.2.11": found}).snapshot
-        history.note(snapshot, UNIX_NOW - ago)
+    place = Place("server1", "primary", "192.0.2.11", 25)
+    outage = Event(Subject(Kind.OUTAGE, place), UNIX_NOW - 1800, UNIX_NOW - 600, "<b>421")
+    history = History([outage], {place: UNIX_NOW - 7200})
     reader = read(make_view(one, history=history))
     runs = [
         (a["x"], a["width"], a["class"]) for tag, a in reader.tags if tag == "rect" and "x" in a
     ]
     assert runs == [("0", "30", "up"), ("30", "21", "down"), ("51", "9", "up")]
     assert "down in 21 of the last 60 minutes" in reader.text
+    assert "2025-11-24 15:30:00 UTC outage server1 192.0.2.11 20m <b>421" in reader.text
+
+
+def test_the_strip_claims_nothing_about_minutes_without_data() -> None:
+    one = host("mx1.example.com.", member("server1", "primary", "192.0.2.11"))
+    history = History([], {Place("server1", "primary", "192.0.2.11", 25): UNIX_NOW - 120})
+    text = read(make_view(one, history=history)).text
+    assert "up in 2 of the last 60 minutes; no data in 58" in text
+
+
+def test_nodes_come_first_and_every_field_has_a_label() -> None:
+    reader = read(cluster())
+    assert reader.text.index("Nodes") < reader.text.index("MX hosts") < reader.text.index("uptime")
+    labels = [attributes.get("data-label") for tag, attributes in reader.tags if tag == "td"]
+    assert labels[:6] == [None, "address", "state", "for", "last hour", "last health check"]
+
+
+def test_the_concerns_of_features_are_shown() -> None:
+    view = replace(cluster(), feature_concerns=(Concern(Level.CRITICAL, "not delegated"),))
+    assert "Critical : not delegated" in read(view).text
 
 
 def test_trouble_has_a_banner() -> None:
@@ -111,8 +131,8 @@ def test_trouble_has_a_banner() -> None:
     assert "<title>(act now) rrdns</title>" in render(view)
     held = Override(Verdict.DOWN, UNIX_NOW - 60, UNIX_NOW + 3600, "new disks")
     text = read(replace(make_view(one), overrides={("server1", None): held})).text
-    assert "server1 is forced down : new disks, until 2025-11-24 17:00 UTC" in text
-    assert "down (forced)" in text
+    assert "server1 is drained : new disks, until 2025-11-24 17:00 UTC" in text
+    assert "192.0.2.11:25 drained" in text
     lasting: Overrides = {("server1", "primary"): Override(Verdict.UP, UNIX_NOW)}
     text = read(replace(make_view(one), overrides=lasting)).text
     assert "server1/primary is forced up : no reason given" in text
@@ -131,7 +151,7 @@ def test_a_family_without_an_answer_says_so() -> None:
         member("server1", "primary", "2001:db8::1"),
     )
     text = read(make_view(one, out={"2001:db8::1": Health.DOWN})).text
-    assert "NODATA: the other family answers" in text
+    assert "no records: senders use the other address family" in text
 
 
 def test_nothing_from_outside_becomes_markup() -> None:
@@ -170,11 +190,10 @@ def test_of_very_many_nodes_those_in_trouble_are_shown() -> None:
     assert sum(tag == "tr" for tag, _ in reader.tags) == page.MAX_ROWS + 2
     assert sum(tag == "details" for tag, _ in reader.tags) == 2
     assert f"{last.address}:25 down" in reader.text
-    assert "20 more: /api/v1/status has all of them" in reader.text
+    assert "20 more: see /api/v1/status" in reader.text
     assert reader.text.startswith(
-        "(can wait until morning) rrdns rrdns 519 of 520 nodes up; no SMTP check confirms that."
-        " can wait until"
-        " morning server519 is down since 15:59 UTC (1m)"
+        "(warning) rrdns rrdns 519 of 520 nodes up; no SMTP check confirms that."
+        " warning server519 is down since 15:59 UTC (1m)"
     )
 
 
@@ -182,7 +201,7 @@ def test_of_many_nodes_in_trouble_the_first_are_shown() -> None:
     members = [member(f"server{n}", "primary", f"10.0.0.{n}") for n in range(1, 61)]
     states = {one.target.key: state(Verdict.DOWN) for one in members}
     reader = read(make_view(host("mx1.example.com.", *members), states=states))
-    assert "40 more addresses in trouble" in reader.text
+    assert "40 more addresses that need attention" in reader.text
     assert sum(tag == "tr" for tag, _ in reader.tags) == 60 + 2
 
 

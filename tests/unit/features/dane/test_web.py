@@ -63,7 +63,8 @@ def test_what_is_not_compared_has_no_samples() -> None:
 def test_the_status_page_shows_mismatches_first() -> None:
     assert not "".join(table(seen(OLD, dane=Dane.OFF)))
     page = "".join(table(seen()))
-    assert '<td>mx1.example.com</td><td>server1</td><td class="address">192.0.2.11</td>' in page
+    assert '<td>mx1.example.com</td><td data-label="node">server1</td>' in page
+    assert '<td data-label="address">192.0.2.11</td>' in page
     assert '<span class="state down">mismatch</span>' in page
     assert '<span class="state up">match</span>' in "".join(table(seen(OLD)))
 

@@ -19,8 +19,9 @@ def test_each_signed_zone_has_a_row() -> None:
     view = replace(cluster(), unix_now=float(NOW))
     found = describe(zone, [key], NOW + 3 * 86400, foreign, NOW)
     page = "".join(table(replace(view, signed=SignedView([found]))))
-    assert f"<td>example.com</td><td>{key.tag}</td><td>3d</td>" in page
-    assert '<span class="state down">foreign</span>' in page
+    assert f'<td>example.com</td><td data-label="key tags">{key.tag}</td>' in page
+    assert '<td data-label="signatures expire in">3d</td>' in page
+    assert '<span class="state down">matches no key</span>' in page
     assert "".join(table(view)) == ""
 
 

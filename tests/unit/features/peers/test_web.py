@@ -21,7 +21,7 @@ SILENT = OtherServer(Endpoint("2001:db8::53", 53), OtherState.SILENT, 6.0, troub
 
 def test_the_table_has_a_row_for_each_difference() -> None:
     page = "".join(table([document(DIFFERS), document(SILENT)]))
-    assert "<td>192.0.2.11</td><td>&lt;b&gt;nothing" in page
+    assert '>192.0.2.11</td><td data-label="answer of the peer">&lt;b&gt;nothing' in page
     assert "[2001:db8::53]:53" in page
     assert "no answer" in page
     assert list(table([])) == []

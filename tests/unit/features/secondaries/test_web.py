@@ -32,8 +32,10 @@ def test_the_status_has_an_entry_for_each() -> None:
 def test_the_page_has_a_table_only_with_secondaries() -> None:
     assert list(table([], 100)) == []
     page = "".join(table(list(secondaries(VIEW)), 100))
-    assert '<td>[2001:db8::1]:53</td><td><span class="state down">behind in 2 zones</span>' in page
-    assert '<span class="state up">up to date</span></td><td>a.test. serial 7, 5s ago</td>' in page
+    assert '<td>[2001:db8::1]:53</td><td data-label="state">' in page
+    assert '<span class="state down">behind in 2 zones</span>' in page
+    assert '<span class="state up">up to date</span>' in page
+    assert '<td data-label="last transfer">a.test. serial 7, 5s ago</td>' in page
 
 
 def test_results_that_matter_are_there_before_they_happen() -> None:

@@ -1,0 +1,218 @@
+"""Derives the history from the published snapshots, and keeps its size bounded.
+
+Times are Unix seconds.
+"""
+
+import heapq
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from itertools import chain
+from typing import NamedTuple
+
+from rrdns.health.history import (
+    RETENTION_SECONDS,
+    SERVER_STOPPED,
+    Event,
+    History,
+    Kind,
+    Place,
+    Subject,
+)
+from rrdns.model.conditions import ORDINARY, Conditions
+from rrdns.model.hosts import Choice, Host, Member, Selection
+from rrdns.model.names import to_text
+from rrdns.model.shards import differing
+from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
+from rrdns.model.targets import Health, TargetKey, Verdict
+
+# Limits on events that have ended. The number of those that last is limited by the configuration.
+MAX_EVENTS = 5000
+MAX_EVENTS_PER_SUBJECT = 100
+_MAX_REASON_CHARACTERS = 200
+# Every new address is unchecked for a moment, which is not worth an entry.
+_MIN_UNCHECKED_SECONDS = 15.0
+
+
+class _Problem(NamedTuple):
+    """Something that is wrong in a snapshot. An outage has a `target` instead of a `reason`."""
+
+    subject: Subject
+    reason: str = ""
+    target: TargetKey | None = None
+
+
+class HistoryRecorder:
+    """Opens an event when a snapshot shows a problem, and ends it when none shows it any longer.
+
+    `describe_failure` returns the reason why a target is down.
+    """
+
+    def __init__(self, describe_failure: Callable[[TargetKey], str]) -> None:
+        self._describe_failure = describe_failure
+        self._answers: Mapping[HostKey, HostAnswer] = {}
+        self._problems_by_host: dict[HostKey, set[_Problem]] = {}
+        # Hosts share addresses, so a problem lasts until the last host stops showing it.
+        self._host_counts: Counter[_Problem] = Counter()
+        self._open: dict[_Problem, Event] = {}
+        self._ended: dict[Subject, list[Event]] = {}
+        self._first_seen: Mapping[Place, float] = {}
+        self._complete_since: float | None = None
+        # When the previous run was last known to be alive; None once this run has published.
+        self.stopped_at: float | None = None
+
+    def restore(self, history: History, saved_at: float) -> None:
+        """Continue the history of a previous run, whose open events end at `saved_at`."""
+        self._first_seen, self._complete_since = history.first_seen, history.complete_since
+        self.stopped_at = saved_at
+        for event in sorted(history.events, key=lambda event: event.start):
+            is_open = event.end is None
+            self._add(
+                event._replace(end=event.until(saved_at), is_interrupted=True) if is_open else event
+            )
+
+    def history(self) -> History:
+        """Return an immutable copy, which other threads may read."""
+        events = (*chain.from_iterable(self._ended.values()), *self._open.values())
+        return History(events, self._first_seen, self._complete_since)
+
+    def record(self, snapshot: Snapshot, now: float) -> bool:
+        """Take a newly published snapshot into account; return whether the history changed."""
+        before, after = self._answers, snapshot.answers
+        self._answers = after
+        if self._complete_since is None:
+            self._complete_since = now
+        if self.stopped_at is not None and self.stopped_at < now:
+            self._add(Event(SERVER_STOPPED, self.stopped_at, now))
+        self.stopped_at = None
+
+        changed_hosts = differing(before, after)
+        is_reconfigured = any(
+            _host(before.get(key)) is not _host(after.get(key)) for key in changed_hosts
+        )
+        if is_reconfigured:
+            choices = (choice for answer in after.values() for choice in answer.selection.choices)
+            places = (_place(choice.member) for choice in choices)
+            self._first_seen = {place: self._first_seen.get(place, now) for place in places}
+        for key in changed_hosts:
+            self._host_counts.subtract(self._problems_by_host.pop(key, ()))
+            if key in after:
+                problems = set(_problems(after[key].selection, snapshot.conditions))
+                self._problems_by_host[key] = problems
+                self._host_counts.update(problems)
+        self._host_counts = +self._host_counts
+
+        ended = [problem for problem in self._open if problem not in self._host_counts]
+        begun = [problem for problem in self._host_counts if problem not in self._open]
+        for problem in ended:
+            event = self._open.pop(problem)
+            self._add(event._replace(end=event.until(now)))
+        for problem in begun:
+            reason = self._describe_failure(problem.target) if problem.target else problem.reason
+            self._open[problem] = Event(problem.subject, now, None, reason[:_MAX_REASON_CHARACTERS])
+        if ended:
+            self._shrink()
+        return bool(ended or begun or is_reconfigured)
+
+    def expire(self, now: float) -> None:
+        """Forget the events that ended more than 30 days ago."""
+        oldest = now - RETENTION_SECONDS
+        for subject, events in list(self._ended.items()):
+            while events and events[0].until(now) < oldest:
+                del events[0]
+            if not events:
+                del self._ended[subject]
+
+    def _add(self, event: Event) -> None:
+        subject = event.subject
+        if subject.kind is Kind.UNCHECKED and _seconds(event) < _MIN_UNCHECKED_SECONDS:
+            return
+        events = self._ended.setdefault(subject, [])
+        events.append(event)
+        if len(events) > MAX_EVENTS_PER_SUBJECT:
+            _merge_closest(events)
+
+    def _shrink(self) -> None:
+        """Enforce MAX_EVENTS at the expense of the subjects that have the most events."""
+        excess = sum(map(len, self._ended.values())) - MAX_EVENTS
+        if excess <= 0:
+            return
+        heap = [
+            (-len(events), _end(events[-1]), index, subject)
+            for index, (subject, events) in enumerate(self._ended.items())
+        ]
+        heapq.heapify(heap)
+        for _ in range(excess):
+            _, end, index, subject = heapq.heappop(heap)
+            events = self._ended[subject]
+            if len(events) > 1:
+                _merge_closest(events)
+                heapq.heappush(heap, (-len(events), end, index, subject))
+            else:
+                # Every subject is down to one event, so the oldest has to go.
+                del self._ended[subject]
+                self._complete_since = max(self._complete_since or end, end)
+
+
+def _end(event: Event) -> float:
+    return event.until(event.start)
+
+
+def _seconds(event: Event) -> float:
+    return event.duration_seconds(event.start)
+
+
+def _merge_closest(events: list[Event]) -> None:
+    """Merge the two neighbours that span the shortest time, so that isolated events stay exact."""
+    index = min(range(len(events) - 1), key=lambda at: _end(events[at + 1]) - events[at].start)
+    first, second = events[index : index + 2]
+    start, end = min(first.start, second.start), max(_end(first), _end(second))
+    events[index : index + 2] = [
+        second._replace(
+            start=start,
+            end=end,
+            reason=max(first, second, key=_seconds).reason,
+            occurrences=first.occurrences + second.occurrences,
+            pause_seconds=max(0.0, end - start - _seconds(first) - _seconds(second)),
+        )
+    ]
+
+
+def _problems(selection: Selection, conditions: Conditions) -> Iterator[_Problem]:
+    for choice in selection.choices:
+        is_fine = choice.health is Health.UP and choice.override is None and not choice.is_held_out
+        if not is_fine:
+            yield _address_problem(choice, conditions)
+    if selection.failopen or selection.degraded:
+        host, family = to_text(selection.host.name), str(selection.family)
+        if selection.failopen:
+            subject, reason = (
+                Subject(Kind.FAIL_OPEN, None, host, family),
+                "too few healthy addresses",
+            )
+        else:
+            subject, reason = Subject(Kind.DEGRADED, None, host, family), "no healthy address"
+        yield _Problem(subject, reason)
+
+
+def _address_problem(choice: Choice, conditions: Conditions) -> _Problem:
+    place, key = _place(choice.member), choice.member.target.key
+    if (override := choice.override) is not None:
+        kind = Kind.DRAIN if override.state is Verdict.DOWN else Kind.FORCED_UP
+        return _Problem(Subject(kind, place), override.reason)
+    if choice.is_held_out:
+        return _Problem(Subject(Kind.HELD_OUT, place), "flap damping")
+    if choice.health is Health.UNFIT:
+        return _Problem(Subject(Kind.INVALID_CERTIFICATE, place), "not valid for an MX host")
+    if choice.health is not Health.DOWN:
+        return _Problem(Subject(Kind.UNCHECKED, place), "no health check result")
+    if conditions.get(key, ORDINARY).is_draining:
+        return _Problem(Subject(Kind.DRAIN, place), "requested by the node's agent")
+    return _Problem(Subject(Kind.OUTAGE, place), target=key)
+
+
+def _place(member: Member) -> Place:
+    return Place(member.node, member.role, member.target.address, member.target.settings.port)
+
+
+def _host(answer: HostAnswer | None) -> Host | None:
+    return None if answer is None else answer.selection.host

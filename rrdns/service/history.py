@@ -1,0 +1,80 @@
+"""Records the history after each publish, and saves it in the background."""
+
+import time
+from collections.abc import Callable, Mapping
+from contextlib import AsyncExitStack
+
+from rrdns.health.combined import failure
+from rrdns.health.history import History
+from rrdns.health.history_recorder import HistoryRecorder
+from rrdns.health.state import TargetState
+from rrdns.model.targets import TargetKey, Verdict
+from rrdns.service.component import Component
+from rrdns.service.publisher import Publisher
+from rrdns.store.history import HistoryFile
+from rrdns.store.saver import Saver
+from rrdns.table.table import Table
+from rrdns.web.words import result_text
+
+# After a crash, the history ends at the last write. A change is written at once.
+_HEARTBEAT_SECONDS = 15.0
+_WRITE_PAUSE_SECONDS = 0.5
+
+
+class RecordedHistory(Component):
+    """Owns the history. `open_file` returns its file, or None to keep it in memory only."""
+
+    def __init__(
+        self,
+        publisher: Publisher,
+        open_file: Callable[[], HistoryFile | None],
+        states: Callable[[], Mapping[TargetKey, TargetState]],
+    ) -> None:
+        self.recorder = HistoryRecorder(lambda key: failure_text(states().get(key)))
+        self._publisher = publisher
+        self._open_file = open_file
+        self._saver: Saver[tuple[History, float]] | None = None
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Load the saved history, and record from the next publish on."""
+        if (file := self._open_file()) is not None:
+            if (saved := file.load()) is not None:
+                self.recorder.restore(*saved)
+            self._saver = Saver(
+                file.path,
+                self._state_to_save,
+                lambda state: file.save(*state),
+                pause_seconds=_WRITE_PAUSE_SECONDS,
+                regular_seconds=_HEARTBEAT_SECONDS,
+            )
+            self._saver.start(stack)
+        self._publisher.listen(self._on_publish)
+
+    def _on_publish(self, _before: Table, after: Table) -> None:
+        if self.recorder.record(after.snapshot, time.time()) and self._saver is not None:
+            self._saver.note_change()
+
+    def _state_to_save(self) -> tuple[History, float]:
+        now = time.time()
+        self.recorder.expire(now)
+        # A start that fails before its first publish has observed nothing.
+        return self.recorder.history(), self.recorder.stopped_at or now
+
+
+def failure_text(state: TargetState | None) -> str:
+    """Return why a target is down, given the state of this server's own health checks."""
+    if state is None or state.verdict is not Verdict.DOWN:
+        return "down according to other servers of the cluster"
+    cause = failure(state)
+    if cause is None or cause.result is None or not cause.result.reason.is_failure:
+        return "down before the restart or reload, and not yet recovered"
+    result = cause.result
+    return result_text(
+        {
+            "check": str(cause.check),
+            "result": str(result.reason),
+            "phase": result.phase,
+            "code": result.code,
+            "text": result.text,
+        }
+    )

@@ -1,0 +1,76 @@
+"""The history on the status page: each address's timeline, and the list of recent events."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from html import escape
+from itertools import groupby
+from typing import Final
+
+from rrdns.health.history import TIMELINE_MINUTES, History, Kind, Minute
+from rrdns.web.history import columns, entry
+from rrdns.web.html_table import html_table, state_html
+
+LEGEND: Final = (
+    '<p class="legend soft"><span><i class="up"></i> up</span> <span><i class="down"></i> down'
+    '</span> <span><i class="forced"></i> drained or overridden</span> <span><i class="unknown">'
+    "</i> held out or not checked</span> <span><i></i> no data</span></p>\n"
+)
+_RECENT_EVENTS: Final = 10
+# The CSS class of each kind, and its name in the description of a timeline.
+_STYLES: Final = {
+    Kind.OUTAGE: ("down", "down"),
+    Kind.DRAIN: ("forced", "drained"),
+    Kind.HELD_OUT: ("unknown", "held out"),
+    Kind.INVALID_CERTIFICATE: ("unknown", "invalid certificate"),
+    Kind.FORCED_UP: ("forced", "forced up"),
+    Kind.UNCHECKED: ("unknown", "not checked"),
+    Kind.FAIL_OPEN: ("down", "failing open"),
+    Kind.DEGRADED: ("down", "degraded"),
+    Kind.NOT_RUNNING: ("soft", "no data"),
+}
+
+
+def timeline_svg(minutes: Sequence[Minute]) -> str:
+    """Return the strip that shows the last hour of an address."""
+    rects, start = [], 0
+    for css_class, run in groupby(map(_css_class, minutes)):
+        width = len(list(run))
+        rects.append(f'<rect x="{start}" width="{width}" height="8" class="{css_class}"/>')
+        start += width
+    label = _description(minutes)
+    return (
+        f'<svg class="strip" viewBox="0 0 {TIMELINE_MINUTES} 8" preserveAspectRatio="none"'
+        f' role="img" aria-label="{label}"><title>{label}</title>{"".join(rects)}</svg>'
+    )
+
+
+def _css_class(minute: Minute) -> str:
+    if minute.kind is not None:
+        return _STYLES[minute.kind][0]
+    return "up" if minute.has_data else "none"
+
+
+def _description(minutes: Sequence[Minute]) -> str:
+    counts = Counter(minute.kind if minute.has_data else Kind.NOT_RUNNING for minute in minutes)
+    parts = [f"{name} in {counts[kind]}" for kind, (_, name) in _STYLES.items() if counts[kind]]
+    if not parts:
+        return "no outage recorded in the last hour"
+    if counts.keys() == {None, Kind.NOT_RUNNING}:
+        parts.insert(0, f"up in {counts[None]}")
+    return "; ".join([f"{parts[0]} of the last {TIMELINE_MINUTES} minutes", *parts[1:]])
+
+
+def recent_events(history: History, now: float) -> Iterator[str]:
+    """Yield the section with the latest events, newest first; nothing if there are none."""
+    events = history.between(0.0, now)
+    if not events:
+        return
+    rows = []
+    for event in reversed(events[-_RECENT_EVENTS:]):
+        start, duration, kind, subject, reason = columns(entry(event, now))
+        state = state_html(_STYLES[event.subject.kind][0], kind)
+        rows.append((f"{start} UTC", state, escape(subject), duration, escape(reason)))
+    yield "<h2>Recent events</h2>\n"
+    yield from html_table(("start", "event", "node or host", "duration", "reason"), rows)
+    if (older := len(events) - _RECENT_EVENTS) > 0:
+        yield f'<p class="soft">{older} more in the last 30 days: run rrdns history.</p>\n'
