@@ -41,6 +41,7 @@ VERBS = {
     "explain": ("cli.explain", "explain", "Tell the answer a query would get, and why."),
     "probe": ("cli.probe", "probe", "Probe a node's addresses once, as the server does."),
     "status": ("cli.status", "status", "Show what the running server knows and answers."),
+    "history": ("cli.history", "history", "List past outages, drains and fail-open periods."),
     "compare": (
         "features.peers.cli",
         "compare",

@@ -38,6 +38,7 @@ from rrdns.service.digest import SharedDigest
 from rrdns.service.domains import Domains
 from rrdns.service.features import Context, FeatureGroup, RunningFeatures, resume_features
 from rrdns.service.first_address_counts import RecentLeads
+from rrdns.service.history import RecordedHistory
 from rrdns.service.lists import DomainLists
 from rrdns.service.overrides import OperatorOverrides, name_servers
 from rrdns.service.privileges import Privileges
@@ -47,6 +48,7 @@ from rrdns.service.serials import ZoneSerials
 from rrdns.service.state_directory import StateDirectory
 from rrdns.service.state_watcher import StateWatcher
 from rrdns.service.web import ControlSocket, Pages
+from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
@@ -131,6 +133,9 @@ class Service:
         checks = self.checking.checks
         self.conditions = conditions = TargetConditions(publisher)
         checks.observe = conditions.observe
+        self._history = RecordedHistory(
+            publisher, partial(state_directory.file, HistoryFile), lambda: checks.states
+        )
         self.answers = Answers(publisher, on_progress=partial(self._tell, "WATCHDOG=1"))
         self.pages = Pages(publisher, self, features)
         self.recent_leads = RecentLeads(self.answers.traffic)
@@ -171,6 +176,7 @@ class Service:
             # All ports are bound before this point, and all files are written after it.
             Privileges(publisher, self.reloads),
             state_directory,
+            self._history,
             self.domain_lists,
             zone_serials,
             overrides,
@@ -336,7 +342,7 @@ class Service:
             executor=self.answers.executor,
             overrides=self.operator_overrides.current,
             saved_overrides=self.operator_overrides.saved,
-            history=publisher.history,
+            history=self._history.recorder.history(),
             sources={**self.domain_lists.states(), **self.reloads.zone_files, **sources},
             monotonic_now=time.monotonic(),
             unix_now=time.time(),
