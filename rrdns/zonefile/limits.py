@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import islice
 from posixpath import normpath
 from typing import Final
 
@@ -24,8 +25,11 @@ MAX_RECORDS: Final = 1_000_000
 # A signed zone has about ten lines for each signature.
 MAX_LINES: Final = 5_000_000
 MAX_CHARACTERS: Final = 128 << 20
+MAX_BAD_LINES: Final = 10_000
 
 _EXPANDING = re.compile(r"\$(?:INCLUDE|GENERATE)", re.IGNORECASE)
+# The start of a line with an owner name and a second word.
+_OWNER_LINE = re.compile(r"\n[\w@*]\S*[ \t]")
 
 Include = Callable[[str, str], tuple[str, bytes]]
 """Loads an `$INCLUDE`: (name, including file) -> (file name for messages, content).
@@ -40,6 +44,7 @@ class IncludedFiles:
     def __init__(self, include: Include) -> None:
         self._include = include
         self._texts: dict[tuple[str, str], tuple[str, str]] = {}
+        self._errors: dict[tuple[str, str], str] = {}
 
     def load(self, name: str, open_files: Sequence[str]) -> tuple[str, str]:
         """Return the name and text of a file that the last of `open_files` includes.
@@ -49,9 +54,14 @@ class IncludedFiles:
         if len(open_files) > MAX_INCLUDE_DEPTH:
             raise ValueError(f"$INCLUDE goes deeper than {MAX_INCLUDE_DEPTH} files")
         key = name.strip('"'), open_files[-1]
-        if key not in self._texts:
-            file, data = self._include(*key)
-            self._texts[key] = file, decode(data)
+        if key not in self._texts and key not in self._errors:
+            try:
+                file, data = self._include(*key)
+                self._texts[key] = file, decode(data)
+            except ValueError as error:
+                self._errors[key] = str(error)
+        if key in self._errors:
+            raise ValueError(self._errors[key])
         file, text = self._texts[key]
         if normpath(file) in map(normpath, open_files):
             raise ValueError(f"{file} includes itself")
@@ -95,6 +105,10 @@ class _Totals:
         self.characters += len(text)
         self.lines += text.count("\n") or text.count("\r")
         self._check(file, 1)
+        # Most records have an owner, and counting those is much faster than splitting entries.
+        if surplus := next(islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None):
+            line = text.count("\n", 0, surplus.end()) + 1
+            raise _LimitError(file, line, f"{MAX_RECORDS:,} records")
         for entry in entries(text):
             directive = without_zone(entry.text) if entry.text[0] == "[" else entry.text
             if directive[0] == "$" and self.included and _EXPANDING.match(directive):

@@ -12,6 +12,7 @@ from rrdns.model.texts import in_utf_8
 # The longest RDATA, 65,535 bytes, takes about 263,000 characters if each is written as \DDD.
 MAX_ENTRY_CHARACTERS: Final = 300_000
 TOO_LONG: Final = f"the line or record exceeds the limit of {MAX_ENTRY_CHARACTERS:,} characters"
+MAX_FOREIGN_BYTES: Final = 1_000_000
 _SPLIT_CHARACTERS: Final = 1 << 16
 # Comment markers of named.conf, shells and SQL. Real names hardly ever begin with them.
 OTHER_COMMENTS: Final = ("#", "//", "--", "/*")
@@ -57,8 +58,18 @@ class Entry(NamedTuple):
 
 
 def decode(data: bytes) -> str:
-    r"""Return a zone file's text; an octet that is not UTF-8 becomes ``\DDD``, as in BIND."""
-    text = in_utf_8(data).decode("utf-8", "surrogateescape")
+    r"""Return a zone file's text; an octet that is not UTF-8 becomes ``\DDD``, as in BIND.
+
+    Raises ValueError if there are so many of them that the file is binary.
+    """
+    data = in_utf_8(data)
+    if data.isascii():
+        return data.decode()
+    if len(data) - len(data.decode("utf-8", "ignore").encode()) > MAX_FOREIGN_BYTES:
+        raise ValueError(
+            f"the file exceeds the limit of {MAX_FOREIGN_BYTES:,} bytes that are not UTF-8 text"
+        )
+    text = data.decode("utf-8", "surrogateescape")
     return _FOREIGN.sub(lambda octet: f"\\{ord(octet[0]) - 0xDC00:03d}", text)
 
 

@@ -37,7 +37,7 @@ from rrdns.zonefile.exports import (
     without_zone,
 )
 from rrdns.zonefile.generate import generate
-from rrdns.zonefile.limits import Include, IncludedFiles, exceeded_limit
+from rrdns.zonefile.limits import MAX_BAD_LINES, Include, IncludedFiles, exceeded_limit
 from rrdns.zonefile.lines import (
     TOO_LONG,
     Entry,
@@ -120,7 +120,10 @@ def read_zone(
         return ZoneText(None, [], [Problem(file, 1, 1, "", why)])
     included = None if include is None else IncludedFiles(include)
     reader = _Reader(file, origin, default_ttl_seconds, included)
-    text = decode(data) if isinstance(data, bytes) else data
+    try:
+        text = decode(data) if isinstance(data, bytes) else data
+    except ValueError as error:
+        return ZoneText(None, [], [Problem(file, 1, 1, "", str(error))])
     if problem := exceeded_limit(text, file, included):
         reader.problems.append(problem)
         reader.expands = False
@@ -159,6 +162,7 @@ class _Reader:
         self.remarks: list[Problem] = []
         self.nameless = False
         self.expands = True
+        self._bad_lines = 0
         self._warned: set[str] = set()
         self._file, self._line = file, 0
         self._open_files = [file]
@@ -171,6 +175,10 @@ class _Reader:
     def read(self, file_entries: Iterable[Entry]) -> None:
         for entry in file_entries:
             self._line = entry.line
+            if self._bad_lines > MAX_BAD_LINES:
+                message = f"the zone exceeds the limit of {MAX_BAD_LINES:,} lines with errors"
+                self.problems.insert(0, Problem(self._file, self._line, 1, "", message))
+                return
             try:
                 if entry.problem is not None:
                     self._owner = self._owner if entry.text[0].isspace() else b""
@@ -179,6 +187,7 @@ class _Reader:
             except Exception as error:
                 if entry.problem != TOO_LONG and self._is_read_without_comment(entry.text):
                     continue
+                self._bad_lines += 1
                 # Quote the entry, because dnspython's exceptions rarely say where the error is.
                 shown = " ".join(entry.text.split())
                 shown = shown if len(shown) <= _MAX_SHOWN else f"{shown[:_MAX_SHOWN]}..."

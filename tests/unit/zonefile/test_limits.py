@@ -38,6 +38,10 @@ def test_a_file_may_be_included_several_times():
     assert (errors(zone), owners(zone)[1:]) == ([], ["one.shop.test.", "two.shop.test."])
 
 
+def test_a_missing_file_is_an_error_of_its_line():
+    assert errors(read("$INCLUDE a\n")) == ["shop.zone:4:1: no such file: $INCLUDE a"]
+
+
 def test_includes_nest_ten_deep():
     files = {f"f{n}": f"$INCLUDE f{n + 1}\n" for n in range(1, 11)}
     assert errors(read("$INCLUDE f2\n", **files, f11="")) == []
@@ -79,8 +83,23 @@ def test_records_count_but_not_their_lines_or_comments(monkeypatch):
     monkeypatch.setattr(limits, "MAX_RECORDS", 3)
     two = "; a comment\na TXT (\n one\n two )\nb A 192.0.2.1\n"
     assert errors(read(two)) == []
-    assert errors(read(two + "c A 192.0.2.1\n")) == [
-        "shop.zone:9:1: the zone exceeds the limit of 3 records"
+    for fourth in ("c A 192.0.2.1\n", "  A 192.0.2.2\n"):
+        assert errors(read(two + fourth)) == [
+            "shop.zone:9:1: the zone exceeds the limit of 3 records"
+        ]
+
+
+def test_reading_ends_after_many_errors():
+    messages = errors(read("this is a log\n" * 20_000))
+    assert (
+        messages[0].endswith(":10005:1: the zone exceeds the limit of 10,000 lines with errors")
+    )
+    assert len(messages) == 10_002
+
+
+def test_a_binary_file_is_refused():
+    assert errors(read_zone(b"\x81" * 1_000_001, "shop.zone", None)) == [
+        "shop.zone:1:1: the file exceeds the limit of 1,000,000 bytes that are not UTF-8 text"
     ]
 
 
