@@ -1,18 +1,22 @@
-"""The `rrdns node` command: overrides the health checks to force a node down or up."""
+"""The `rrdns node` command: drains nodes, and overrides their health checks."""
 
+import json
 import shlex
 import sys
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
 import click
 
-from rrdns.cli import client
+from rrdns.cli import client, node_drain
 from rrdns.cli.completion import complete_places
 from rrdns.cli.options import config_option
-from rrdns.config.scalars import duration_text
+from rrdns.config.document import Scalar
+from rrdns.config.scalars import DAY_SECONDS, duration_text
+from rrdns.config.scalars import duration as read_duration
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RefusedError, RrdnsError
 from rrdns.model.settings import Endpoint
@@ -23,6 +27,10 @@ from rrdns.web.words import age_text
 # than a TTL, so minutes or hours were probably meant.
 _SHORT_SECONDS = 60
 _SHOWN = 4
+_DRAINS = ("drain", "undrain")
+_STATES = ("down", "up", "auto", *_DRAINS)
+# Resolvers count a TTL in whole seconds.
+_CACHE_MARGIN_SECONDS = 1
 
 
 class State(click.Choice[str]):
@@ -36,73 +44,207 @@ class State(click.Choice[str]):
 
 
 @click.command()
-@click.argument("state", type=State(["down", "up", "auto"]), metavar="down|up|auto")
+@click.argument("state", type=State(_STATES), metavar="|".join(_STATES))
 @click.argument(
     "names", metavar="NAME[/ROLE]...", nargs=-1, required=True, shell_complete=complete_places
 )
-@click.option(
-    "--for", "duration", metavar="DURATION", help="Lift it by itself after 30m, 2h, 1d, ..."
-)
+@click.option("--for", "duration", metavar="DURATION", help="End it after 30m, 2h, 1d, ...")
 @click.option("--reason", metavar="TEXT", help="Shown in status, explain and the log.")
+@click.option(
+    "--wait", is_flag=True, help="drain: wait for the TTL. undrain: wait until the node is back."
+)
+@click.option("--force", is_flag=True, help="drain: also the last healthy node of a host.")
+@click.option("--timeout", metavar="DURATION", help="undrain --wait: give up after this. [10m]")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @config_option()
 @click.pass_obj
 def node(
-    path: str, state: str, names: tuple[str, ...], duration: str | None, reason: str | None
+    path: str,
+    state: str,
+    names: tuple[str, ...],
+    duration: str | None,
+    reason: str | None,
+    timeout: str | None,
+    *,
+    wait: bool,
+    force: bool,
+    as_json: bool,
 ) -> None:
-    """Overrule the checks of nodes of the running server, or of one role of them.
+    """Drain nodes, or override their health checks.
 
-    `down` takes its addresses out of the answers, `up` takes them in, whatever the checks say;
-    `auto` gives the decision back to the checks, which go on meanwhile. NAME may be a host with
-    addresses of its own. NAME and ROLE may have * ? and [...] in them: put those in quotes. An
-    override survives a restart. Warns if a host keeps too few healthy addresses.
+    `drain` takes a node out of the answers on this server and on all peers, and `undrain` ends
+    that. Both exit 0 only if every server confirmed. `drain` refuses the last healthy node of a
+    host.
+
+    `down` and `up` take a node out or put it in on this server (or its cluster), whatever the
+    checks say, and `auto` ends that. NAME may be a host with addresses of its own. NAME and ROLE
+    may contain * ? and [...]: put those in quotes. Drains and overrides survive a restart.
 
     \b
-    Examples: rrdns node down server1 --for 2h --reason "new disks"
+    Examples: rrdns node drain server1 --wait --for 2h --reason "new disks"
+              rrdns node undrain server1 --wait
               rrdns node down server1 server2 'other*/secondary'
               rrdns node auto server1
     """
+    for option, is_misplaced, place in (
+        ("--wait", wait and state not in _DRAINS, "drain and undrain"),
+        ("--force", force and state != "drain", "drain"),
+        ("--timeout", timeout is not None and not (wait and state == "undrain"), "undrain --wait"),
+        ("--for", duration is not None and state == "undrain", "drain, down and up"),
+    ):
+        if is_misplaced:
+            raise click.UsageError(f"{option} goes with {place}")
+    timeout_seconds = _seconds("--timeout", "10m" if timeout is None else timeout)
     for name in names:
         parts = name.split("/")
         if len(parts) > 2 or not all(parts) or not {".", ".."}.isdisjoint(parts):
             raise RrdnsError(f"{name!r} is neither a node nor NODE/ROLE: write server1/primary")
-    refused = list[str]()
+    result = _Result(as_json)
     for name in names:
         try:
-            _override(path, state, name, duration, reason)
+            if state in _DRAINS:
+                options = {"for": duration, "reason": reason, "force": force}
+                _drain(client.find_server(path), state, name, options, result)
+            else:
+                _override(path, state, name, duration, reason, result)
         except RefusedError as error:
             # A typo in one name must not stop the other nodes from being overridden.
-            refused.append(str(error))
-    if refused:
-        raise RefusedError("\n".join(dict.fromkeys(refused)))
-    if duration is not None and duration.isdecimal() and int(duration) <= _SHORT_SECONDS:
-        line = f"{duration} are seconds: write --for {duration}m for minutes, {duration}h for hours"
+            result.errors.append(str(error))
+    if not result.errors:
+        if duration is not None and duration.isdecimal() and int(duration) <= _SHORT_SECONDS:
+            advice = f"write --for {duration}m for minutes, {duration}h for hours"
+            result.warn(f"{duration} are seconds: {advice}")
+        if wait and state == "drain":
+            _wait_for_ttl(duration, result)
+        elif wait:
+            _wait_until_back(client.find_server(path), names, timeout_seconds, result)
+    result.finish()
+
+
+@dataclass
+class _Result:
+    """Collects the results for all names, and prints them at once unless JSON is wanted."""
+
+    as_json: bool
+    changed: bool = False
+    ttl_seconds: int = 0
+    changes: list[dict[str, Any]] = field(default_factory=list)
+    servers: list[dict[str, Any]] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    errors: list[str] = field(default_factory=list)
+
+    def say(self, line: str) -> None:
+        if not self.as_json:
+            click.echo(line)
+
+    def warn(self, line: str) -> None:
+        self.warnings.append(line)
         click.echo(f"warning: {line}", err=True)
 
+    def add_changes(self, changes: list[dict[str, Any]]) -> None:
+        self.changes += changes
+        for line in _changed(changes, time.time()):
+            self.say(line)
 
-def _override(path: str, state: str, name: str, duration: str | None, reason: str | None) -> None:
+    def add_servers(self, name: str, report: node_drain.Report, failure: str) -> None:
+        for each in report["servers"]:
+            self.servers.append({"node": name, **each})
+            if not each["confirmed"]:
+                self.errors.append(f"{name}: {each['server']} {failure}: {each['error']}")
+
+    def finish(self) -> None:
+        """Print the JSON document if it is wanted, and fail if there were errors."""
+        error = "\n".join(dict.fromkeys(self.errors))
+        if self.as_json:
+            document: dict[str, Any] = {"ok": not error, "changed": self.changed}
+            document |= {"changes": self.changes, "servers": self.servers}
+            document |= {"warnings": self.warnings, "error": error or None}
+            click.echo(json.dumps(document, indent=2))
+            if error:
+                click.echo(error, err=True)
+                sys.exit(1)
+        elif error:
+            raise RefusedError(error)
+
+
+def _seconds(option: str, text: str) -> float:
+    try:
+        return float(read_duration(1, 366 * DAY_SECONDS)(Scalar(text, "str")))
+    except ValueError as error:
+        raise click.UsageError(f"{option} {error}") from None
+
+
+def _drain(
+    server: client.Server, action: str, name: str, options: dict[str, Any], result: _Result
+) -> None:
+    report = node_drain.request(server, action, name, options)
+    result.changed |= report["changed"]
+    result.ttl_seconds = max(result.ttl_seconds, report["ttl"])
+    result.add_changes(report["changes"])
+    result.add_servers(name, report, f"did not confirm the {action}")
+    if confirmed := [each["server"] for each in report["servers"] if each["confirmed"]]:
+        note = "" if report["changed"] else " (no change)"
+        result.say(f"{name}: {action} confirmed by {', '.join(confirmed)}{note}")
+    for line in report["warnings"]:
+        result.warn(line)
+
+
+def _wait_for_ttl(duration: str | None, result: _Result) -> None:
+    ttl = duration_text(result.ttl_seconds)
+    if duration is not None and _seconds("--for", duration) <= result.ttl_seconds:
+        result.errors.append(f"the drain ends before the TTL of {ttl} has passed: raise --for")
+        return
+    result.say(f"waiting for the TTL of {ttl}")
+    time.sleep(result.ttl_seconds + _CACHE_MARGIN_SECONDS)
+
+
+def _wait_until_back(
+    server: client.Server, names: tuple[str, ...], seconds: float, result: _Result
+) -> None:
+    since = time.monotonic()
+    result.servers.clear()
+    for name in names:
+        report = node_drain.wait_until_back(server, name, since, since + seconds)
+        result.add_servers(name, report, f"does not have it back after {duration_text(seconds)}")
+        if report["ok"]:
+            result.say(f"{name}: healthy on all servers")
+
+
+def _is_effective(change: dict[str, Any]) -> bool:
+    """Return whether a change does more than set the same override again."""
+    was, now = change["was"], change["override"]
+    return not (was and now) or any(was[key] != now[key] for key in ("state", "until", "reason"))
+
+
+def _override(
+    path: str, state: str, name: str, duration: str | None, reason: str | None, result: _Result
+) -> None:
     request = {"state": state, "for": duration, "reason": reason}
     reply = client.put_override(
         client.find_server(path),
         name,
         {key: value for key, value in request.items() if value is not None},
     )
-    for line in _changed(reply["changed"], time.time()):
-        click.echo(line)
+    result.changed |= any(map(_is_effective, reply["changed"]))
+    result.add_changes(reply["changed"])
     if not reply["changed"]:
-        click.echo(f"nothing to lift: there is no override on {name}")
+        result.say(f"nothing to lift: there is no override on {name}")
     # An override applies to this server only, so print the command to run on its peers.
     command = shlex.join(["rrdns", "node", *_arguments(state, name, duration, reason)])
     for each in reply.get("other_servers", ()):
         server = Endpoint(each["address"], each["port"])
         does = "gives no answer" if each["state"] == "silent" else "still answers otherwise"
-        click.echo(f"{server} {does}: run there: {command}")
+        result.say(f"{server} {does}: run there: {command}")
+        result.servers.append(
+            {"node": name, "server": str(server), "confirmed": False, "error": f"it {does}"}
+        )
     # The reminder is for interactive use; scripts do not need it.
     if (servers := reply.get("name_servers")) and sys.stdout.isatty():
-        click.echo(
+        result.say(
             f"each name server needs this ({abridged(servers, _SHOWN)}): run there: {command}"
         )
     for line in reply["warnings"]:
-        click.echo(f"warning: {line}", err=True)
+        result.warn(line)
 
 
 def _arguments(state: str, name: str, duration: str | None, reason: str | None) -> Iterator[str]:

@@ -1,16 +1,19 @@
-"""Class CH: a server's identity and version (RFC 4892), and the states of its nodes."""
+"""Class CH: a server's identity and version (RFC 4892), its nodes' states and hosts' rotations."""
 
 from rrdns.dns.message import Record, Reply
 from rrdns.dns.options import Asker
 from rrdns.model.hosts import Choice
 from rrdns.model.names import Name, from_text
-from rrdns.model.rrtypes import ANY, CLASS_CH, NOERROR, REFUSED, TXT
+from rrdns.model.rrtypes import AAAA, ANY, CLASS_CH, NOERROR, REFUSED, TXT, A
 from rrdns.model.snapshot import Snapshot
 
 _MAX_STRING_OCTETS = 255
 _IDENTITY_NAMES = frozenset(map(from_text, ("id.server", "hostname.bind")))
 _VERSION_NAMES = frozenset(map(from_text, ("version.server", "version.bind")))
 _STATUS_NAME = from_text("status.rrdns")
+_ROTATION_SUFFIXES = {A: from_text("a.rotation.rrdns"), AAAA: from_text("aaaa.rotation.rrdns")}
+# The name that peers send signed requests to; `features/peers` answers them.
+PEER_NAME = from_text("peer.rrdns")
 
 
 def chaos(name: Name, rrtype: int, snapshot: Snapshot, asker: Asker) -> Reply:
@@ -21,7 +24,7 @@ def chaos(name: Name, rrtype: int, snapshot: Snapshot, asker: Asker) -> Reply:
     if rrtype not in (TXT, ANY):
         return Reply(NOERROR, authoritative=True)
     records = tuple(
-        Record(name, TXT, 0, _character_strings(text), rrclass=CLASS_CH) for text in texts
+        Record(name, TXT, 0, character_strings(text), rrclass=CLASS_CH) for text in texts
     )
     return Reply(NOERROR, authoritative=True, answer=records)
 
@@ -33,6 +36,21 @@ def _texts(name: Name, snapshot: Snapshot, asker: Asker) -> list[bytes] | None:
         return [snapshot.version]
     if name == _STATUS_NAME and snapshot.tells_states and _is_loopback(asker.client):
         return _states(snapshot)
+    return _rotation(name, snapshot)
+
+
+def rotation_name(host: Name, rrtype: int) -> Name:
+    """Return the name that lists a host's A or AAAA rotation: ``HOST.a.rotation.rrdns``."""
+    return host[:-1] + _ROTATION_SUFFIXES[rrtype]
+
+
+def _rotation(name: Name, snapshot: Snapshot) -> list[bytes] | None:
+    """Return one text with a host's TTL and all its addresses in rotation, for peers to compare."""
+    for rrtype, suffix in _ROTATION_SUFFIXES.items():
+        answer = snapshot.answers.get((name.removesuffix(suffix) + b"\0", rrtype))
+        if answer is not None:
+            addresses = (member.target.address for member in answer.selection.selected)
+            return [" ".join((str(answer.selection.host.ttl_of(rrtype)), *addresses)).encode()]
     return None
 
 
@@ -60,7 +78,18 @@ def _is_loopback(client: bytes) -> bool:
     return client[0] == 127 if len(client) == 4 else client == bytes(15) + b"\1"
 
 
-def _character_strings(text: bytes) -> bytes:
+def joined_strings(rdata: bytes) -> bytes:
+    """Return the text of TXT RDATA; the reverse of `character_strings`."""
+    chunks, start = [], 0
+    while start < len(rdata):
+        end = start + 1 + rdata[start]
+        chunks.append(rdata[start + 1 : end])
+        start = end
+    return b"".join(chunks)
+
+
+def character_strings(text: bytes) -> bytes:
+    """Return the RDATA of a TXT record for a text of any length."""
     chunks = [
         text[start : start + _MAX_STRING_OCTETS]
         for start in range(0, len(text), _MAX_STRING_OCTETS)

@@ -9,6 +9,7 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from rrdns.dns.chaos import PEER_NAME
 from rrdns.dns.lookup import Rotation
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.query import HEADER_OCTETS, Query, scan
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 
 # A deferred reply: call it with a send function, which gets the reply once it is ready.
 Later = Callable[[Callable[[bytes], None]], None]
+# Takes a peer's signed request, and returns the reply or the function that sends it later.
+PeerHandler = Callable[[bytes, Query, Asker], bytes | Later]
 
 _log = logging.getLogger("rrdns.server")
 
@@ -57,6 +60,7 @@ class Misses:
         self.on_transfer: Callable[[Report, bytes], None] | None = None
         self.on_notify: Callable[[Name, bytes, str | None], None] | None = None
         self.on_update: Callable[[Update, Callable[[int], None]], None] | None = None
+        self.on_peer_request: PeerHandler | None = None
         self._later: Later | None = None
         self.is_busy: Callable[[bytes], bool] = lambda _client: False
         self.is_signed = self.is_owed = False
@@ -87,7 +91,14 @@ class Misses:
         asker = Asker(Transport(SLOTS[slot][0]), client, cookie_time)
         self.is_signed = self.is_owed = False
         try:
-            if _is_about_transfers(query, self.snapshot):
+            reply: bytes | None
+            if self.on_peer_request is not None and query.tsig_at and query.name == PEER_NAME:
+                outcome = self.on_peer_request(packet, query, asker)
+                if not isinstance(outcome, bytes):
+                    self._later = outcome
+                    return None
+                reply = outcome
+            elif _is_about_transfers(query, self.snapshot):
                 reply = self._answer_secondary(packet, query, asker)
                 if reply is None:
                     return None

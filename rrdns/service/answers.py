@@ -13,6 +13,7 @@ from rrdns.model.traffic import TrafficCounts
 from rrdns.process.loop_thread import EventLoopThread
 from rrdns.server.implementations import choose
 from rrdns.server.loops import Loop
+from rrdns.server.misses import PeerHandler
 from rrdns.server.traffic import traffic
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
@@ -162,6 +163,10 @@ class Answers(Component):
         self._tcp.misses.on_update = self._on_update = listener
         for loop in self._loops:
             loop.misses.on_update = listener
+
+    def tell_peer_requests(self, handler: PeerHandler | None) -> None:
+        """Have `handler` answer the signed requests of peers, over TCP and in another thread."""
+        self._tcp.misses.on_peer_request = handler
 
     def shed(self, count: int) -> None:
         """Close this many connections over TCP, the longest idle ones first."""

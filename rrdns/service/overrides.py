@@ -1,7 +1,8 @@
 """The active overrides: applied at once, then saved, and removed when they expire.
 
 Expiry uses the monotonic clock while the server runs, and the wall clock across a restart. So
-setting the system clock does not shorten or prolong a running override.
+setting the system clock does not shorten or prolong a running override, and the saved times are
+moved with the clock.
 """
 
 import asyncio
@@ -10,6 +11,7 @@ import json
 import logging
 import time
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -45,6 +47,8 @@ from rrdns.store.saver import Saver
 
 _log = logging.getLogger("rrdns.overrides")
 
+# How often the wall clock is compared with the deadlines, and the smallest step that counts.
+_CLOCK_SECONDS = 2.0
 # How long a request waits for a hung disk; the override is already active by then.
 _SAVE_SECONDS = 5.0
 # How long a request waits for its publish, which takes milliseconds and is retried every second.
@@ -93,6 +97,8 @@ class OperatorOverrides(Component):
         )
         self._saver.saved = kept
         self._saver.start(stack)
+        stack.callback(self._follow_clock)
+        stack.callback(asyncio.create_task(self._watch_clock(), name="override-clock").cancel)
         guard(file.path).reread = partial(self._reread, file, self._saver)
         if len(held := unexpired(kept, unix_now)) < len(kept):
             self.current = held
@@ -230,6 +236,24 @@ class OperatorOverrides(Component):
         if self._deadlines:
             loop = asyncio.get_running_loop()
             self._timer = loop.call_at(min(self._deadlines.values()), self._expire)
+
+    async def _watch_clock(self) -> None:
+        while True:
+            await asyncio.sleep(_CLOCK_SECONDS)
+            self._follow_clock()
+
+    def _follow_clock(self) -> None:
+        """Move the times of overrides after a step of the wall clock, so that a restart agrees."""
+        offset = time.time() - asyncio.get_running_loop().time()
+        moved = {}
+        for place, deadline in self._deadlines.items():
+            override, until = self.current[place], deadline + offset
+            if override.until is not None and abs(step := until - override.until) > _CLOCK_SECONDS:
+                moved[place] = replace(override, since=max(override.since + step, 0.0), until=until)
+        if moved and self._saver is not None:
+            self.current = {**self.current, **moved}
+            self._publisher.note_change()
+            self._saver.note_change()
 
     def _expire(self) -> None:
         # The loop may call a timer one tick of its clock too early.

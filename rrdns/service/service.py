@@ -282,6 +282,11 @@ class Service:
         peers = await self.features.require("peers")
         return list(await peers.compare(servers))
 
+    async def drain(self, body: bytes) -> Mapping[str, Any]:
+        """Start, end or check a drain on all servers; return the report."""
+        peers = await self.features.require("peers")
+        return dict(await peers.drains.run(body))
+
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
         """Serve ACME challenge TXT records for a host; return the servers that lack them.
 

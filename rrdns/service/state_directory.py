@@ -10,7 +10,7 @@ from rrdns.model.state_files import StateFileProblem
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.store.guard import problems_in, release
-from rrdns.store.state_directory import held, open_directory
+from rrdns.store.state_directory import held, open_directory, write_error
 
 _log = logging.getLogger("rrdns.store")
 
@@ -24,6 +24,7 @@ class StateDirectory(Component):
         self.directory: Path | None = None
         self._publisher = publisher
         self._lock = ExitStack()
+        self._write_error: OSError | None = None
         self._identity: tuple[int, int] | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
@@ -33,12 +34,15 @@ class StateDirectory(Component):
             stack.callback(release, self.directory)
             stack.callback(self._lock.close)
             self._hold(self.directory)
+            self._write_error = write_error(self.directory)
 
     def inspect(self) -> None:
         """Lock the state directory again if it was replaced on disk. This blocks."""
         if self.directory is not None and _identity(self.directory) not in (None, self._identity):
             _log.warning("event=state_directory_replaced directory=%s", self.directory)
             self._hold(self.directory)
+        if self.directory is not None and self._write_error is not None:
+            self._write_error = write_error(self.directory)
 
     def _hold(self, directory: Path) -> None:
         # The open descriptor also keeps a new directory from getting the same inode number.
@@ -48,7 +52,17 @@ class StateDirectory(Component):
 
     def problems(self) -> tuple[StateFileProblem, ...]:
         """Return the problems of all files in the directory; any thread may call this."""
-        return () if self.directory is None else problems_in(self.directory)
+        if self.directory is None:
+            return ()
+        problems, error = problems_in(self.directory), self._write_error
+        if error is None or any(each.problem == "unwritable" for each in problems):
+            return problems
+        # The directory was not writable at the start, and no file has been written since.
+        message = (
+            f"cannot write to {self.directory} ({error.strerror}): changes will not survive a"
+            " restart"
+        )
+        return (*problems, StateFileProblem(".", "unwritable", message))
 
     def file(self, kind: Callable[[Path], File]) -> File | None:
         """Return an object of class `kind` for a file of the directory, None if nothing is kept."""

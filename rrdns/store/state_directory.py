@@ -24,11 +24,7 @@ def open_directory(directory: str | None) -> Path | None:
     if directory is None:
         return None
     path = Path(directory)
-    probe = path / f".write-{os.getpid()}"
-    try:
-        # The file needs some content: creating an empty file may succeed on a full disk.
-        probe.write_bytes(b"probe\n")
-    except OSError as error:
+    if (error := write_error(path)) is not None:
         advice = "create it for this user, or set it to null to keep nothing"
         message = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
         if (
@@ -39,10 +35,20 @@ def open_directory(directory: str | None) -> Path | None:
             _log.warning("event=nothing_kept: nothing will be kept for a restart: %s", message)
             return None
         _log.error("event=state_directory_trouble: nothing is kept for a restart: %s", message)
-        return path
+    return path
+
+
+def write_error(directory: Path) -> OSError | None:
+    """Write and remove a file in a directory; return the error, if any."""
+    probe = directory / f".write-{os.getpid()}"
+    try:
+        # The file needs some content: creating an empty file may succeed on a full disk.
+        probe.write_bytes(b"probe\n")
+    except OSError as error:
+        return error
     finally:
         _remove(probe)
-    return path
+    return None
 
 
 def _may_hold_state(directory: Path) -> bool:

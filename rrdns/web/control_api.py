@@ -2,13 +2,13 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from typing import Protocol
+from typing import Any, Protocol
 
 from rrdns.config.scalars import duration
 from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.features.peers import web as others
 from rrdns.features.peers.model import OtherServer
-from rrdns.model.errors import RrdnsError
+from rrdns.model.errors import RefusedError, RrdnsError
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web import targets
@@ -44,6 +44,13 @@ class Control(Backend, Protocol):
         """Apply an operator's override; raises NoSuchNodeError if it matches no node."""
         ...
 
+    async def drain(self, body: bytes) -> Mapping[str, Any]:
+        """Start, end or check a drain on all servers; return the report.
+
+        Raises ValueError, NoSuchNodeError, and RefusedError if the drain is unsafe.
+        """
+        ...
+
     async def try_alerts(self) -> Mapping[str, str | None]:
         """Send a test message on each notification channel; return the delivery errors."""
         ...
@@ -56,6 +63,7 @@ def add_verbs(routes: Routes, control: Control) -> None:
     routes["POST", "/api/v1/reload"] = verbs.reload
     routes["POST", "/api/v1/alerts/test"] = verbs.try_alerts
     routes["GET", "/api/v1/compare"] = verbs.compare
+    routes["POST", "/api/v1/drain"] = verbs.drain
     routes["GET", "/api/v1/targets"] = verbs.targets
     routes["PUT", "/api/v1/nodes/{name}"] = verbs.override
     routes["PUT", "/api/v1/nodes/{name}/{role}"] = verbs.override
@@ -110,6 +118,16 @@ class _Verbs:
         if troubles := self._backend.troubles():
             answer["troubles"] = list(troubles)
         return json_reply(answer)
+
+    async def drain(self, request: Request) -> Reply:
+        try:
+            return json_reply(dict(await self._backend.drain(await request.read())))
+        except ValueError as error:
+            return error_reply(400, error)
+        except NoSuchNodeError as error:
+            return error_reply(404, error)
+        except RefusedError as error:
+            return error_reply(409, error)
 
     async def override(self, request: Request) -> Reply:
         pattern = "/".join(request.parts.values())

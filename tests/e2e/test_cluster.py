@@ -276,3 +276,18 @@ def test_a_flapping_node_is_held_out_everywhere_but_not_by_one_member(tmp_path: 
         assert rrdns("-c", str(damping.path("ns2")), "node", "auto", "server1").returncode == 0
         damping.wait_until_all()
         assert [one["flapping"] for one in entries("server2")] == [True, False, False]
+
+
+def test_of_three_drains_at_once_one_is_refused(made: Cluster) -> None:
+    def node(member: str, *words: str) -> int:
+        return rrdns("-c", str(made.path(member)), "node", *words).returncode
+
+    made.wait_until_well()
+    with ThreadPoolExecutor() as pool:
+        codes = dict(zip(NODES, pool.map(node, MEMBERS, ["drain"] * 3, NODES), strict=True))
+    assert sorted(codes.values()) == [0, 0, 1]
+    drained = {name for name, code in codes.items() if code == 0}
+    for member in made.members.values():
+        assert {each["node"] for each in member.status()["overrides"]} == drained
+    assert node("ns2", "undrain", "server*", "--wait") == 0
+    made.wait_until_all()

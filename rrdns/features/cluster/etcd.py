@@ -155,7 +155,7 @@ class Etcd:
             part = operations[start : start + _MOST_OPERATIONS]
             await self._call(self._kv.Txn, rpc.TxnRequest(success=part))
 
-    async def replace(self, key: str, value: bytes, revision: int) -> Item | None:
+    async def replace(self, key: str, value: bytes, revision: int, lease: int = 0) -> Item | None:
         """Compare-and-swap: write a key only if it was last modified at `revision` (0: absent).
 
         Returns the key's current item, whether written by this call or by another client, or None
@@ -173,7 +173,9 @@ class Etcd:
                         mod_revision=revision,
                     )
                 ],
-                success=[rpc.RequestOp(request_put=rpc.PutRequest(key=name, value=value))],
+                success=[
+                    rpc.RequestOp(request_put=rpc.PutRequest(key=name, value=value, lease=lease))
+                ],
                 failure=[rpc.RequestOp(request_range=rpc.RangeRequest(key=name))],
             ),
         )

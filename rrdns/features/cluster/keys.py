@@ -38,6 +38,11 @@ class Keys(NamedTuple):
         """The common prefix of all keys, including the format version."""
         return f"{self.prefix}/{FORMAT}/"
 
+    @property
+    def drain_lock(self) -> str:
+        """The key that a member holds, with a lease, while it drains a node."""
+        return f"{self.root}locks/drain"
+
     def member(self, name: str) -> str:
         """Return the key of a member."""
         return f"{self.root}members/{name}"

@@ -144,6 +144,10 @@ class Membership:
             return self.trouble or "etcd does not answer"
         return None
 
+    def has_seen(self, revision: int) -> bool:
+        """Return whether this member has applied all overrides up to an etcd revision."""
+        return self._ballot.seen >= revision
+
     async def late(self, seconds: float) -> Sequence[str]:
         """Wait up to `seconds` for peers to apply all overrides; return those that did not."""
         until = time.monotonic() + seconds

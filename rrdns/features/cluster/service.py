@@ -273,6 +273,22 @@ class ClusterMember(Component):
             await self._saver.save()
         return why
 
+    def drain_lock(self) -> contextlib.AbstractAsyncContextManager[str | None]:
+        """Return the cluster's lock for drains; entering it gives the error if etcd fails."""
+        if self._membership is None:
+            return contextlib.nullcontext("this server has not joined the cluster")
+        from rrdns.features.cluster.drain_lock import drain_lock
+
+        return drain_lock(self._membership)
+
+    async def unconfirmed(self) -> str | None:
+        """Return None once etcd and all members have this server's overrides, else the reason."""
+        membership = self._membership
+        if membership is None:
+            return "this server has left the cluster"
+        error = await membership.share(dict(membership.overrides.known), _SHARE_SECONDS)
+        return error or "; ".join(await self.missing()) or None
+
     async def missing(self) -> tuple[str, ...]:
         """Describe the peers that are known not to have applied a new override."""
         if self._membership is None:

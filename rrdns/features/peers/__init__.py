@@ -1,5 +1,8 @@
-"""Compares our answers with those of the zones' other name servers (`other_servers`).
+"""The other name servers of our zones (`peers`): compares answers, and passes drains on.
 
 The component queries each peer regularly and after each override or reload, and supplies
-`View.others`. It changes no answers. `rrdns compare` loads the feature even without the key.
+`View.others`. It receives the signed requests of peers through `Answers.tell_peer_requests`.
+`rrdns compare`, `node drain` and `node undrain` load the feature even without the key.
+
+To follow a drain, read `drains.py`, `protocol.py`, `listener.py` and `local_drains.py`.
 """

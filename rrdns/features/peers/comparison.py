@@ -8,7 +8,7 @@ import asyncio
 import ipaddress
 import struct
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from datetime import date
 from itertools import chain
 from typing import Final, NamedTuple
@@ -19,10 +19,10 @@ from rrdns.dns.client.replies import Reply, read_reply, records
 from rrdns.dns.options import Asker, Transport
 from rrdns.dns.responder import respond
 from rrdns.features.dnssec.keys import tag_of
+from rrdns.features.peers import rotation
 from rrdns.features.peers.model import Kind
 from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.model.domains import DomainMap
-from rrdns.model.hosts import Policy
 from rrdns.model.names import ROOT, Name
 from rrdns.model.rrtypes import (
     DNSKEY,
@@ -46,10 +46,8 @@ Said = frozenset[str]
 NO_ANSWER: Final = Said({"no answer"})
 _AT_ONCE: Final = 8
 _LAST_SECONDS: Final = 0.5
-# A host may return only a rotating subset of its addresses. Sending ten times the minimum number of
-# queries makes it unlikely that an address is missed.
-_TURNS: Final = 10
-_MOST_PARTS: Final = 64
+# If two answers have more records than this in common, those are shown as a count.
+_MOST_SHOWN: Final = 8
 # If a zone has more RRsets than this, only a random sample is compared.
 _MOST_RECORDS: Final = 50
 # ACME challenge records are not compared: they last minutes and differ between servers.
@@ -175,25 +173,16 @@ def in_words(here: Said, there: Said) -> tuple[str, str]:
     first = [{text for text in said if not text.startswith(_DETAILS)} for said in (here, there)]
     if first[0] == first[1]:
         first = [set(here - there), set(there - here)]
-    one, other = (", ".join(sorted(each)) or "nothing" for each in first)
+    shared = first[0] & first[1]
+    if len(shared) > _MOST_SHOWN:
+        words = [[*sorted(each - shared), f"{len(shared)} in common"] for each in first]
+    else:
+        words = [sorted(each) for each in first]
+    one, other = (", ".join(each) or "nothing" for each in words)
     return one, other
 
 
-def parts_of(snapshot: Snapshot, question: Question) -> int:
-    """Return how many queries are needed to see all addresses of a host; 1 for other names."""
-    answer = snapshot.answers.get((question.name, question.rrtype))
-    if question.kind is not Kind.HOST or answer is None:
-        return 1
-    selection = answer.selection
-    count, most = len(selection.selected), selection.max_answers
-    if selection.one_at_a_time or selection.host.policy == Policy.PROPORTIONAL:
-        # Use the maximum: some addresses appear rarely in such answers, and a secondary holds only
-        # one address of a host that is failing open.
-        return _MOST_PARTS
-    return 1 if count < most else min(_MOST_PARTS, -(-_TURNS * count // most))
-
-
-async def silence(where: Endpoint, asked: Mapping[Question, int], *, over_tcp: bool) -> str | None:
+async def silence(where: Endpoint, asked: Iterable[Question], *, over_tcp: bool) -> str | None:
     """Send the first query of `asked` to a peer; return None if it replies, else the error."""
     first = next(iter(asked), _ANYTHING)
     if await ask_server(where, first.name, first.rrtype, over_tcp=over_tcp) is not None:
@@ -204,32 +193,25 @@ async def silence(where: Endpoint, asked: Mapping[Question, int], *, over_tcp: b
     return trouble if why is None else f"{trouble}: {why}"
 
 
-async def said_there(where: Endpoint, asked: Mapping[Question, int]) -> dict[Question, Said]:
-    """Send each query to a peer and return its answers.
-
-    `asked` says how often to repeat each query; the replies to one query are merged.
-    """
+async def said_there(
+    where: Endpoint, asked: Collection[Question], snapshot: Snapshot
+) -> dict[Question, Said]:
+    """Return a peer's answers, in a form that can be compared with `said_here` of `snapshot`."""
     at_once = asyncio.Semaphore(_AT_ONCE)
 
-    async def ask(question: Question, parts: int) -> Said:
-        merged = Said()
+    async def ask(question: Question) -> Said:
+        kind, name, rrtype = question
+        ours = snapshot.answers.get((name, rrtype)) if kind is Kind.HOST else None
+        is_partial = ours is not None and rotation.is_partial(ours)
         async with at_once:
-            for _ in range(parts):
-                is_signed = question.kind is Kind.KEY
-                reply = await ask_server(where, question.name, question.rrtype, dnssec_ok=is_signed)
-                if reply is None:
-                    return NO_ANSWER
-                merged |= said(reply, question)
-        return merged
+            if is_partial and (listing := await rotation.listed(where, name, rrtype)) is not None:
+                ttl, addresses = listing
+                return Said({f"TTL {ttl}", *addresses} if addresses else ())
+            reply = await ask_server(where, name, rrtype, dnssec_ok=kind is Kind.KEY)
+            if reply is None:
+                return NO_ANSWER
+            if ours is not None and is_partial and records(reply, rrtype, name):
+                return said(reply, question) | await rotation.sampled(where, rrtype, ours)
+            return said(reply, question)
 
-    answers = await asyncio.gather(*(ask(*each) for each in asked.items()))
-    return dict(zip(asked, answers, strict=True))
-
-
-def is_same(here: Said, there: Said, parts: int) -> bool:
-    """Return whether the local and the peer's answer match after `parts` queries.
-
-    At the maximum number of queries a non-empty subset matches too, since rare addresses can be
-    missed.
-    """
-    return here == there or (parts == _MOST_PARTS and there < here and bool(there))
+    return dict(zip(asked, await asyncio.gather(*map(ask, asked)), strict=True))

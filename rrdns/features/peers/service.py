@@ -3,23 +3,29 @@
 import asyncio
 import logging
 import random
+import secrets
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     Question,
-    parts_of,
     questions,
     said_here,
     said_there,
+    silence,
 )
+from rrdns.features.peers.drains import Drains
+from rrdns.features.peers.listener import PeerListener
+from rrdns.features.peers.local_drains import LocalDrains
 from rrdns.features.peers.model import Kind, OtherServer, OtherState
 from rrdns.features.peers.store import Opened, OthersFile
+from rrdns.features.peers.tickets import Tickets
 from rrdns.features.peers.watch import Open, OtherWatch
 from rrdns.health.combined import noticing_seconds
 from rrdns.model.settings import Config, Endpoint
@@ -48,6 +54,7 @@ _TRANSFER_SECONDS = 60.0
 _COMMAND_SECONDS = 30.0
 _COMMAND_PATIENCE_SECONDS = 8.0
 _OVERRIDE_SECONDS = 3.0
+_SAMPLING_SECONDS = 15.0
 _FOLLOW_SECONDS = 0.2
 # Each round queries this many domains, plus as many recently changed ones.
 _SAMPLES = 10
@@ -55,14 +62,14 @@ _MOST_HOSTS = 20
 _SHOWN = 3
 
 
-def create(context: Context) -> "Others":
+def create(context: Context) -> "Peers":
     """Return the feature's component."""
 
     def take_over() -> None:
         if (secondaries := context.features.get("secondaries")) is not None:
             secondaries.take_over()
 
-    return Others(context.publisher, take_over, lambda: context.state_directory.file(OthersFile))
+    return Peers(context, take_over)
 
 
 class Others(Component):
@@ -269,13 +276,7 @@ class Others(Component):
             return done
         if not self._watches:
             return replace(done, name_servers=name_servers(self._publisher.config))
-        nodes = {change.place[0] for change in done.changes}
-        asked: dict[Question, frozenset[str]] = {}
-        for (name, rrtype), answer in self._publisher.table.snapshot.answers.items():
-            members = answer.selection.host.members
-            own = frozenset(each.target.address for each in members if each.node in nodes)
-            if own and len(asked) < _MOST_HOSTS:
-                asked[Question(Kind.HOST, name, rrtype)] = own
+        asked = self._hosts_of({change.place[0] for change in done.changes})
         until = time.monotonic() + (_OVERRIDE_SECONDS if is_shared else 0.0)
         while True:
             found = await asyncio.gather(*(self._is_unlike(each, asked) for each in self._watches))
@@ -284,16 +285,36 @@ class Others(Component):
                 return replace(done, unlike=unlike)
             await asyncio.sleep(_FOLLOW_SECONDS)
 
+    async def difference(self, server: Endpoint, nodes: Collection[str]) -> str | None:
+        """Return None if a server returns the same addresses of these nodes as this one."""
+        unlike = await self._is_unlike(server, self._hosts_of(nodes))
+        if unlike is None:
+            return None
+        return "no reply" if _is_silent(unlike) else "its answers differ from this server's"
+
+    def _hosts_of(self, nodes: Collection[str]) -> dict[Question, frozenset[str]]:
+        """Return the queries for some hosts that use these nodes, with the nodes' addresses."""
+        asked: dict[Question, frozenset[str]] = {}
+        for (name, rrtype), answer in self._publisher.table.snapshot.answers.items():
+            members = (each.member for each in answer.selection.choices)
+            own = frozenset(each.target.address for each in members if each.node in nodes)
+            if own and len(asked) < _MOST_HOSTS:
+                asked[Question(Kind.HOST, name, rrtype)] = own
+        return asked
+
     async def _is_unlike(
         self, server: Endpoint, asked: Mapping[Question, frozenset[str]]
     ) -> OtherServer | None:
         snapshot = self._publisher.table.snapshot
-        parts = {question: parts_of(snapshot, question) for question in asked}
         try:
-            async with asyncio.timeout(_OVERRIDE_SECONDS):
-                there = await said_there(server, parts)
+            # A dead server gets a short time; one that replies may need many round trips.
+            async with asyncio.timeout(_OVERRIDE_SECONDS) as timeout:
+                if await silence(server, asked, over_tcp=False) is not None:
+                    return OtherServer(server, OtherState.SILENT, time.time())
+                timeout.reschedule(asyncio.get_running_loop().time() + _SAMPLING_SECONDS)
+                there = await said_there(server, asked, snapshot)
         except TimeoutError:
-            there = dict.fromkeys(asked, NO_ANSWER)
+            return OtherServer(server, OtherState.SILENT, time.time())
         if NO_ANSWER in there.values():
             return OtherServer(server, OtherState.SILENT, time.time())
         unlike = any(
@@ -301,6 +322,28 @@ class Others(Component):
             for question, own in asked.items()
         )
         return OtherServer(server, OtherState.DIFFERS, time.time()) if unlike else None
+
+
+class Peers(Others):
+    """The feature's component: compares answers, and exchanges drains with the peers."""
+
+    def __init__(self, context: Context, take_over: Callable[[], None]) -> None:
+        open_file = partial(context.state_directory.file, OthersFile)
+        super().__init__(context.publisher, take_over, open_file)
+        self._answers = context.answers
+        self._tickets = Tickets(secrets.token_hex(16))
+        self._local = LocalDrains(
+            context.publisher, context.overrides, lambda: context.checking.checks.states
+        )
+        self.drains = Drains(context, self._local, self._tickets.instance, self.difference)
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Start comparing, and accept the requests of peers."""
+        await super().start(stack)
+        listener = PeerListener(self._publisher, self._local, self._tickets)
+        stack.callback(listener.tasks.cancel)
+        stack.callback(self._answers.tell_peer_requests, None)
+        self._answers.tell_peer_requests(listener.receive)
 
 
 def _random_samples() -> list[float]:

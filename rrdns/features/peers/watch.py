@@ -13,8 +13,6 @@ from rrdns.features.peers.comparison import (
     Said,
     in_words,
     is_refusal,
-    is_same,
-    parts_of,
     questions,
     said_here,
     said_there,
@@ -103,16 +101,15 @@ class OtherWatch:
 
     async def _ask(self, asked: Iterable[Question]) -> None:
         snapshot = self._snapshot()
-        every = (*asked, *(each.question for each in self.opened))
-        parts = {question: parts_of(snapshot, question) for question in every}
+        every = dict.fromkeys((*asked, *(each.question for each in self.opened)))
         for over_tcp in (False, True):
-            trouble = await silence(self._endpoint, parts, over_tcp=over_tcp)
+            trouble = await silence(self._endpoint, every, over_tcp=over_tcp)
             if trouble is not None:
                 self._failures += 1
                 if self._failures >= _SILENT_LOOKS:
                     self._set_state(OtherState.SILENT, trouble=trouble)
                 return
-        answers = await said_there(self._endpoint, parts)
+        answers = await said_there(self._endpoint, every, snapshot)
         self._failures = 0
         # Take a new snapshot: the local answers may have changed while the peer was queried.
         snapshot, now = self._snapshot(), time.monotonic()
@@ -120,7 +117,7 @@ class OtherWatch:
         unlike: list[Open] = []
         for question, there in answers.items():
             here = said_here(snapshot, question)
-            if not is_same(here, there, parts[question]):
+            if here != there:
                 unlike.append(Open(question, here, there, now))
                 before = [each for each in self.opened if each.question == question]
                 opened += _followed(before, unlike[-1])

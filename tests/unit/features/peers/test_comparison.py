@@ -16,8 +16,6 @@ from rrdns.features.peers.comparison import (
     Question,
     Said,
     in_words,
-    is_same,
-    parts_of,
     questions,
     said,
     said_here,
@@ -56,12 +54,9 @@ async def test_servers_with_the_same_configuration_say_the_same(tmp_path: Path) 
     assert {each.kind for each in asked} == set(Kind)
     assert {each.rrtype for each in named(asked, Kind.HOST)} == {A, AAAA}
     assert {each.rrtype for each in named(asked, Kind.DOMAIN)} == {MX, NS}
-    parts = {question: parts_of(here, question) for question in asked}
-    # Four of twelve addresses at once: it takes several answers to see all.
-    assert set(parts.values()) == {1, 30}
     async with answering(snapshot(tmp_path, TEXT.replace("12:", "12: "))) as other:
-        there = await said_there(other.endpoint, parts)
-    assert all(is_same(said_here(here, each), there[each], parts[each]) for each in asked)
+        there = await said_there(other.endpoint, asked, here)
+    assert all(said_here(here, each) == there[each] for each in asked)
 
 
 async def test_what_another_server_lacks_is_told_in_words(tmp_path: Path) -> None:
@@ -69,9 +64,8 @@ async def test_what_another_server_lacks_is_told_in_words(tmp_path: Path) -> Non
     text = TEXT.replace("filter12: {primary: 192.0.2.12}", "").replace("[a.test]", "[b.test]")
     asked = dict.fromkeys(questions(here, (0.5,)), 1)
     host, domain = Question(Kind.HOST, b"\3mx1\7example\3com\0", A), named(list(asked), Kind.DOMAIN)
-    asked[host] = 30
     async with answering(snapshot(tmp_path, text)) as other:
-        there = await said_there(other.endpoint, asked)
+        there = await said_there(other.endpoint, asked, here)
         assert said_here(here, host) - there[host] == {"192.0.2.12"}
         assert in_words(said_here(here, domain[0]), there[domain[0]]) == (
             "10 mx1.example.com.",
@@ -80,7 +74,7 @@ async def test_what_another_server_lacks_is_told_in_words(tmp_path: Path) -> Non
         assert there[domain[0]] == {"REFUSED"}
         other.snapshot = replace(here, zones={})
         zone = Question(Kind.ZONE, b"\7example\3com\0", SOA)
-        assert (await said_there(other.endpoint, {zone: 1}))[zone] == {"REFUSED"}
+        assert (await said_there(other.endpoint, [zone], here))[zone] == {"REFUSED"}
         assert in_words(said_here(here, zone), Said({"REFUSED"})) == ("the zone", "REFUSED")
 
 
@@ -112,13 +106,13 @@ async def test_whatever_a_forgotten_reload_leaves_is_told(
     )
     assert before in text
     here = snapshot(tmp_path, text)
-    asked = {each: parts_of(here, each) for each in questions(here, (0.5,))}
+    asked = list(questions(here, (0.5,)))
     async with answering(snapshot(tmp_path, text.replace(before, after))) as other:
-        there = await said_there(other.endpoint, asked)
+        there = await said_there(other.endpoint, asked, here)
     found = {
         to_text(each.name): in_words(said_here(here, each), there[each])
         for each in asked
-        if not is_same(said_here(here, each), there[each], asked[each])
+        if said_here(here, each) != there[each]
     }
     full = name if "." in name else f"{name}.example.com".removeprefix(".")
     for words, expected in zip(found[f"{full}."], told, strict=True):
@@ -167,19 +161,12 @@ async def test_one_that_says_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyP
     question = Question(Kind.DOMAIN, b"\1a\4test\0", MX)
     async with answering(snapshot(tmp_path)) as other:
         where = other.endpoint
-    assert (await said_there(where, {question: 1}))[question] == NO_ANSWER
-
-
-def test_a_part_of_very_many_addresses_is_no_difference() -> None:
-    every, part = frozenset("abc"), frozenset("ab")
-    assert is_same(every, part, 64)
-    assert not is_same(every, part, 1)
-    assert not is_same(part, every, 64)
+    assert (await said_there(where, [question], other.snapshot))[question] == NO_ANSWER
 
 
 async def test_a_host_that_is_gone_on_both_servers_is_no_difference(tmp_path: Path) -> None:
     before, now = snapshot(tmp_path), snapshot(tmp_path, TEXT.replace("mx1", "mx9"))
     gone = next(each for each in questions(before, ()) if each.kind is Kind.HOST)
     async with answering(now) as other:
-        there = await said_there(other.endpoint, {gone: 1})
+        there = await said_there(other.endpoint, [gone], now)
     assert there[gone] == said_here(now, gone) == {"NXDOMAIN"}

@@ -1,0 +1,78 @@
+"""Receives the signed requests of peers, and replies to them."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+from functools import partial
+
+from rrdns.dns.message import Reply
+from rrdns.dns.options import Asker
+from rrdns.dns.query import Query
+from rrdns.dns.responder import say
+from rrdns.dns.tsig import Chain, check, refuse
+from rrdns.features.peers.local_drains import LocalDrains
+from rrdns.features.peers.protocol import Message, PeerError, decode_request, encode_reply, tsig_key
+from rrdns.features.peers.tickets import Tickets
+from rrdns.model.rrtypes import FORMERR, NOTAUTH, REFUSED
+from rrdns.process.tasks import Tasks
+from rrdns.server.misses import Later
+from rrdns.service.publisher import Publisher
+
+_log = logging.getLogger("rrdns")
+
+# These requests change nothing, so they need no ticket.
+_READ_ONLY = ("hello", "status")
+
+
+class PeerListener:
+    """Authenticates requests, and passes them to `drains`; create it on the main event loop."""
+
+    def __init__(self, publisher: Publisher, drains: LocalDrains, tickets: Tickets) -> None:
+        self.tasks = Tasks()
+        self._publisher = publisher
+        self._drains = drains
+        self._tickets = tickets
+        self._loop = asyncio.get_running_loop()
+
+    def receive(self, packet: bytes, query: Query, asker: Asker) -> bytes | Later:
+        """Return a refusal, or the function that carries out the request; for any thread.
+
+        Only a request with a valid signature reaches the main event loop.
+        """
+        secret, snapshot = self._publisher.config.peer_secret, self._publisher.table.snapshot
+        if secret is None:
+            return say(query, Reply(REFUSED), snapshot, asker)
+        key, now = tsig_key(secret), int(time.time())
+        checked = check(packet, query.tsig_at, {key.name: key}, now)
+        if checked is None:
+            return say(query, Reply(FORMERR), snapshot, asker)
+        if checked.error or checked.chain is None:
+            return refuse(say(query, Reply(NOTAUTH), snapshot, asker), checked, now)
+        return partial(self._start, query, asker, checked.chain)
+
+    def _start(
+        self, query: Query, asker: Asker, chain: Chain, send: Callable[[bytes], None]
+    ) -> None:
+        async def reply() -> None:
+            result = await self._carry_out(query)
+            result["ticket"] = self._tickets.issue(time.monotonic())
+            snapshot = self._publisher.table.snapshot
+            message = say(query, encode_reply(result), snapshot, asker, chain.octets)
+            send(chain.sign(message, int(time.time())))
+
+        self._loop.call_soon_threadsafe(lambda: self.tasks.start(reply(), "peer-request"))
+
+    async def _carry_out(self, query: Query) -> Message:
+        try:
+            request = decode_request(query)
+            if request.get("op") not in _READ_ONLY and not self._tickets.redeem(
+                request.get("ticket"), str(request.get("id")), time.monotonic()
+            ):
+                return {"error": "the request is a replay, or the server has just restarted"}
+            return await self._drains.call(request)
+        except (PeerError, ValueError) as error:
+            return {"error": str(error)}
+        except Exception:
+            _log.exception("event=other_server_failed: a peer's request failed, please report it")
+            return {"error": "an internal error: see its log"}

@@ -1,0 +1,172 @@
+"""This server's part in a drain, whether the command was given here or on a peer."""
+
+import asyncio
+import json
+import time
+from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from rrdns.features.peers import drain_rules
+from rrdns.features.peers.protocol import Message, PeerError
+from rrdns.health.state import TargetState
+from rrdns.model.abridged import abridged
+from rrdns.model.conditions import ORDINARY
+from rrdns.model.hosts import Choice
+from rrdns.model.targets import Check, Health, TargetKey, Verdict
+from rrdns.selection.overrides import (
+    NoSuchNodeError,
+    OverrideRequest,
+    Place,
+    carried_out,
+    changes,
+    known_roles,
+    place_text,
+)
+from rrdns.service.overrides import OperatorOverrides
+from rrdns.service.publisher import Publisher
+from rrdns.web.overrides import done_entry, read_override
+
+# The lock of a server that died during a drain is released after this time.
+LOCK_SECONDS: Final = 30.0
+_PUBLISH_SECONDS: Final = 2.0
+# Keeps a reply far below the size limit of a DNS message.
+_MAX_LINES: Final = 20
+
+
+def override_request(request: Message) -> OverrideRequest:
+    """Return the override that a request describes. Raises ValueError."""
+    return read_override(str(request["node"]), json.dumps(request["override"]).encode())
+
+
+class LocalDrains:
+    """Carries out the steps of a drain: `status`, `lock`, `apply` and `unlock`.
+
+    Only one drain at a time holds the lock, from the test for the last healthy node until its
+    override is in the answers. So two drains cannot each count on the other's node.
+    """
+
+    def __init__(
+        self,
+        publisher: Publisher,
+        overrides: OperatorOverrides,
+        states: Callable[[], Mapping[TargetKey, TargetState]],
+    ) -> None:
+        self._publisher = publisher
+        self._overrides = overrides
+        self._states = states
+        self._holder: str | None = None
+        self._locked_until = 0.0
+
+    async def call(self, request: Message) -> Message:
+        """Carry out one step, and return its result. Raises PeerError."""
+        try:
+            match request["op"]:
+                case "hello":
+                    return {}
+                case "status":
+                    return self._status(request)
+                case "lock":
+                    return await self._lock(request)
+                case "apply":
+                    return await self.apply(request)
+                case "unlock":
+                    self._unlock(request)
+                    return {}
+                case other:
+                    raise PeerError(f"it does not know the request {other!r}")
+        except (NoSuchNodeError, ValueError, KeyError, TypeError) as error:
+            raise PeerError(str(error)) from None
+
+    def places(self, pattern: str) -> Collection[Place]:
+        """Return the nodes or roles that match a pattern. Raises NoSuchNodeError."""
+        roles = known_roles(self._publisher.config)
+        # The drain of a node that has left the configuration can still be ended.
+        for node, role in self._overrides.current:
+            roles[node] = (*roles.get(node, ()), *filter(None, [role]))
+        return carried_out({}, OverrideRequest(pattern, Verdict.DOWN), roles, 0.0).keys()
+
+    async def _lock(self, request: Message) -> Message:
+        now = time.monotonic()
+        if self._holder not in (None, request["drain"]) and now < self._locked_until:
+            return {"locked": False}
+        places = self.places(request["node"])
+        self._holder, self._locked_until = request["drain"], now + LOCK_SECONDS
+        # An override that has just arrived from the cluster may not be in the snapshot yet.
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_PUBLISH_SECONDS):
+                await self._publisher.published()
+        hosts = drain_rules.endangered_hosts(self._publisher.table.snapshot, places)
+        return {"locked": True, "endangered": abridged(hosts, 4) if hosts else None}
+
+    def _unlock(self, request: Message) -> None:
+        if self._holder == request["drain"]:
+            self._holder = None
+
+    async def apply(self, request: Message) -> Message:
+        """Set or lift the override, and release the lock. Raises NoSuchNodeError.
+
+        `failure` in the result is None once the answers follow the request.
+        """
+        try:
+            wanted, places = override_request(request), self.places(request["node"])
+            result: Message = {"changed": [], "warnings": []}
+            # In a cluster the override has arrived through etcd, and must not be written again.
+            has_arrived = request.get("shared") and self._failure(wanted, places) is None
+            if not has_arrived and not self._is_repeated(wanted):
+                result = done_entry(await self._overrides.override(wanted))
+            elif not has_arrived and self._overrides.saved != self._overrides.current:
+                result["warnings"] = ["this will not survive a restart"]
+        finally:
+            self._unlock(request)
+        return {
+            "changed": bool(result["changed"]),
+            "changes": result["changed"] if request.get("details") else [],
+            "warnings": result["warnings"][:_MAX_LINES],
+            "failure": self._failure(wanted, places),
+            "ttl": drain_rules.longest_ttl_seconds(self._publisher.table.snapshot, places),
+        }
+
+    def _is_repeated(self, wanted: OverrideRequest) -> bool:
+        """Return whether a request would change only the start time of existing overrides."""
+        current = self._overrides.current
+        after = carried_out(current, wanted, known_roles(self._publisher.config), time.time())
+        return wanted.state is not None and all(
+            each.was and each.now and replace(each.now, since=each.was.since) == each.was
+            for each in changes(current, after)
+        )
+
+    def _failure(self, wanted: OverrideRequest, places: Collection[Place]) -> str | None:
+        is_drain = wanted.state is not None
+        for place, is_out in drain_rules.drained(self._publisher.table.snapshot, places).items():
+            if is_out != is_drain:
+                return f"{place_text(place)} is {'not' if is_drain else 'still'} drained"
+        return None
+
+    def _status(self, request: Message) -> Message:
+        """Say why a node is not back; its checks must have passed in the last `age` seconds."""
+        places, since = self.places(request["node"]), time.monotonic() - float(request["age"])
+        for choice in drain_rules.choices_of(self._publisher.table.snapshot, places):
+            if (reason := self._why_not_back(choice, since)) is not None:
+                return {"failure": f"{choice.member.node} {choice.member.target.address}: {reason}"}
+        return {"failure": None}
+
+    def _why_not_back(self, choice: Choice, since: float) -> str | None:
+        target = choice.member.target
+        condition = self._publisher.table.snapshot.conditions.get(target.key, ORDINARY)
+        if condition.is_unchecked and choice.override is None:
+            # For example an IPv6 address, if this server has no IPv6: waiting would never end.
+            return None
+        # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
+        if choice.health is not Health.UP or choice.is_held_out:
+            return choice.why
+        if target.settings.check is Check.NONE:
+            return None
+        # A verdict lags: a node that was stopped a moment ago still counts as up.
+        state = self._states().get(target.key)
+        if state is not None and state.renewed_at is not None and state.renewed_at >= since:
+            is_outvoted = self._publisher.config.cluster and state.verdict is Verdict.DOWN
+            if state.successes or is_outvoted:
+                return None
+        return "it has not passed a health check since the drain ended"

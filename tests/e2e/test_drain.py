@@ -1,0 +1,209 @@
+"""`rrdns node drain` and `undrain` between real servers."""
+
+import json
+import re
+import smtplib
+import socket
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from itertools import cycle
+from pathlib import Path
+
+import pytest
+from support.machines.ports import free_port
+from support.servers.serving import configuration, nodes_at, rrdns, serving, start_node
+from support.waiting import wait_until
+
+from rrdns.dns.chaos import joined_strings
+from rrdns.dns.client.exchange import encoded
+from rrdns.dns.client.replies import read_reply, records
+from rrdns.dns.tsig import Chain
+from rrdns.features.peers.protocol import encode_request, tsig_key
+from rrdns.model.names import from_text
+from rrdns.model.rrtypes import TXT, A
+
+SECRET = "a-secret-for-these-tests"
+NODES = {f"server{number}": f"127.0.6.{number}" for number in (1, 2, 3)}
+ALL = set(NODES.values())
+
+
+class Servers:
+    """Name servers whose files list all of them as peers."""
+
+    def __init__(self, directory: Path, count: int, health: str = "check: none") -> None:
+        self.places = [(f"127.0.5.{number + 1}", free_port()) for number in range(count)]
+        self.names = [f"{address}:{port}" for address, port in self.places]
+        self.paths = [directory / f"ns{number}" / "rrdns.yaml" for number in range(count)]
+        for name, path in zip(self.names, self.paths, strict=True):
+            path.parent.mkdir()
+            path.with_name("peers.key").write_text(f"{SECRET}\n")
+            text = configuration(listen=[name], nodes=NODES, directory=path.parent, health=health)
+            text = text.replace("{role: primary}", "{role: primary, ttl: 1}")
+            text = text.replace("state_directory: null", f"state_directory: {path.parent}")
+            peers = {"servers": self.names, "secret_file": "peers.key"}
+            path.write_text(f"{text}peers: {json.dumps(peers)}\n")
+
+    def node(self, number: int, *words: str) -> tuple[int, dict]:
+        done = rrdns("-c", str(self.paths[number]), "node", *words, "--json")
+        return done.returncode, json.loads(done.stdout)
+
+    def exchange(self, number: int, query: bytes) -> bytes:
+        with socket.create_connection(self.places[number], 30) as tcp, tcp.makefile("rb") as stream:
+            tcp.sendall(len(query).to_bytes(2, "big") + query)
+            return stream.read(int.from_bytes(stream.read(2), "big"))
+
+    def addresses(self, number: int) -> list[str]:
+        reply = read_reply(self.exchange(number, encoded(from_text("mx1.example.com"), A, 0)))
+        return [socket.inet_ntoa(rdata) for rdata, _ in records(reply, A)]
+
+    def answers(self) -> list[set[str]]:
+        return [set(self.addresses(number)) for number in range(len(self.places))]
+
+
+def _unconfirmed(report: dict) -> dict[str, str]:
+    return {each["server"]: each["error"] for each in report["servers"] if not each["confirmed"]}
+
+
+@pytest.mark.parametrize("executor", ["auto", "python"])
+def test_a_drain_reaches_all_peers_and_spares_the_last_node(tmp_path: Path, executor: str) -> None:
+    servers = Servers(tmp_path, 2)
+    for path in servers.paths:
+        path.write_text(path.read_text().replace("server:\n", f"server:\n  executor: {executor}\n"))
+    with serving(servers.paths[0]), serving(servers.paths[1]):
+        started = time.monotonic()
+        code, report = servers.node(0, "drain", "server1", "--reason", "new disks", "--wait")
+        assert (code, report["changed"], len(report["servers"])) == (0, True, 2)
+        assert time.monotonic() - started > 1
+        assert servers.answers() == [ALL - {NODES["server1"]}] * 2
+        code, report = servers.node(1, "drain", "server1", "--reason", "new disks")
+        assert (code, report["changed"]) == (0, False)
+
+        # Of two drains at once, which would leave no node, exactly one succeeds.
+        with ThreadPoolExecutor() as pool:
+            results = list(pool.map(servers.node, (0, 1), ["drain"] * 2, ("server2", "server3")))
+        assert sorted(code for code, _ in results) == [0, 1]
+        (refusal,) = (report for code, report in results if code)
+        assert not refusal["changed"]
+        assert "no other healthy node is left for mx1.example.com" in refusal["error"]
+        first, second = servers.answers()
+        assert first == second
+        assert len(first) == 1
+
+        assert servers.node(0, "drain", "server*", "--force")[0] == 0
+        code, report = servers.node(1, "undrain", "server*", "--wait")
+        assert (code, report["changed"]) == (0, True)
+        assert servers.answers() == [ALL] * 2
+        assert not servers.node(1, "undrain", "server1")[1]["changed"]
+        assert [servers.node(0, "down", "server1")[1]["changed"] for _ in "12"] == [True, False]
+
+
+def test_each_peer_that_does_not_confirm_is_named(tmp_path: Path) -> None:
+    servers = Servers(tmp_path, 4)
+    servers.paths[1].with_name("peers.key").write_text("another-secret-entirely")
+    path = servers.paths[2]
+    path.write_text(path.read_text().replace(', "secret_file": "peers.key"', ""))
+    with serving(servers.paths[0]), serving(servers.paths[1]), serving(path):
+        code, report = servers.node(0, "drain", "server1")
+        assert (code, report["ok"], report["changed"]) == (1, False, True)
+        assert _unconfirmed(report) == {
+            servers.names[1]: "it has another secret in peers.secret_file",
+            servers.names[2]: "it has no peers.secret_file, runs an older release, or is not rrdns",
+            servers.names[3]: "no reply over TCP",
+        }
+        assert [len(servers.addresses(number)) for number in range(3)] == [2, 3, 3]
+        assert len(_unconfirmed(servers.node(2, "drain", "server1")[1])) == 3
+
+
+def test_a_request_cannot_be_replayed(tmp_path: Path) -> None:
+    servers = Servers(tmp_path, 2)
+
+    def signed(request: dict) -> bytes:
+        return Chain(tsig_key(SECRET.encode())).sign(encode_request(request), int(time.time()))
+
+    def send(number: int, query: bytes) -> dict:
+        ((rdata, _),) = records(read_reply(servers.exchange(number, query), TXT), TXT)
+        return json.loads(joined_strings(rdata))
+
+    with serving(servers.paths[1]):
+        with serving(servers.paths[0]):
+            ticket = send(0, signed({"op": "hello"}))["ticket"]
+            request = {"op": "apply", "node": "server1", "override": {"state": "down"}}
+            drain = signed({**request, "drain": "x", "ticket": ticket})
+            assert send(0, drain)["changed"]
+            assert servers.node(0, "undrain", "server1")[0] == 0
+            assert "replay" in send(0, drain)["error"]
+            assert "replay" in send(1, drain)["error"]
+        with serving(servers.paths[0]):
+            assert "replay" in send(0, drain)["error"]
+            assert servers.answers() == [ALL] * 2
+
+
+def _rolling_restart() -> str:
+    page = (Path(__file__).parents[2] / "docs/operations.md").read_text()
+    return re.search(r"```sh operator\n(set -e\nfor node in .*?)```", page, re.DOTALL)[1]
+
+
+def test_the_manuals_rolling_restart_loses_no_mail(tmp_path: Path) -> None:
+    port = free_port()
+    health = f"port: {port}, interval: 1s, fast_interval: 300ms, damping: false"
+    servers = Servers(tmp_path, 2, health)
+    delivered, failures, stop = [], [], threading.Event()
+
+    def send_mail() -> None:
+        """Deliver to the first address of an answer that is cached for its TTL, with no retry."""
+        for number in cycle((0, 1)):
+            expires_at, addresses = time.monotonic() + 1, cycle(servers.addresses(number))
+            while time.monotonic() < expires_at:
+                if stop.wait(0.02):
+                    return
+                address = next(addresses)
+                try:
+                    with smtplib.SMTP(address, port, "sender.example", timeout=30) as smtp:
+                        smtp.sendmail("a@sender.example", "b@example.com", "Subject: x\n\nx\n")
+                    delivered.append(address)
+                except OSError as error:
+                    failures.append((address, error))
+
+    places = {name: [f"{address}:{port}"] for name, address in NODES.items()}
+    with ExitStack() as stack:
+        nodes = stack.enter_context(nodes_at(places, tmp_path))
+        for path in servers.paths:
+            stack.enter_context(serving(path))
+        assert servers.node(0, "undrain", "server*", "--wait")[0] == 0
+        sender = threading.Thread(target=send_mail)
+        sender.start()
+        stack.callback(sender.join)
+        stack.callback(stop.set)
+        # This `ssh` returns once the test has restarted the node.
+        script = f"""rrdns() {{ {sys.executable} -m rrdns -c {servers.paths[0]} "$@" >&2; }}
+            ssh() {{ echo "$1"; read -r _; }}
+            {_rolling_restart()}"""
+        shell = stack.enter_context(
+            subprocess.Popen(
+                ["bash", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            )
+        )
+        stack.callback(shell.kill)
+        restarted = []
+        for name in map(str.strip, shell.stdout):
+            nodes[name].kill()
+            nodes[name] = start_node(places[name], tmp_path / f"{name}.log")
+            print(file=shell.stdin, flush=True)
+            restarted.append(name)
+        assert shell.wait() == 0
+        assert restarted == list(NODES)
+        assert servers.answers() == [ALL] * 2
+        stop.set()
+        sender.join()
+        assert (failures, set(delivered)) == ([], ALL)
+
+        nodes["server1"].kill()
+        code, report = servers.node(0, "undrain", "server1", "--wait", "--timeout", "2s")
+        assert (code, len(_unconfirmed(report))) == (1, 2)
+        wait_until(lambda: servers.answers() == [ALL - {NODES["server1"]}] * 2, 30, "it is out")
+        assert servers.node(0, "drain", "server2")[0] == 0
+        assert servers.node(1, "drain", "server3")[0] == 1
