@@ -109,7 +109,8 @@ def test_an_odd_answer_is_told(rrdns: Rrdns, stub: ControlStub, status: int, bod
 
 
 def test_a_state_that_is_none_is_a_usage_error(rrdns: Rrdns) -> None:
-    assert rrdns("node", "drain", "server1").exit_code == 2
+    assert rrdns("node", "pause", "server1").exit_code == 2
+    assert rrdns("node", "down", "server1", "--wait").exit_code == 2
     assert rrdns("node", "down").exit_code == 2
 
 

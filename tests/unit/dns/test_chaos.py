@@ -5,11 +5,11 @@ import dataclasses
 import pytest
 from support.worlds.snapshots import contents, host, snapshot
 
-from rrdns.dns.chaos import chaos
+from rrdns.dns.chaos import chaos, character_strings, joined_strings, rotation_name
 from rrdns.dns.message import Reply
 from rrdns.dns.options import Asker, Transport
 from rrdns.model.names import from_text
-from rrdns.model.rrtypes import ANY, NOERROR, REFUSED, TXT, A
+from rrdns.model.rrtypes import AAAA, ANY, NOERROR, REFUSED, TXT, A
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Health, Override, Verdict
 
@@ -107,3 +107,14 @@ def test_states_are_told_to_nobody_else(world: Snapshot, asker: Asker) -> None:
 def test_states_are_told_to_nobody_where_loopback_is_not_trusted(world: Snapshot) -> None:
     behind_a_forwarder = dataclasses.replace(world, tells_states=False)
     assert ask(behind_a_forwarder, "status.rrdns.", asker=NEAR) == Reply(REFUSED)
+
+
+def test_a_rotation_is_listed_for_anybody(world: Snapshot) -> None:
+    for rrtype, listing in ((A, b"60 192.0.2.1"), (AAAA, b"60 2001:db8::1")):
+        reply = chaos(rotation_name(from_text("mx1.test."), rrtype), TXT, world, FAR)
+        assert [joined_strings(rdata) for rdata in texts(reply)] == [listing]
+    assert ask(world, "mx9.test.a.rotation.rrdns.") == ask(world, "mx1.test.") == Reply(REFUSED)
+
+
+def test_a_long_text_is_split_and_joined() -> None:
+    assert joined_strings(character_strings(b"abc" * 200)) == b"abc" * 200

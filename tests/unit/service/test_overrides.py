@@ -206,6 +206,19 @@ async def test_a_clock_that_is_set_in_a_running_server_changes_nothing(
         assert stage.owner.left_seconds(("server2", None)) is None
 
 
+@pytest.mark.parametrize("step_seconds", [3 * 3600, -3 * 3600])
+async def test_the_saved_times_follow_a_step_of_the_clock(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, step_seconds: int
+) -> None:
+    async with owning(tmp_path) as stage:
+        await stage.owner.carry_out(replace(DOWN, seconds=7200.0), ROLES)
+        clock = time.time
+        monkeypatch.setattr("rrdns.service.overrides.time.time", lambda: clock() + step_seconds)
+    assert stage.kept[PLACE].until == pytest.approx(time.time() + 7200, abs=600)
+    async with owning(tmp_path) as stage:
+        assert set(stage.owner.current) == {PLACE}
+
+
 # --- disks ------------------------------------------------------------------------------------
 
 
