@@ -27,3 +27,14 @@ async def test_without_a_directory_nothing_is_kept() -> None:
     async with AsyncExitStack() as stack:
         await part.start(stack)
     assert part.file(lambda path: path / "a") is None
+
+
+async def test_a_directory_that_cannot_be_written_is_a_problem_until_it_can(tmp_path: Path) -> None:
+    part = state_directory(str(tmp_path / "missing"))
+    async with AsyncExitStack() as stack:
+        await part.start(stack)
+        (problem,) = part.problems()
+        assert "will not survive a restart" in problem.message
+        (tmp_path / "missing").mkdir()
+        part.inspect()
+        assert part.problems() == ()
