@@ -2,7 +2,7 @@
 
 import struct
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from rrdns.dns.query import HEADER_OCTETS, read_name
@@ -12,6 +12,7 @@ from rrdns.model.rrtypes import AAAA, CNAME, DNSKEY, DS, MX, NS, RRSIG, SOA, TXT
 
 # The types that are parsed, each with the offset of the name in its RDATA to lowercase, or None.
 _READ = {MX: 2, NS: 0, CNAME: 0} | dict.fromkeys((A, AAAA, TXT, DS, DNSKEY, RRSIG, SOA), None)
+_AUTHORITATIVE = 0x0400
 
 
 class Record(NamedTuple):
@@ -25,18 +26,20 @@ class Record(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """The RCODE of a reply, and its records."""
+    """The RCODE of a reply, its records, and its AA flag."""
 
     rcode: int
     answer: Sequence[Record]
     authority: Sequence[Record]
+    additional: Sequence[Record] = field(default=(), compare=False)
+    authoritative: bool = field(default=False, compare=False)
 
 
 def read_reply(message: bytes, wanted: int | None = None) -> Reply | None:
     """Parse a reply, keeping the usual types and the type `wanted`; None if it is malformed."""
     if len(message) < HEADER_OCTETS:
         return None
-    flags, questions, answers, authorities = struct.unpack_from("!4H", message, 2)
+    flags, questions, answers, authorities, additionals = struct.unpack_from("!5H", message, 2)
     position = HEADER_OCTETS
     for _ in range(questions):
         found = read_name(message, position)
@@ -45,22 +48,36 @@ def read_reply(message: bytes, wanted: int | None = None) -> Reply | None:
         position = found[1] + 4
     sections: list[list[Record]] = []
     for count in (answers, authorities):
-        sections.append([])
-        for _ in range(count):
-            found = read_name(message, position)
-            if found is None or found[1] + 10 > len(message):
+        section = _read_section(message, position, count, wanted)
+        if section is None:
+            return None
+        sections.append(section[0])
+        position = section[1]
+    # A malformed additional section does not invalidate the answer.
+    additional, _ = _read_section(message, position, additionals, wanted) or ([], 0)
+    return Reply(flags & 15, sections[0], sections[1], additional, bool(flags & _AUTHORITATIVE))
+
+
+def _read_section(
+    message: bytes, position: int, count: int, wanted: int | None
+) -> tuple[list[Record], int] | None:
+    """Return a section's records and the offset after it; None if it is malformed."""
+    section = []
+    for _ in range(count):
+        found = read_name(message, position)
+        if found is None or found[1] + 10 > len(message):
+            return None
+        owner, at = found
+        rrtype, _, ttl, octets = struct.unpack_from("!HHIH", message, at)
+        position = at + 10 + octets
+        if position > len(message):
+            return None
+        if rrtype in _READ or rrtype == wanted:
+            rdata = unpacked(message, at + 10, position, rrtype)
+            if rdata is None:
                 return None
-            owner, at = found
-            rrtype, _, ttl, octets = struct.unpack_from("!HHIH", message, at)
-            position = at + 10 + octets
-            if position > len(message):
-                return None
-            if rrtype in _READ or rrtype == wanted:
-                rdata = unpacked(message, at + 10, position, rrtype)
-                if rdata is None:
-                    return None
-                sections[-1].append(Record(owner, rrtype, ttl, _canonical(rrtype, rdata)))
-    return Reply(flags & 15, *sections)
+            section.append(Record(owner, rrtype, ttl, _canonical(rrtype, rdata)))
+    return section, position
 
 
 def _canonical(rrtype: int, rdata: bytes) -> bytes:

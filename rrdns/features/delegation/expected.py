@@ -1,0 +1,88 @@
+"""The delegations and MX names that the public DNS should have, according to the configuration."""
+
+from collections.abc import Mapping
+from ipaddress import ip_address
+from typing import NamedTuple
+
+from rrdns.model.names import ROOT, Name, is_below, suffix_offsets
+from rrdns.model.rrtypes import AAAA, MX, NS, A
+from rrdns.model.settings import Config
+from rrdns.model.zone_map import own_zones
+from rrdns.model.zones import Contents, Zone
+
+
+class ExpectedZone(NamedTuple):
+    """A zone that mail depends on.
+
+    `nameservers` maps each NS name to its configured addresses; there are none if the name is in
+    somebody else's zone.
+    """
+
+    apex: Name
+    nameservers: Mapping[Name, frozenset[str]]
+    hosts: tuple[Name, ...] = ()
+    is_signed: bool = False
+
+
+class ExpectedMx(NamedTuple):
+    """An MX name and its address types; `addresses` is None if it is not one of our hosts."""
+
+    name: Name
+    rrtypes: tuple[int, ...] = (A, AAAA)
+    addresses: frozenset[str] | None = None
+
+
+class Expected(NamedTuple):
+    """Everything that the DNS checks compare the public DNS with."""
+
+    zones: tuple[ExpectedZone, ...]
+    mx: tuple[ExpectedMx, ...]
+
+
+def expected(config: Config) -> Expected:
+    """Return the zones with a host, an MX name or a name server's name, and all MX names.
+
+    Filtered domains are left to the audit.
+    """
+    zones = {apex: zone for apex, zone in own_zones(config.zones).items() if zone.whole is None}
+    hosts = tuple(config.hosts())
+    # Any host's address is accepted, because a host may return those of its fallback.
+    addresses = frozenset(member.target.address for host in hosts for member in host.members)
+    profiles = [profile.contents for profile in config.profiles.values()]
+    exchanges = (rdata[2:] for contents in profiles for rdata in _at_apex(contents, MX))
+    mx = {name: ExpectedMx(name) for name in exchanges if name != ROOT}
+    for host in hosts:
+        rrtypes = sorted({member.target.family.rrtype for member in host.members})
+        mx[host.name] = ExpectedMx(host.name, tuple(rrtypes) or (A, AAAA), addresses)
+    with_hosts = [zone.contents for zone in zones.values() if zone.contents.hosts]
+    needed = {*mx, *(name for each in (*with_hosts, *profiles) for name in _at_apex(each, NS))}
+    return Expected(
+        tuple(
+            ExpectedZone(
+                apex,
+                {name: _addresses(zones, name) for name in _at_apex(zone.contents, NS)},
+                tuple(host.name for host in zone.contents.hosts.values()),
+                apex in config.signed,
+            )
+            for apex, zone in zones.items()
+            if any(is_below(name, apex) for name in needed)
+        ),
+        tuple(mx.values()),
+    )
+
+
+def _at_apex(contents: Contents, rrtype: int) -> tuple[bytes, ...]:
+    rrset = contents.rrsets[b""].get(rrtype)
+    return () if rrset is None else tuple(rrset.rdatas)
+
+
+def _addresses(zones: Mapping[Name, Zone], name: Name) -> frozenset[str]:
+    """Return the static addresses of a name in our zones."""
+    return frozenset(
+        str(ip_address(rdata))
+        for offset in suffix_offsets(name)
+        if (zone := zones.get(name[offset:])) is not None
+        for rrtype, rrset in zone.contents.rrsets.get(name[:offset], {}).items()
+        if rrtype in (A, AAAA)
+        for rdata in rrset.rdatas
+    )

@@ -1,0 +1,159 @@
+"""Compares the expected delegation with the observed one, and words each finding and remedy."""
+
+from collections.abc import Iterable, Iterator
+
+from rrdns.features.audit.codes import names, shown
+from rrdns.features.audit.findings import matches
+from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone
+from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
+from rrdns.features.delegation.report import Code, Finding, Passed, Result, Unchecked
+from rrdns.model.errors import Severity
+from rrdns.model.names import is_below
+
+_PARENT_CODES = (Code.NOT_DELEGATED, Code.WRONG_CUT, Code.NS_FOREIGN, Code.NS_MISSING, Code.GLUE)
+_SERVER_CODES = (Code.NS_NO_ADDRESS, Code.NS_UNREACHABLE, Code.NS_LAME)
+_MX_CODES = (Code.MX_UNRESOLVED, Code.MX_WRONG_ADDRESS)
+
+
+def judge_zone(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
+    """Yield the results for a zone's delegation, DS records and name servers."""
+    yield from _parent(zone, observed.parent)
+    yield from _ds(zone, observed)
+    subject = shown(zone.apex)
+    for name, resolution in observed.without_address.items():
+        text = f"the name server {shown(name)} has no address ({resolution.failure})"
+        if resolution.is_certain:
+            remedy = f"Publish an A or AAAA record for {shown(name)}."
+            yield Finding(Code.NS_NO_ADDRESS, subject, text, remedy)
+        else:
+            yield Unchecked(subject, f"the resolver cannot look up {shown(name)}", _SERVER_CODES)
+    for server in observed.servers:
+        yield _server(subject, server, observed)
+
+
+def _parent(zone: ExpectedZone, parent: Parent) -> Iterator[Result]:
+    subject = shown(zone.apex)
+    findings = [finding for each in parent.referrals for finding in _referral(zone, each)]
+    for finding in findings:
+        note = " (the parent's servers disagree)" if len(parent.referrals) > 1 else ""
+        yield finding._replace(text=finding.text + note)
+    if not parent.is_direct:
+        text = "no name server of the parent zone replies to this machine on port 53"
+        yield Unchecked(subject, text, _PARENT_CODES)
+    elif not findings:
+        yield Passed(subject, f"the parent delegates it to {names(zone.nameservers)}")
+
+
+def _referral(zone: ExpectedZone, referral: Referral) -> Iterator[Finding]:
+    subject, ours = shown(zone.apex), zone.nameservers.keys()
+    if not referral.nameservers:
+        remedy = f"In the parent zone, replace the records of {subject} by NS {names(ours)}."
+        yield Finding(Code.NOT_DELEGATED, subject, "the parent has no NS records for it", remedy)
+        return
+    if referral.cut != zone.apex:
+        cut = shown(referral.cut)
+        text = f"the parent delegates {cut} to our name servers, but our zone is {subject}"
+        remedy = f"Configure {cut} as the zone, or move the parent's NS records to {subject}."
+        yield Finding(Code.WRONG_CUT, subject, text, remedy)
+        return
+    if foreign := referral.nameservers - ours:
+        text = f"the parent delegates it to {names(foreign)}, which the configuration does not list"
+        remedy = f"In the parent zone, remove NS {names(foreign)}; or add it to `nameservers`."
+        yield Finding(Code.NS_FOREIGN, subject, text, remedy)
+    if missing := ours - referral.nameservers:
+        text = f"the parent does not delegate it to {names(missing)}"
+        remedy = f"In the parent zone, add NS {names(missing)} for {subject}."
+        yield Finding(Code.NS_MISSING, subject, text, remedy, Severity.WARNING)
+    if referral.glue is None:
+        return
+    for name in sorted(ours & referral.nameservers):
+        glue, configured = referral.glue.get(name, frozenset()), zone.nameservers[name]
+        # Glue is required only for a name inside the delegated zone (RFC 9471).
+        if configured and glue != configured and (glue or is_below(name, zone.apex)):
+            text = (
+                f"the parent's glue for {shown(name)} is {_listed(glue) or 'missing'}, but the"
+                f" configuration has {_listed(configured)}"
+            )
+            remedy = f"Set the glue of {shown(name)} at the parent to {_listed(configured)}."
+            severity = Severity.WARNING if glue and glue < configured else Severity.ERROR
+            yield Finding(Code.GLUE, subject, text, remedy, severity)
+
+
+def _ds(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
+    subject, ds = shown(zone.apex), observed.parent.ds
+    if ds is None:
+        yield Unchecked(subject, "the query for its DS records failed", (Code.DS_MISMATCH,))
+        return
+    if not ds:
+        yield Passed(subject, "the parent has no DS record, so resolvers do not validate it")
+        return
+    keys = {each.address: each.dnskeys for each in observed.servers if each.dnskeys is not None}
+    wrong = [
+        address
+        for address, dnskeys in keys.items()
+        if not any(matches(zone.apex, record, dnskeys) for record in ds)
+    ]
+    if not zone.is_signed and len(wrong) == len(keys):
+        text = "the parent has a DS record, but the zone is not signed: validation fails"
+        yield Finding(Code.DS_MISMATCH, subject, text, "Remove the DS record at the parent.")
+    elif wrong:
+        text = f"no DS record of the parent matches a key at {_listed(wrong)}: validation fails"
+        remedy = (
+            f"Give the parent the DS record that `rrdns dnssec ds {subject}` prints, and all name"
+            " servers the same keys."
+        )
+        yield Finding(Code.DS_MISMATCH, subject, text, remedy)
+    elif keys:
+        yield Passed(subject, "the parent's DS record matches our key")
+    else:
+        yield Unchecked(subject, "no name server returned its keys", (Code.DS_MISMATCH,))
+
+
+def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
+    label = f"{shown(server.name)} ({server.address})"
+    if not server.has_route:
+        return Unchecked(subject, f"this machine has no route to {label}")
+    # Resolvers try the next server, so one working address keeps the mail flowing.
+    has_spare = any(each.has_route and not (each.silent or each.lame) for each in observed.servers)
+    severity = Severity.WARNING if has_spare else Severity.ERROR
+    if server.lame:
+        text = f"{label} is not authoritative for it: {server.lame}"
+        remedy = f"Add the zone on that server, or correct the address of {shown(server.name)}."
+        return Finding(Code.NS_LAME, subject, text, remedy, severity)
+    if not server.silent:
+        return Passed(subject, f"{label} answers over UDP and TCP")
+    text = f"{label} does not answer over {' or '.join(server.silent)}"
+    if "UDP" in server.silent and not (observed.parent.is_direct or server.is_local):
+        return Unchecked(subject, f"{text}, but port 53 may be blocked here", _SERVER_CODES)
+    remedy = (
+        f"Start the server, make it listen on {server.address}, and open port 53 for"
+        f" {' and '.join(server.silent)} in its firewall; or correct the address."
+    )
+    return Finding(Code.NS_UNREACHABLE, subject, text, remedy, severity)
+
+
+def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
+    """Return the result for the resolver's view of an MX name."""
+    subject = shown(mx.name)
+    if not resolution.is_certain:
+        text = f"the resolver fails for other names too ({resolution.failure})"
+        return Unchecked(subject, text, _MX_CODES)
+    if not resolution.addresses:
+        text = f"the resolver finds no address ({resolution.failure}), so senders cannot use it"
+        remedy = (
+            "Repair the findings of its zone. If there are none, open port 53 to the Internet, or"
+            " wait until the resolver's cache expires."
+        )
+        return Finding(Code.MX_UNRESOLVED, subject, text, remedy)
+    if mx.addresses is not None and (foreign := resolution.addresses - mx.addresses):
+        text = f"the resolver returns {_listed(foreign)}, which is not a node's address"
+        remedy = (
+            "Remove old address records from the parent zone and from other name servers, and wait"
+            " until their TTL has passed."
+        )
+        return Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy)
+    return Passed(subject, f"resolves to {_listed(resolution.addresses)}")
+
+
+def _listed(addresses: Iterable[str]) -> str:
+    return ", ".join(sorted(addresses))

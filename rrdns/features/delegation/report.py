@@ -1,0 +1,112 @@
+"""The results of the checks: findings, checks that could not run, and checks that passed."""
+
+from collections.abc import Collection, Iterable
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+from rrdns.model.errors import Severity
+
+
+class Code(StrEnum):
+    """The kinds of findings, causes before their symptoms; the values are in JSON and metrics."""
+
+    NOT_DELEGATED = "not-delegated"
+    WRONG_CUT = "wrong-cut"
+    DS_MISMATCH = "ds-mismatch"
+    NS_FOREIGN = "ns-foreign"
+    NS_MISSING = "ns-missing"
+    GLUE = "glue"
+    NS_NO_ADDRESS = "ns-no-address"
+    NS_UNREACHABLE = "ns-unreachable"
+    NS_LAME = "ns-lame"
+    MX_UNRESOLVED = "mx-unresolved"
+    MX_WRONG_ADDRESS = "mx-wrong-address"
+    NODE_UNREACHABLE = "node-unreachable"
+    PEERS_MISSING = "peers-missing"
+    PEER_UNREACHABLE = "peer-unreachable"
+    PEER_DIFFERS = "peer-differs"
+    NO_NOTIFICATION = "no-notification"
+
+
+class Finding(NamedTuple):
+    """One problem and its remedy; `subject` is a zone, an MX name, a node, a peer or a key."""
+
+    code: Code
+    subject: str
+    text: str
+    remedy: str
+    severity: Severity = Severity.ERROR
+
+    @property
+    def key(self) -> tuple[str, Code]:
+        """The identity of the finding across rounds; its text may change."""
+        return self.subject, self.code
+
+
+class Unchecked(NamedTuple):
+    """A check that could not run; `hides` has the codes that it might have found.
+
+    An empty `subject` stands for all subjects.
+    """
+
+    subject: str
+    text: str
+    hides: Collection[Code] = ()
+
+
+class Passed(NamedTuple):
+    """A check that found nothing wrong."""
+
+    subject: str
+    text: str
+
+
+Result = Finding | Unchecked | Passed
+
+
+class Report(NamedTuple):
+    """The results of one round of checks."""
+
+    findings: tuple[Finding, ...] = ()
+    unchecked: tuple[Unchecked, ...] = ()
+    passed: tuple[Passed, ...] = ()
+
+    def hides(self, finding: Finding) -> bool:
+        """Return whether the check that made an earlier finding could not run in this round."""
+        return any(
+            each.subject in ("", finding.subject) and finding.code in each.hides
+            for each in self.unchecked
+        )
+
+
+def report_of(results: Iterable[Result]) -> Report:
+    """Group results by kind, without duplicates, and sort the findings by code."""
+    distinct = dict.fromkeys(results)
+    findings = [each for each in distinct if isinstance(each, Finding)]
+    return Report(
+        tuple(sorted(findings, key=lambda finding: list(Code).index(finding.code))),
+        tuple(each for each in distinct if isinstance(each, Unchecked)),
+        tuple(each for each in distinct if isinstance(each, Passed)),
+    )
+
+
+def confirmed(active: Collection[Finding], previous: Report, latest: Report) -> tuple[Finding, ...]:
+    """Return the findings that count after the round `latest`; `active` counted before it.
+
+    A new finding needs two rounds in a row, so that a lost packet or a restart raises no alert. An
+    active finding stays while its check cannot run.
+    """
+    seen_before = {finding.key for finding in (*active, *previous.findings)}
+    repeated = [finding for finding in latest.findings if finding.key in seen_before]
+    keys = {finding.key for finding in repeated}
+    return (*repeated, *(each for each in active if each.key not in keys and latest.hides(each)))
+
+
+def line(result: Result) -> str:
+    """Return a result's subject and text."""
+    return f"{result.subject}: {result.text}" if result.subject else result.text
+
+
+def document(finding: Finding) -> dict[str, Any]:
+    """Return a finding as JSON."""
+    return {key: str(value) for key, value in finding._asdict().items()}

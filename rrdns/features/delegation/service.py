@@ -1,0 +1,168 @@
+"""Repeats the DNS checks of `rrdns doctor` while the server runs (`monitor_delegation`)."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import AsyncExitStack
+from typing import Any
+
+from rrdns.features.audit.codes import shown
+from rrdns.features.delegation.expected import Expected, expected
+from rrdns.features.delegation.queries import check_dns, resolvers_of
+from rrdns.features.delegation.report import (
+    Code,
+    Finding,
+    Report,
+    Unchecked,
+    confirmed,
+    document,
+    line,
+    report_of,
+)
+from rrdns.features.delegation.web import families
+from rrdns.model.errors import Severity
+from rrdns.model.settings import Config
+from rrdns.process.threads import run_in_thread
+from rrdns.service.component import Component
+from rrdns.service.features import Context
+from rrdns.service.publisher import Publisher
+from rrdns.web.concerns import Concern, Level
+from rrdns.web.metric_family import Family
+
+_log = logging.getLogger("rrdns.delegation")
+
+# The pause before the round that confirms a new finding, and between rounds while one is active.
+_CONFIRM_SECONDS = 10.0
+_BROKEN_SECONDS = 60.0
+_SHOWN_FINDINGS = 4
+
+
+def create(context: Context) -> "DelegationMonitor":
+    """Return the feature's component."""
+    return DelegationMonitor(context.publisher)
+
+
+class DelegationMonitor(Component):
+    """Owns the confirmed findings about the delegation."""
+
+    def __init__(self, publisher: Publisher) -> None:
+        self._publisher = publisher
+        self._has_started = False
+        self._task: asyncio.Task[None] | None = None
+        self._sha256 = ""
+        self._expected = Expected((), ())
+        self._latest = Report()
+        self._active: tuple[Finding, ...] = ()
+        self._checked_at: float | None = None
+
+    async def start(self, stack: AsyncExitStack) -> None:
+        """Begin the first round."""
+        self._has_started = True
+        stack.callback(self._stop)
+        self.adopt(self._publisher.config)
+
+    def adopt(self, config: Config) -> None:
+        """Begin a new round if the configuration file has changed; go idle without the key."""
+        if not self._has_started or config.sha256 == self._sha256:
+            return
+        self._sha256 = config.sha256
+        self._stop()
+        if config.monitor_delegation is None:
+            self._latest, self._active, self._checked_at = Report(), (), None
+            return
+        self._expected = expected(config)
+        zones, mx_names = self._expected
+        subjects = {shown(zone.apex) for zone in zones} | {shown(mx.name) for mx in mx_names}
+        self._active = tuple(each for each in self._active if each.subject in subjects)
+        self._latest = self._latest._replace(findings=())
+        rounds = self._run(config, config.monitor_delegation.interval_seconds)
+        self._task = asyncio.create_task(rounds, name="delegation")
+
+    def _stop(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+            self._task = None
+
+    async def _run(self, config: Config, interval_seconds: float) -> None:
+        while True:
+            try:
+                resolvers = await run_in_thread(resolvers_of, config)
+                report = report_of(await check_dns(self._expected, resolvers))
+            except Exception:
+                # A bug in one round must not end the monitoring unnoticed.
+                _log.exception("event=delegation_unchecked: please report this error")
+                report = Report(unchecked=(Unchecked("", "internal error", tuple(Code)),))
+            self._record(report)
+            if self._has_unconfirmed():
+                await asyncio.sleep(min(interval_seconds, _CONFIRM_SECONDS))
+            elif self._active:
+                await asyncio.sleep(min(interval_seconds, _BROKEN_SECONDS))
+            else:
+                await asyncio.sleep(interval_seconds)
+
+    def _record(self, report: Report) -> None:
+        active = confirmed(self._active, self._latest, report)
+        old_keys, new_keys = ({each.key for each in group} for group in (self._active, active))
+        for finding in active:
+            if finding.key not in old_keys:
+                _log.warning(
+                    "event=delegation_broken name=%s code=%s: %s", *finding.key, finding.text
+                )
+        for key in sorted(old_keys - new_keys):
+            _log.info("event=delegation_repaired name=%s code=%s", *key)
+        if report.unchecked and not self._latest.unchecked:
+            _log.info("event=delegation_unchecked: %s", line(report.unchecked[0]))
+        self._latest, self._active, self._checked_at = report, active, time.time()
+
+    def _has_unconfirmed(self) -> bool:
+        keys = {finding.key for finding in self._active}
+        return any(finding.key not in keys for finding in self._latest.findings)
+
+    def _is_conclusive(self) -> bool:
+        """Return whether the active findings are known to be all that there are."""
+        is_incomplete = any(each.hides for each in self._latest.unchecked)
+        return self._checked_at is not None and not is_incomplete and not self._has_unconfirmed()
+
+    def _state(self) -> str:
+        if self._active:
+            return "broken"
+        if self._checked_at is None or self._has_unconfirmed():
+            return "pending"
+        return "ok" if self._is_conclusive() else "unchecked"
+
+    def status(self) -> Mapping[str, Any]:
+        """Return the key `delegation`, unless the monitor is off."""
+        if self._task is None:
+            return {}
+        unresolved = [each.subject for each in self._active if each.code is Code.MX_UNRESOLVED]
+        return {
+            "delegation": {
+                "state": self._state(),
+                "checked": self._checked_at,
+                "findings": list(map(document, self._active)),
+                "unchecked": list(map(line, self._latest.unchecked)),
+                "unresolved": unresolved,
+                "mx_names": len(self._expected.mx),
+            }
+        }
+
+    def concerns(self) -> Iterator[Concern]:
+        """Yield the worst findings. A check that could not run is a note, never a warning."""
+        findings = sorted(self._active, key=lambda each: each.severity is not Severity.ERROR)
+        for finding in findings[:_SHOWN_FINDINGS]:
+            level = Level.CRITICAL if finding.severity is Severity.ERROR else Level.WARNING
+            yield Concern(level, f"delegation: {line(finding)}")
+        if findings:
+            count = f"{len(findings)} finding{'' if len(findings) == 1 else 's'}"
+            yield Concern(Level.WARNING, f"delegation: {count}; `rrdns doctor` has the remedies")
+        if self._latest.unchecked:
+            first = line(self._latest.unchecked[0])
+            yield Concern(Level.OK, f"delegation: could not check: {first}")
+
+    def metrics(self) -> Iterable[Family]:
+        """Return the findings as metrics, unless the monitor is off."""
+        if self._task is None:
+            return ()
+        keys = dict.fromkeys((each.subject, str(each.code)) for each in self._active)
+        return families(tuple(keys), is_conclusive=self._is_conclusive())

@@ -1,0 +1,34 @@
+"""The metrics of `monitor_delegation`, and its effect on the first line of the status."""
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from rrdns.web.metric_family import Family
+
+
+def families(
+    problems: Sequence[tuple[str, str]] = (), *, is_conclusive: bool = False
+) -> tuple["Family", ...]:
+    """Return the metric families; each of `problems` is a name and a finding's code."""
+    # Imported late: `rrdns status` needs only `broken_flow`, and must start quickly.
+    from rrdns.web.metric_family import Family
+
+    return (
+        Family("rrdns_delegation_problem", "gauge",
+               "1 for each confirmed finding about a zone's delegation or an MX name.",
+               ("name", "code"), lambda _: [(labels, 1) for labels in problems]),
+        Family("rrdns_delegation_checked", "gauge",
+               "Whether the last check of the delegation reached a verdict.",
+               (), lambda _: [((), int(is_conclusive))]),
+    )  # fmt: skip
+
+
+def broken_flow(status: Mapping[str, Any]) -> str | None:
+    """Return the line that replaces "Mail flows" if the delegation has an error, else None."""
+    delegation = status.get("delegation")
+    if delegation is None or all(each["severity"] != "error" for each in delegation["findings"]):
+        return None
+    if len(delegation["unresolved"]) == delegation["mx_names"] > 0:
+        return "Mail does not flow: no MX name resolves in the public DNS"
+    return "Mail may not arrive: the delegation is broken"
