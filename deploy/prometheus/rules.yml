@@ -410,6 +410,16 @@ groups:
             firewall (53 over UDP and TCP). Queries for names of others do not count.
           runbook: docs/operations.md#nobody-asks
 
+      - alert: RrdnsDelegationBroken
+        expr: rrdns_delegation_problem == 1
+        labels: {severity: page}
+        annotations:
+          summary: "The delegation of {{ $labels.name }} is broken: {{ $labels.code }}"
+          description: >-
+            Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and
+            its remedy.
+          runbook: docs/doctor.md#findings
+
       - alert: RrdnsSecondaryBehind
         expr: rrdns_secondary_behind > 0
         for: 5m

@@ -4,6 +4,22 @@ rule_files: [rules.yml]
 evaluation_interval: 1m
 
 tests:
+  - name: a broken delegation
+    interval: 1m
+    input_series:
+      - series: rrdns_delegation_problem{job="rrdns", instance="ns1:9353", name="mx1.example.com", code="not-delegated"}
+        values: _x3 1x5
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RrdnsDelegationBroken, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RrdnsDelegationBroken
+        exp_alerts:
+          - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", name: mx1.example.com, code: not-delegated}
+            exp_annotations:
+              summary: "The delegation of mx1.example.com is broken: not-delegated"
+              description: "Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and its remedy."
+              runbook: docs/doctor.md#findings
+
   - name: a node that is down, and one that an operator took out
     interval: 1m
     input_series:

@@ -42,6 +42,11 @@ VERBS = {
     "probe": ("cli.probe", "probe", "Probe a node's addresses once, as the server does."),
     "status": ("cli.status", "status", "Show what the running server knows and answers."),
     "history": ("cli.history", "history", "List past outages, drains and fail-open periods."),
+    "doctor": (
+        "features.delegation.cli",
+        "doctor",
+        "Check the delegation, name servers and nodes from outside.",
+    ),
     "compare": (
         "features.peers.cli",
         "compare",

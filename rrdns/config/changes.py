@@ -66,6 +66,8 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     if (old.cluster is None) != (new.cluster is None):
         yield f"cluster: {'added' if old.cluster is None else 'removed'}"
     yield from _describe("mta_sts of profiles", old.mta_sts, new.mta_sts)
+    if old.monitor_delegation != new.monitor_delegation:
+        yield "monitor_delegation: changed"
     if old.other_servers != new.other_servers:
         yield "other_servers: changed"
     if old.peer_secret != new.peer_secret:

@@ -28,6 +28,7 @@ from rrdns.config.validation import Checked
 from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.audit.schema import audit_settings
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
+from rrdns.features.delegation.schema import monitor_settings
 from rrdns.features.whole_zones.model import Earlier, FindFiles
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem
@@ -163,6 +164,7 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         profiles=made_profiles,
         domains=read.domains,
         audit=audit_settings(root.audit, directory),
+        monitor_delegation=monitor_settings(root.monitor_delegation),
         dnssec=dnssec,
         signed=frozenset(signed).union(whole.zones.own),
         sources=SourceSettings(root.sources.max_shrink, root.sources.keep, sources),

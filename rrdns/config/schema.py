@@ -45,6 +45,7 @@ from rrdns.features.alerts.schema import AlertsModel
 from rrdns.features.audit.schema import AuditModel
 from rrdns.features.cluster.schema import ClusterModel
 from rrdns.features.dane.schema import tlsa_item
+from rrdns.features.delegation.schema import MonitorModel
 from rrdns.features.peers.schema import PeersModel
 from rrdns.features.secondaries.schema import AcmeModel, PrimaryModel, TransfersModel
 from rrdns.features.whole_zones.schema import MX_OF_APEX, PARTS, RECORDS
@@ -321,6 +322,7 @@ class RootModel(Model):
     domains: list[DomainsModel] = []
     sources: SourcesModel = SourcesModel()
     audit: AuditModel = AuditModel()
+    monitor_delegation: Annotated[MonitorModel | None, WrapValidator(switchable)] = None
     transfers: TransfersModel = TransfersModel()
     acme: AcmeModel | None = None
     cluster: ClusterModel | None = None

@@ -70,6 +70,8 @@ FEATURES = (
     Feature("audit", "audit", lambda config: config.audit.resolver is not None),
     Feature("peers", "peers", lambda config: bool(config.other_servers or config.peer_secret),
             state_file="others.json"),
+    Feature("monitor_delegation", "delegation",
+            lambda config: config.monitor_delegation is not None),
     Feature("alerts", "alerts", _has_alerts),
     Feature("domains.*", "domain_sources", lambda config: bool(config.sources.others),
             entry="polling"),

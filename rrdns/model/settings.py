@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from rrdns.features.alerts.model import AlertSettings
+from rrdns.features.delegation.model import MonitorSettings
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Network, Transfers
@@ -180,6 +181,7 @@ class Config:
     other_servers: tuple[Endpoint, ...] = ()
     peer_secret: bytes | None = field(default=None, repr=False)
     mta_sts: Mapping[str, MtaSts] = field(default_factory=dict)
+    monitor_delegation: MonitorSettings | None = None
 
     def hosts(self) -> Iterator[Host]:
         """Yield the hosts of all zones, in the configuration's order."""

@@ -6,10 +6,11 @@ It is built from the API's JSON, so that the status page, `rrdns status` and ale
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from rrdns.features.delegation.web import broken_flow
 from rrdns.model.abridged import abridged
 from rrdns.web import node_concerns as filters
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.flow import flow_text
+from rrdns.web.flow import flow_text, is_alarming
 from rrdns.web.node_concerns import SHOWN
 from rrdns.web.words import standing
 
@@ -63,6 +64,8 @@ def headline(document: Document, now: float) -> Headline:
         flow = f"Nobody can tell whether mail flows: this server can check {none}"
     else:
         flow = flow_text(nodes)
+        if not is_alarming(flow):
+            flow = broken_flow(document) or flow
     beside = max((each.level for each in others(document)), default=Level.OK)
     return Headline(flow, tuple(sorted(concerns, key=lambda each: -each.level)), beside)
 

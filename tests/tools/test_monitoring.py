@@ -15,10 +15,11 @@ from support.wire.metrics_page import page
 from support.worlds.views import cluster
 
 from rrdns.config.files.loader import load
+from rrdns.features.delegation.web import families
 from rrdns.web.metrics import FAMILIES
 from tools import alerts
 
-LABELS = {family.name: {*family.labels, "instance", "job"} for family in FAMILIES}
+LABELS = {family.name: {*family.labels, "instance", "job"} for family in (*FAMILIES, *families())}
 # What every Prometheus has of a target, and its client library of a process.
 OTHERS = {"up", "process_cpu_seconds_total", "process_resident_memory_bytes"}
 # A metric with its selector, if it has one.
@@ -117,7 +118,7 @@ def test_the_dashboard_shows_every_family_that_tells_of_trouble() -> None:
         "rrdns_table_generation",
         "rrdns_config_last_reload_success_timestamp_seconds",
     }
-    assert {name for name in LABELS if name not in left_out} <= shown
+    assert {family.name for family in FAMILIES if family.name not in left_out} <= shown
 
 
 def test_panels_do_not_overlap_and_have_titles() -> None:

@@ -69,7 +69,9 @@ class Conditions:
         read = {rule.name: Condition(rule.when) for rule in rules}
         # Only Prometheus knows whether a server can be scraped.
         self._conditions = {
-            name: each for name, each in read.items() if each.metrics <= self._families.keys()
+            name: each
+            for name, each in read.items()
+            if all(metric.startswith("rrdns_") for metric in each.metrics)
         }
         self._unsure = {
             rule.name: Condition(rule.unsure)
@@ -114,9 +116,13 @@ class Conditions:
 
     def _evaluate(self, view: View, known: Collection[Key], instance: str) -> Found:
         scrape = Scrape(view, uses(view.config), in_rotation(view))
+        families = self._families | {family.name: family for family in view.feature_metrics}
 
         def samples(metric: str) -> Samples:
-            family = self._families[metric]
+            family = families.get(metric)
+            if family is None:
+                # The metric belongs to a feature that is not in use.
+                return
             for values, value in family.rows(scrape):
                 labels = dict(zip(family.labels, map(str, values), strict=True))
                 yield {"job": _JOB, "instance": instance, **labels}, value

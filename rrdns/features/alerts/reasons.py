@@ -40,6 +40,11 @@ class Reasons:
             return str(self._status["config"]["last_error"] or "").partition("\n")[0]
         if name in _OF_CHECKS:
             return "; ".join(self._status["troubles"])
+        if name == "RrdnsDelegationBroken":
+            findings = self._status.get("delegation", {}).get("findings", ())
+            key = labels["name"], labels["code"]
+            own = (each for each in findings if (each["subject"], each["code"]) == key)
+            return " ".join(f"{each['text']}. {each['remedy']}" for each in own)
         if "warning" in labels:
             return str(self._warnings.get((*place, labels["check"], labels["warning"])) or "")
         if "file" in labels:

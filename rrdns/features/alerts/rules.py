@@ -299,6 +299,13 @@ RULES: Final = (
         "operations.md#nobody-asks",
     ),
     Rule(
+        "RrdnsDelegationBroken", "page", "0s", "rrdns_delegation_problem == 1",
+        "The delegation of {{ $labels.name }} is broken: {{ $labels.code }}",
+        "Senders may be unable to resolve the MX names. `rrdns doctor` describes each finding and"
+        " its remedy.",
+        "doctor.md#findings", unsure="rrdns_delegation_checked == 0", shared=True,
+    ),
+    Rule(
         "RrdnsSecondaryBehind", "ticket", "5m", "rrdns_secondary_behind > 0",
         "The secondary {{ $labels.secondary }} lacks changes of {{ $value }} zones",
         "It may answer with nodes that are down. `rrdns status` on {{ $labels.instance }} shows"
