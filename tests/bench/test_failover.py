@@ -46,7 +46,7 @@ class Witness(Asker):
 
 @pytest.fixture(autouse=True)
 def _hurry(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watching, "_APART_SECONDS", (0.0, 0.0))
+    monkeypatch.setattr(watching, "_PAUSE_SECONDS", (0.0, 0.0))
     monkeypatch.setattr(watching, "_LOOK_SECONDS", 0.001)
 
 

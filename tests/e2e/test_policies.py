@@ -182,6 +182,10 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
             what,
         )
 
+    def degraded_by_status() -> set[str]:
+        shown = json.loads(fetch(f"http://127.0.0.1:{http}/api/v1/status"))["hosts"]
+        return {host["host"].split(".")[0] for host in shown if host["degraded"]}
+
     def degraded() -> set[str]:
         """The hosts that the metrics and the status call degraded; the two must agree."""
         page = fetch(f"http://127.0.0.1:{http}/metrics").splitlines()
@@ -190,8 +194,7 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
             for line in page
             if line.startswith("rrdns_host_degraded{") and line.endswith(" 1.0")
         }
-        shown = json.loads(fetch(f"http://127.0.0.1:{http}/api/v1/status"))["hosts"]
-        assert metric == {host["host"].split(".")[0] for host in shown if host["degraded"]}
+        assert metric == degraded_by_status()
         return metric
 
     with nodes_at(places, tmp_path) as nodes, serving(path):
@@ -218,4 +221,6 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
         nodes["balancer"] = start_node(places["balancer"], tmp_path / "again.log")
         nodes["server2"] = start_node(places["server2"], tmp_path / "again2.log")
         answers({"mx1": {TWO}, "mx2": {TWO}, "mx4": {BALANCER}}, "the balancer answers again")
+        # A host that fails open one address at a time gives such answers by chance, too.
+        wait_until(lambda: not degraded_by_status(), 20, "no host is degraded")
         assert degraded() == set()

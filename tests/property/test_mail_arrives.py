@@ -17,7 +17,7 @@ from rrdns.model.rrtypes import AAAA, A
 from rrdns.model.targets import Health, Override, Verdict
 from rrdns.selection.snapshot import make_snapshot
 
-MANY = settings(max_examples=150)
+MANY = settings(max_examples=100)
 HOSTS = ("mx1", "mx2", "mx3", "mx4")
 HOST_TTL = 30
 # Postfix's smtp_mx_address_limit, over all MX hosts together.

@@ -23,6 +23,7 @@ def test_every_event_of_the_log_is_documented() -> None:
 def test_every_file_of_the_state_directory_is_documented() -> None:
     sources = [
         *(ROOT / "rrdns/store").glob("*.py"),
+        *(ROOT / "rrdns/features").glob("*/*store.py"),
         ROOT / "rrdns/features/dnssec/signed_zone_list.py",
     ]
     found = re.findall(

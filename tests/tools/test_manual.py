@@ -14,8 +14,9 @@ from click.testing import CliRunner
 from rrdns.cli import VERBS, cli
 from rrdns.config import schema
 from rrdns.config.schema_reader import Model
-from rrdns.features.cluster import config as cluster
-from rrdns.features.domain_sources import command, kinds, sql, url
+from rrdns.features.cluster import schema as cluster
+from rrdns.features.domain_sources import command, sql, url
+from rrdns.features.domain_sources import schema as kinds
 from rrdns.features.secondaries import schema as transferschema
 from tools.manual import ROOT, pages
 

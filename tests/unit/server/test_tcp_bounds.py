@@ -89,7 +89,7 @@ async def test_who_waits_for_an_answer_is_not_idle(
     turns: list[Callable[[], None]] = []
     monkeypatch.setattr(Turns, "wait", lambda _, go_on: turns.append(go_on))
     # Nobody looks at the misses of the compiled loops.
-    monkeypatch.setattr("support.stages.tcp.MissDesk", lambda _: None)
+    monkeypatch.setattr("support.stages.tcp.MissScheduler", lambda _: None)
 
     async with serving(kind, limits=Limits(exempt=(), tcp_idle_timeout_seconds=0.05)) as stage:
         server = stage.server
