@@ -71,7 +71,7 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     if old.other_servers != new.other_servers:
         yield "other_servers: changed"
     if old.peer_secret != new.peer_secret:
-        yield "peers: secret changed"
+        yield "peers: secret_file changed"
     live = [key for key in _different(old.server, new.server) if key in LIVE_SETTINGS]
     if live:
         yield f"server: {', '.join(live)} changed"

@@ -42,6 +42,20 @@ def template_leftovers(document: Document) -> Iterator[Problem]:
                 break
 
 
+def blank_switches(document: Document, source: str) -> Iterator[Problem]:
+    """Warn where a blank, which Helm writes for an unset variable, turns a default off."""
+    server = document.tree.get("server")
+    for key in ("http", "state_directory"):
+        if isinstance(server, dict) and server.get(key, "") is None:
+            line, column, _ = document.locate(("server", key))
+            written = "".join(source.splitlines()[line - 1 : line])[column - 1 :]
+            if not written.lower().startswith(("null", "~", "&")):
+                message = "has no value, which turns it off: write null if that is intended"
+                yield Problem(
+                    document.file, line, column, f"server.{key}", message, Severity.WARNING
+                )
+
+
 def _is_passed_on(path: Path) -> bool:
     if isinstance(path[-1], int):
         return path[-2] in _COMMANDS and path[-1] > 0

@@ -11,7 +11,7 @@ from typing import Annotated, Any, Union, get_args, get_origin
 from rrdns.config.document import Broken, Document, Path, Scalar, path_text, read_document
 from rrdns.config.schema import DomainsModel, NodeModel, RootModel, root_model
 from rrdns.config.schema_reader import Finding, Model, ValidationError
-from rrdns.config.template_leftovers import template_leftovers
+from rrdns.config.template_leftovers import blank_switches, template_leftovers
 from rrdns.config.yaml_hints import odd_dash, unseen
 from rrdns.model.errors import Problem
 from rrdns.model.similar_names import near_names
@@ -66,6 +66,7 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Chec
                 tree = _without(tree, path[:-1])
         is_reported = True
     problems += template_leftovers(document)
+    problems += blank_switches(document, text)
     return Checked(document, root, problems, frozenset(unsure))
 
 

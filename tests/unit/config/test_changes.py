@@ -1,6 +1,6 @@
 """What a reload says that it changed."""
 
-from dataclasses import fields
+from dataclasses import fields, replace
 from pathlib import Path
 
 import pytest
@@ -201,3 +201,8 @@ def test_whole_zones_are_told_where_they_say_something_else(tmp_path: Path) -> N
 
     before = loaded(1, "192.0.2.1")
     assert changes(before, loaded(2, "192.0.2.2")) == ["zones: changed shop.test."]
+
+
+def test_a_new_peer_secret_is_named_by_its_key(tmp_path: Path) -> None:
+    before = load_text(tmp_path, BASE)
+    assert changes(before, replace(before, peer_secret=b"new")) == ["peers: secret_file changed"]

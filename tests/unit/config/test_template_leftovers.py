@@ -20,6 +20,8 @@ from rrdns.model.errors import Severity
         ("alerts: {mail: [root, None@example.com]}", "alerts.mail[1]", "None is what"),
         ("alerts: {command: [~/page, now]}", "alerts.command[0]", "~ is taken literally"),
         ("alerts: {url: 'https://a.example/secret/None'}", "alerts.url", "None is what"),
+        ("server:\n  state_directory:\n", "server.state_directory", "has no value"),
+        ("server: {http: , watch: true}", "server.http", "has no value"),
         ("nodes: {None: {primary: 192.0.2.1}}", "nodes.None", "None is what"),
     ],
 )
@@ -34,6 +36,7 @@ def test_a_leftover_is_a_warning(text, path, start):
     "text",
     [
         "health: {check: none}",
+        "server:\n  http: ~\n  state_directory:\n    null",
         "server: {state_directory: /srv/Nonesuch/a~b, identity: None of these}",
         "alerts: {command: [sh, -c, 'echo ${HOME}', ~/a]}",
         "alerts: {url: 'https://ntfy.example/a?tpl=1&m={{.text}}'}",
