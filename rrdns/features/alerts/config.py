@@ -30,6 +30,29 @@ def _is_filtered(recipient: str, world: "World") -> bool:
     )
 
 
+def _is_parent_of_hosts(recipient: str, world: "World") -> bool:
+    """Return whether the recipient's domain delegates a host to this server, as for its MX."""
+    _, at, domain = recipient.rpartition("@")
+    if not at or absolute(domain) in world:
+        return False
+    parents = (apex[apex[0] + 1 :] for apex, zone in world.zones.items() if b"" in zone.hosts)
+    return absolute(domain) in parents
+
+
+def _lint_recipients(report: Report, recipients: list[str], world: "World") -> None:
+    """Report that the only channel, mail, would be stuck during a total outage."""
+    others = [each for each in recipients if not _is_filtered(each, world)]
+    place = report.at("alerts", "mail")
+    advice = (
+        "while all are down, it waits with the rest; add an address elsewhere, a command or a url"
+    )
+    if not others:
+        report.warning(place, f"mail for them comes through the nodes: {advice}")
+    elif all(_is_parent_of_hosts(each, world) for each in others):
+        # The MX records are in the parent zone, which rrdns does not see.
+        report.info(place, f"mail for them probably comes through the nodes: {advice}")
+
+
 def alert_settings(
     report: Report, alerts: AlertsModel, config_path: str, world: "World"
 ) -> AlertSettings:
@@ -49,16 +72,8 @@ def alert_settings(
     if alerts.apprise_file is not None and find_spec("apprise") is None:
         message = "Apprise is not installed: run make install EXTRAS=apprise"
         report.warning(report.at("alerts", "apprise_file"), message)
-    if (
-        alerts.mail
-        and not (command or url or alerts.apprise_file)
-        and all(_is_filtered(each, world) for each in alerts.mail)
-    ):
-        message = (
-            "mail for them comes through the nodes: while all are down, it waits with the rest;"
-            " add an address elsewhere, a command or a url"
-        )
-        report.warning(report.at("alerts", "mail"), message)
+    if alerts.mail and not (command or url or alerts.apprise_file):
+        _lint_recipients(report, alerts.mail, world)
 
     def path(file: str | None) -> str | None:
         return None if file is None else posixpath.join(directory, file)

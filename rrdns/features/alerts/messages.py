@@ -290,7 +290,7 @@ def _about_outage(message: Mapping[str, Any]) -> tuple[str, list[str]]:
     lines += ["", f"Since {_readable(began)}."]
     labels = (each["labels"] for each in alerts)
     if hosts := dict.fromkeys(one["host"] for one in labels if one["alertname"] == "RrdnsFailOpen"):
-        lines.append(f"Failing open: {', '.join(hosts)}")
+        lines.append("Failing open: " + ", ".join(host.removesuffix(".") for host in hosts))
     lines += [*textwrap.wrap(ADVICE, _WIDTH), runbook_line(RUNBOOK), ""]
     others = [each for each in alerts if not _is_about_outage(each)]
     return flow, [*map(one_line, lines), *_paragraphs(others, 0, is_partial=False)]

@@ -97,3 +97,17 @@ def test_an_alert_does_not_take_the_way_that_it_is_about(
     (tmp_path / "rrdns.yaml").write_text(f"{ZONES}alerts: {{{alerts}}}\n")
     said = "".join(map(str, load(tmp_path / "rrdns.yaml").problems))
     assert ("alerts.mail: mail for them comes through the nodes" in said) is is_warned
+
+
+@pytest.mark.parametrize(("recipient", "is_noted"), [("example.org", True), ("example.net", False)])
+def test_the_parent_of_delegated_hosts_is_probably_filtered(
+    tmp_path: Path, recipient: str, *, is_noted: bool
+) -> None:
+    (tmp_path / "rrdns.yaml").write_text(
+        "nodes: {server1: {primary: 192.0.2.11}}\n"
+        "zones: {mx1.example.org: {nameservers: {ns1.example.org: []},"
+        " hosts: {'': {role: primary}}}}\n"
+        f"alerts: {{mail: ops@{recipient}}}\n"
+    )
+    problems = "".join(map(str, load(tmp_path / "rrdns.yaml").problems))
+    assert ("mail for them probably comes through the nodes" in problems) is is_noted

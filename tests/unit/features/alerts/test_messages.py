@@ -219,7 +219,7 @@ def test_a_total_outage_lists_every_node_once() -> None:
     ]
     hosts = [host(f"mx{n}.example.com.", *members) for n in (1, 2)]
     failed = next(each for each in cluster().states.values() if each.verdict is Verdict.DOWN)
-    view = make_view(*hosts, states={one.target.key: failed for one in members})
+    view = make_view(*hosts, states={one.target.key: failed for one in members}, failopen=True)
     conditions = Conditions()
     keys = conditions.ask(view, []).values
     # The alerts about server1 were sent earlier.
