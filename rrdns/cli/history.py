@@ -30,7 +30,7 @@ def _validate_since(_ctx: click.Context, _parameter: click.Parameter, text: str)
     show_default=True,
     metavar="WHEN",
     callback=_validate_since,
-    help="A duration (24h), or a time in UTC (2026-03-01T18:00).",
+    help="A duration (24h), today, yesterday, or a time (2026-03-01T18:00); in UTC.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the document of /api/v1/history.")
 @config_option()

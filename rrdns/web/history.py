@@ -17,6 +17,7 @@ from rrdns.web.words import left_text
 Document = dict[str, Any]
 
 _KIND_TEXTS = {Kind.FAIL_OPEN: "fail-open", Kind.NOT_RUNNING: "no data"}
+_DAYS_AGO = {"today": 0, "yesterday": 1}
 _MAX_SINCE_SECONDS = 3650 * 86400
 
 
@@ -42,7 +43,9 @@ def _is_known(view: View, name: str) -> bool:
 
 
 def parse_since(text: str, now: float) -> float:
-    """Return the Unix time that a duration (ago) or an ISO 8601 time names; raises ValueError."""
+    """Return the Unix time for a duration ago, a day or an ISO 8601 time; raises ValueError."""
+    if text in _DAYS_AGO:
+        return now - now % 86400 - 86400 * _DAYS_AGO[text]
     with suppress(ValueError):
         seconds: float = duration(0, _MAX_SINCE_SECONDS)(Scalar(text, "str"))
         return now - seconds

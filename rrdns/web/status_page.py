@@ -241,7 +241,9 @@ def _checks(entry: Document) -> str:
 def _last(last: Document | None, now: float) -> str:
     if last is None:
         return '<span class="soft">not checked yet</span>'
-    phases = " · ".join(f"{phase} {1000 * took:.0f} ms" for phase, took in last["seconds"].items())
+    phases = " · ".join(
+        f"{phase}\u00a0{1000 * took:.0f}\u00a0ms" for phase, took in last["seconds"].items()
+    )
     return (
         f'{escape(result_text(last))} <span class="soft">{age(now - last["at"])} ago</span>'
         f'<br><span class="phases">{escape(phases)}</span>'

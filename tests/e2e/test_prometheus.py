@@ -6,30 +6,26 @@ import urllib.error
 import urllib.parse
 from pathlib import Path
 
+import yaml
 from support.machines.ports import free_port
 from support.machines.processes import background
 from support.machines.programs import require_program
-from support.servers.monitoring import EXPRESSIONS
-from support.servers.serving import configuration, fetch, nodes_at, serving
+from support.servers.monitoring import EXPRESSIONS, PANELS
+from support.servers.serving import fetch, nodes_at, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
-# The same whichever servers are looked at: what each of them knows is not added up.
+# What each server reports. One of the two nodes is down.
 STATS = {
-    "Addresses healthy": 1.0,
-    "Addresses down": 1.0,
-    "Hosts failing open": 0.0,
-    "Overrides": 0.0,
+    "Working nodes": 1.0,
+    "Nodes failing a health check": 1.0,
+    "Drained nodes": 0.0,
+    "Held-out nodes": 0.0,
+    "Unchecked nodes": 0.0,
+    "MX hosts failing open": 0.0,
     "Last reload": 1.0,
-    "Filtered domains": 1.0,
 }
-# These have something to show before the first query, and this alert has something to tell.
-SILENT = {
-    "Queries a second by type",
-    "Replies a second by RCODE",
-    "Share of leads",
-    "RrdnsNothingAnswered",
-}
+EXAMPLE = Path(__file__).parents[2] / "config" / "delegated-names.yaml"
 
 
 def test_prometheus_answers_about_leads_and_nodes(tmp_path: Path, port: int) -> None:
@@ -40,15 +36,18 @@ def test_prometheus_answers_about_leads_and_nodes(tmp_path: Path, port: int) -> 
         directory = tmp_path / name
         directory.mkdir()
         paths.append(directory / "rrdns.yaml")
-        paths[-1].write_text(
-            configuration(
-                listen=[f"127.0.0.1:{own}"],
-                nodes={"server1": "127.0.25.1", "server2": "127.0.25.2"},
-                directory=directory,
-                http=f'"127.0.0.1:{pages}"',
-                health=f"port: {smtp}",
-            )
-        )
+        # The recommended layout, with nodes on this machine.
+        config = yaml.safe_load(EXAMPLE.read_text().replace("role: secondary", "role: primary"))
+        config = {key: config[key] for key in ("zones", "delegated") if key in config}
+        config["nodes"] = {f"server{n}": {"primary": f"127.0.25.{n}"} for n in (1, 2)}
+        config["health"] = {"port": smtp}
+        config["server"] = {
+            "listen": f"127.0.0.1:{own}",
+            "http": f"127.0.0.1:{pages}",
+            "control": f"{directory}/control.sock",
+            "state_directory": None,
+        }
+        paths[-1].write_text(yaml.safe_dump(config))
     (tmp_path / "prometheus.yml").write_text(f"""\
 global: {{scrape_interval: 500ms, scrape_timeout: 500ms}}
 scrape_configs:
@@ -62,8 +61,9 @@ scrape_configs:
         f"--web.listen-address=127.0.0.1:{asked}",
     ]
 
-    def promql(question: str) -> dict[str, float]:
-        """Ask Prometheus; the values by their `address` label."""
+    def promql(question: str, label: str = "address", server: str = ".*") -> dict[str, float]:
+        """Ask Prometheus; the values by one of their labels."""
+        question = question.replace("$__rate_interval", "1m").replace("$instance", server)
         query = urllib.parse.urlencode({"query": question})
         try:
             found = json.loads(fetch(f"http://127.0.0.1:{asked}/api/v1/query?{query}"))
@@ -73,7 +73,7 @@ scrape_configs:
                 raise
             return {}
         return {
-            sample["metric"].get("address", ""): float(sample["value"][1])
+            sample["metric"].get(label, ""): float(sample["value"][1])
             for sample in found["data"]["result"]
         }
 
@@ -98,14 +98,31 @@ scrape_configs:
         assert promql("rrdns_node_in_rotation") == {"127.0.25.1": 1.0, "127.0.25.2": 0.0}
         assert promql('sum(rrdns_dns_requests_total{proto="udp", type="A"})') == {"": 7.0}
         assert promql('up{job="rrdns"}') == {"": 1.0}
-        for title, expression in EXPRESSIONS:
-            question = expression.replace("$__rate_interval", "1m")
-            found = promql(question.replace("$instance", ".*"))
-            question = question.replace("$instance", f"127.0.0.1:{silent}")
-            if title in STATS:
-                assert found == promql(question) == {"": STATS[title]}, title
-            if title in SILENT:
-                wait_until(lambda: promql(question), 20, title)  # noqa: B023
+        first, second = f"127.0.0.1:{http}", f"127.0.0.1:{silent}"
+        for _, expression in EXPRESSIONS:
+            # An invalid query raises.
+            promql(expression)
+        queries = {panel["title"]: panel["targets"][0]["expr"] for panel in PANELS}
+        for title, expected in STATS.items():
+            assert promql(queries[title], "instance") == {first: expected, second: expected}, title
+        # No panel is empty, even for a server that has had no query.
+        for title, query in [
+            *queries.items(),
+            ("alert", dict(EXPRESSIONS)["RrdnsNothingAnswered"]),
+        ]:
+            wait_until(lambda: promql(query, server=second), 20, title)  # noqa: B023
+
+        assert rrdns("-c", str(paths[0]), "node", "down", "server1").returncode == 0
+        wait_until(
+            lambda: promql(queries["Working nodes"], "instance") == {first: 0.0, second: 1.0},
+            20,
+            "the drain on one server",
+        )
+        assert promql(queries["Drained nodes"], "instance") == {first: 1.0, second: 0.0}
+        assert promql(queries["MX hosts failing open"], "instance") == {first: 4.0, second: 0.0}
+        states = queries["Address state"]
+        assert promql(states, server=first) == {"127.0.25.1": 4.0, "127.0.25.2": 0.0}
+        assert promql(states, server=second) == {"127.0.25.1": 1.0, "127.0.25.2": 0.0}
         lint = subprocess.run(
             [require_program("promtool"), "check", "metrics"],
             input=fetch(f"http://127.0.0.1:{http}/metrics"),

@@ -10,7 +10,14 @@ from typing import Any
 
 import pytest
 import yaml
-from support.servers.monitoring import ALERT_CASES, DASHBOARD, DEPLOY, EXPRESSIONS, PROMETHEUS
+from support.servers.monitoring import (
+    ALERT_CASES,
+    DASHBOARD,
+    DEPLOY,
+    EXPRESSIONS,
+    PANELS,
+    PROMETHEUS,
+)
 from support.wire.metrics_page import page
 from support.worlds.views import cluster
 
@@ -102,7 +109,7 @@ def test_every_metric_and_label_exists(title: str, expression: str) -> None:
         for label in re.findall(r"(\w+)\s*(?:=~|!~|!=|=)", selector):
             assert label in LABELS.get(metric, {"instance", "job"})
     known = set().union(*(LABELS.get(metric, set()) for metric, _ in found))
-    for labels in re.findall(r"\b(?:by|on|group_left)\s*\(([^)]*)\)", expression):
+    for labels in re.findall(r"\b(?:by|on|group_left)\s*\(([^)]+)\)", expression):
         assert {label.strip() for label in labels.split(",")} <= known
 
 
@@ -114,7 +121,6 @@ def test_the_dashboard_shows_every_family_that_tells_of_trouble() -> None:
         "rrdns_probe_success",
         "rrdns_check_success",
         "rrdns_node_in_rotation",
-        "rrdns_node_held_out",
         "rrdns_table_generation",
         "rrdns_config_last_reload_success_timestamp_seconds",
     }
@@ -134,6 +140,15 @@ def test_panels_do_not_overlap_and_have_titles() -> None:
         assert max(x for x, _ in cells) < 24
         assert not cells & taken
         taken |= cells
+
+
+def test_series_of_different_servers_have_different_legends() -> None:
+    for panel in PANELS:
+        for target in panel["targets"]:
+            groupings = re.findall(r"\bby \(([^)]*)\)", target["expr"])
+            is_per_server = not groupings or "instance" in groupings[0]
+            if is_per_server and panel["type"] != "table":
+                assert "{{instance}}" in target["legendFormat"], panel["title"]
 
 
 def _mounts(service: dict[str, Any]) -> Iterator[tuple[str, str]]:

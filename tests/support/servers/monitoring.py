@@ -15,11 +15,17 @@ ALERT_CASES = [
     for case in yaml.load(path.read_text(), yaml.BaseLoader)["tests"]
 ]
 DASHBOARD = DEPLOY / "grafana" / "dashboards" / "rrdns.json"
+# A collapsed row holds its panels.
+PANELS = [
+    panel
+    for top in json.loads(DASHBOARD.read_text())["panels"]
+    for panel in (top["panels"] if top["type"] == "row" else [top])
+]
 
 
 def expressions() -> Iterator[tuple[str, str]]:
     """Yield the title and PromQL of every panel and every alert."""
-    for panel in json.loads(DASHBOARD.read_text())["panels"]:
+    for panel in PANELS:
         for target in panel["targets"]:
             yield panel["title"], target["expr"]
     for group in yaml.safe_load((PROMETHEUS / "rules.yml").read_text())["groups"]:
