@@ -1,4 +1,4 @@
-"""Comparing hosts whose replies hold only some addresses, with rrdns, older releases and secondaries."""
+"""Comparing hosts whose replies hold only some of their addresses."""
 
 import asyncio
 import random
