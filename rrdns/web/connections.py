@@ -6,6 +6,7 @@ DNS server in the same process.
 
 import asyncio
 import logging
+import re
 import socket
 import time
 from collections.abc import AsyncIterator
@@ -31,6 +32,8 @@ _WRITE_OCTETS = 128 * 1024
 _CLOSE_SECONDS = 2.0
 # Limits the length of error messages, because h11 quotes the invalid input.
 _WHY_LETTERS = 200
+_PYTHON_BYTES = re.compile(r"bytearray\(b(.*)\)")
+_NOT_ASCII = re.compile(rb"[\x80-\xff]")
 
 
 class Bounds(NamedTuple):
@@ -113,7 +116,7 @@ class Connections:
                 try:
                     await self._answer_all(client)
                 except h11.RemoteProtocolError as error:
-                    await client.refuse(str(error))
+                    await client.refuse(_PYTHON_BYTES.sub(r"\1", str(error)))
         finally:
             self._cut(client)
 
@@ -146,6 +149,8 @@ class _Client:
         self.writer = writer
         self._reader = reader
         self._http = h11.Connection(h11.SERVER)
+        self._is_in_request_line = False
+        self._has_two_lengths = False
         # A connection ends with `abort`, so a reply counts as sent only when the kernel has all.
         writer.transport.set_write_buffer_limits(0)
 
@@ -162,14 +167,21 @@ class _Client:
             if not (data := await self._reader.read(_READ_OCTETS)):
                 return None
         self._http = h11.Connection(h11.SERVER, _MAX_HEAD_OCTETS)
-        self._http.receive_data(data)
+        self._is_in_request_line = True
+        self._receive(data)
         head = await self._event()
         assert isinstance(head, h11.Request)  # noqa: S101 - h11 raises for all else
         headers = [(name.decode(), value.decode(errors="replace")) for name, value in head.headers]
+        self._has_two_lengths = {"content-length", "transfer-encoding"} <= dict(headers).keys()
         return Request(head.method.decode(), head.target.decode(), headers, self._body())
 
     async def send(self, reply: Reply, *, is_head: bool = False) -> None:
         more = {"Content-Length": str(len(reply.body)), "Date": format_date_time(time.time())}
+        # In both cases it is unclear where the next request starts: a proxy may have used the other
+        # length (RFC 9112, section 6.1), and the client may or may not send the withheld body.
+        must_close = self._has_two_lengths or self._http.they_are_waiting_for_100_continue
+        if must_close:
+            reply = with_headers(reply, {"Connection": "close"})
         head = h11.Response(
             status_code=reply.status,
             reason=HTTPStatus(reply.status).phrase,
@@ -182,6 +194,8 @@ class _Client:
             self._write(h11.Data(body[start : start + _WRITE_OCTETS]))
         self._write(h11.EndOfMessage())
         await self.writer.drain()
+        if must_close:
+            self.writer.write_eof()
 
     async def refuse(self, why: str) -> None:
         """Send an error response for an invalid request, unless a response was already sent."""
@@ -215,8 +229,16 @@ class _Client:
             data = b""
             with suppress(OSError):
                 data = await self._reader.read(_READ_OCTETS)
-            self._http.receive_data(data)
+            self._receive(data)
         return event
+
+    def _receive(self, data: bytes) -> None:
+        if self._is_in_request_line:
+            # curl sends a query such as "name=bücher.test" unescaped, which h11 would refuse.
+            line, end, rest = data.partition(b"\n")
+            data = _NOT_ASCII.sub(lambda byte: b"%%%02X" % byte[0][0], line) + end + rest
+            self._is_in_request_line = not end
+        self._http.receive_data(data)
 
     def _write(self, *events: h11.Event) -> None:
         self.writer.write(b"".join(self._http.send(event) or b"" for event in events))

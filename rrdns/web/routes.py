@@ -9,7 +9,7 @@ from rrdns.web.replies import Reply, error_reply, with_headers
 
 MAX_BODY_BYTES = 64 * 1024
 # A client that talks to a proxy puts scheme and host before the path (RFC 9112, section 3.2.2).
-_TARGET = re.compile(r"(?:[A-Za-z]+://[^/?#]*)?([^?#]*)\??([^#]*)")
+_TARGET = re.compile(r"(?:[A-Za-z]+://([^/?#]*))?([^?#]*)\??([^#]*)")
 
 
 class TooLargeError(Exception):
@@ -30,13 +30,16 @@ class Request:
         body: AsyncIterator[bytes],
     ) -> None:
         self.method = method
-        path, query = _TARGET.findall(target)[0]
+        authority, path, query = _TARGET.findall(target)[0]
         self.segments = [unquote(segment) for segment in (path or "/").split("/")]
         self.path = "/".join(self.segments)
         self.query = parse_qs(query, keep_blank_values=True)
         self.headers: dict[str, str] = {}
         for name, value in headers:
             self.headers[name] = f"{self.headers[name]}, {value}" if name in self.headers else value
+        if authority:
+            # The target's host replaces the Host header (RFC 9112, section 3.2.2).
+            self.headers["host"] = authority.rpartition("@")[2]
         self.parts: dict[str, str] = {}
         self._body = body
 

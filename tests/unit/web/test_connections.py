@@ -227,3 +227,40 @@ async def test_a_change_is_carried_out_whole_for_a_client_that_is_cut_off():
         go_on.set()
         await done.wait()
         await close(first, second)
+
+
+async def exchange(request: bytes) -> bytes:
+    """Send a request; return all that arrives until the server closes the connection."""
+
+    async def describe(request):
+        return text_reply(f"{request.headers['host']} {request.asked('name')}")
+
+    async with serving(Connections(Routes({("GET", "/"): describe}), None)) as endpoint:
+        streams = await connect(endpoint)
+        streams[1].write(request)
+        async with asyncio.timeout(30):
+            response = await streams[0].read()
+        await close(streams)
+    return response
+
+
+async def test_an_absolute_target_names_the_host_and_may_be_utf_8() -> None:
+    request = "GET http://a.test:81/?name=bücher HTTP/1.0\r\nHost: b.test\r\n\r\n"
+    assert (await exchange(request.encode())).decode().endswith("a.test:81 bücher")
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [
+        b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + REQUEST,
+        b"Content-Length: 5\r\nExpect: 100-continue\r\n\r\n",
+    ],
+)
+async def test_unclear_framing_closes_the_connection(rest) -> None:
+    response = await exchange(PUT + rest)
+    assert response.count(b"HTTP/1.1 ") == 1
+    assert b"connection: close" in response.lower()
+
+
+async def test_an_error_quotes_the_request_without_python_syntax() -> None:
+    assert b"illegal request line: 'GET'" in await exchange(b"GET\r\n\r\n")
