@@ -1,11 +1,11 @@
-"""Rate-limited logging of refused and failed zone transfers."""
+"""Rate-limited logging of refused and failed zone transfers, and of refused updates."""
 
 import ipaddress
 import logging
 import time
 from typing import TYPE_CHECKING
 
-from rrdns.model.names import to_text
+from rrdns.model.names import Name, to_text
 
 if TYPE_CHECKING:
     from rrdns.features.secondaries.requests import Report
@@ -27,6 +27,7 @@ _WORDS = {
     "badsig": "the signature is wrong: the secret is another one there",
     "badtime": "the clocks of both machines differ by more than five minutes",
     "badtrunc": "the signature is truncated",
+    "otherkey": "only the key in acme.key may send updates",
     "cut": "the connection ended before the transfer did",
 }
 
@@ -40,13 +41,7 @@ class Refusals:
 
     def tell(self, report: "Report", client: bytes) -> None:
         """Log why a client's transfer failed, unless the rate limit has been reached."""
-        now = time.monotonic()
-        if now - self._began_at >= _WINDOW_SECONDS:
-            if self._count > _LINES:
-                _log.warning("event=transfers_refused more=%d", self._count - _LINES)
-            self._began_at, self._count = now, 0
-        self._count += 1
-        if self._count <= _LINES:
+        if self._may_log():
             key = "none" if report.key is None else to_text(report.key.name)
             _log.warning(
                 "event=transfer_refused client=%s zone=%s kind=%s key=%s reason=%s: %s",
@@ -57,3 +52,24 @@ class Refusals:
                 report.result,
                 _WORDS[report.result],
             )
+
+    def log_update(self, zone: Name, client: bytes, key: Name, reason: str) -> None:
+        """Log that a dynamic update has a wrong key, unless the rate limit has been reached."""
+        if self._may_log():
+            _log.warning(
+                "event=acme_update_refused client=%s zone=%s key=%s reason=%s: %s",
+                ipaddress.ip_address(client),
+                to_text(zone),
+                to_text(key),
+                reason,
+                _WORDS[reason],
+            )
+
+    def _may_log(self) -> bool:
+        now = time.monotonic()
+        if now - self._began_at >= _WINDOW_SECONDS:
+            if self._count > _LINES:
+                _log.warning("event=transfers_refused more=%d", self._count - _LINES)
+            self._began_at, self._count = now, 0
+        self._count += 1
+        return self._count <= _LINES

@@ -2,23 +2,20 @@
 
 import asyncio
 import logging
-import secrets
-import time
 from collections import Counter
 from collections.abc import Callable, Collection
 from contextlib import AsyncExitStack
 from functools import partial
 
-from rrdns.dns.client.exchange import exchange_over_tcp
-from rrdns.dns.tsig import Chain
 from rrdns.features.acme import updates as acme
 from rrdns.features.acme.model import LONGEST_SECONDS
+from rrdns.features.acme.propagation import TIMEOUT_SECONDS, Propagation
 from rrdns.features.secondaries.service import Secondaries
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text, to_text
-from rrdns.model.rrtypes import NOERROR, RCODE_MNEMONICS, REFUSED, SERVFAIL
-from rrdns.model.settings import Config, Endpoint
+from rrdns.model.rrtypes import NOERROR, REFUSED, SERVFAIL
+from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 from rrdns.process.tasks import Tasks
 from rrdns.service.component import Component
@@ -29,8 +26,8 @@ _log = logging.getLogger("rrdns")
 
 # An answer has at most 64 KB; a certificate needs one or two texts for each host.
 _MOST_TEXTS = 100
-# Timeout for forwarding to a peer. ACME clients wait ten seconds or more for our reply.
-_TELL_SECONDS = 5.0
+# Caddy and cert-manager wait two seconds for our reply. The propagation continues after it.
+_REPLY_SECONDS = 1.2
 
 
 def create(context: Context) -> "AcmeTexts":
@@ -69,10 +66,21 @@ class AcmeTexts(Component):
         self._loop.call_soon_threadsafe(lambda: self._tasks.start(self._carry_out(update, reply)))
 
     async def _carry_out(self, update: acme.Update, reply: Callable[[int], None]) -> None:
-        rcode = SERVFAIL
+        rcode, loop = SERVFAIL, asyncio.get_running_loop()
+        deadline = loop.time() + _REPLY_SECONDS
         try:
             seconds = min(update.seconds or LONGEST_SECONDS, LONGEST_SECONDS)
-            rcode = SERVFAIL if await self._change(update, seconds) else NOERROR
+            propagation = await self._change(update, seconds)
+            # The sender of a forwarded update takes care of the other peers.
+            waiting = asyncio.create_task(
+                self._secondaries.take(update.zone, TIMEOUT_SECONDS)
+                if update.seconds
+                else self._propagate(propagation, update, seconds)
+            )
+            self._tasks.add(waiting)
+            waiting.add_done_callback(self._tasks.discard)
+            await asyncio.wait([waiting], timeout=deadline - loop.time())
+            rcode = SERVFAIL if propagation.is_refused else NOERROR
         except RrdnsError as error:
             rcode = REFUSED
             _log.warning("event=acme_update_refused zone=%s: %s", to_text(update.zone), error)
@@ -82,7 +90,7 @@ class AcmeTexts(Component):
             reply(rcode)
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
-        """Publish challenge TXT records for a time; return the peers that lack them, and why.
+        """Publish challenge TXT records for a time; return the servers that lack them, and why.
 
         Raises RrdnsError for an unknown host or an invalid challenge text.
         """
@@ -98,12 +106,20 @@ class AcmeTexts(Component):
             raise RrdnsError("a value has 1 to 255 printable characters")
         rdatas = [bytes([len(octets)]) + octets for octets in map(str.encode, texts)]
         changes = tuple(acme.Change(name, rdata) for rdata in rdatas)
-        return await self._change(acme.Update(NOERROR, apex, changes), seconds)
+        update = acme.Update(NOERROR, apex, changes)
+        return await self._propagate(await self._change(update, seconds), update, seconds)
 
-    async def _change(self, update: acme.Update, seconds: float) -> list[str]:
-        """Change the TXT records here and on all peers; return the peers that refuse, and why.
+    async def _propagate(
+        self, propagation: Propagation, update: acme.Update, seconds: float
+    ) -> list[str]:
+        # A hidden secondary may refuse queries, so its transfer is awaited as well.
+        transferred = self._secondaries.take(update.zone, TIMEOUT_SECONDS)
+        problems, _ = await asyncio.gather(propagation.run(seconds), transferred)
+        return problems
 
-        A peer that does not respond is not listed, because it serves no stale answers either.
+    async def _change(self, update: acme.Update, seconds: float) -> Propagation:
+        """Change the TXT records here; return the propagation, which has not started yet.
+
         Raises RrdnsError if a host would have too many records.
         """
         end = asyncio.get_running_loop().time() + seconds
@@ -122,11 +138,10 @@ class AcmeTexts(Component):
         for host in dict.fromkeys(change.host for change in update.changes):
             _log.info("event=acme_changed host=%s texts=%d", to_text(host), counts[host])
         self._tasks.start(self._end(end))
+        added = {text for text, expiry in until.items() if expiry == end}
+        removed = self._until.keys() - until.keys()
         await self._lay(until)
-        others = () if update.seconds else self._publisher.config.other_servers
-        told = (self._tell(server, update, seconds) for server in others)
-        found = await asyncio.gather(*told, self._secondaries.take(update.zone, _TELL_SECONDS))
-        return [trouble for trouble in found if trouble]
+        return Propagation(self._publisher.config, update, added, removed)
 
     async def _end(self, at: float) -> None:
         """Remove the TXT records with the given expiry time, once that time is reached."""
@@ -146,23 +161,3 @@ class AcmeTexts(Component):
         zones = (zone for zone in own_zones(config.zones).values() if zone.contents.hosts)
         pairs = ((zone, acme.with_texts(zone, self._until, gone)) for zone in zones)
         return with_zones(config, {now.apex: now for zone, now in pairs if now is not zone})
-
-    async def _tell(self, server: Endpoint, update: acme.Update, seconds: float) -> str | None:
-        """Forward changes to a peer; return the reason if it refuses them."""
-        transfers = self._publisher.config.transfers
-        if transfers is None or transfers.acme is None:
-            return f"{server} was not told: give the same command there, or configure acme.key"
-        chain = Chain(transfers.acme)
-        message = acme.write_update(update, seconds, secrets.randbits(16))
-        message = chain.sign(message, int(time.time()))
-        reply = await exchange_over_tcp(message, server, _TELL_SECONDS)
-        verified = None if reply is None else chain.verify(reply, int(time.time()))
-        # A peer with a different TSIG key or a skewed clock sends its error unsigned.
-        rcode = (verified or reply or b"\0\0\0\0")[3] & 15
-        if rcode == NOERROR:
-            if verified is None:
-                _log.warning("event=acme_unanswered server=%s: it gets no answer", server)
-            return None
-        said = RCODE_MNEMONICS.get(rcode, str(rcode))
-        _log.error("event=acme_refused server=%s rcode=%s", server, said)
-        return f"{server} refuses it: {said}"

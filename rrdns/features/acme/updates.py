@@ -56,7 +56,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
     if (query.rrtype, query.rrclass) != (SOA, CLASS_IN):
         return Update(FORMERR, why="its zone section names no zone")
     if zone is None or not zone.contents.hosts:
-        return Update(NOTAUTH, why="this is no zone with hosts")
+        return Update(NOTAUTH, why="no zone with hosts has this name: check the client's zone")
     prerequisites, updates = struct.unpack_from("!2H", packet, 6)
     if prerequisites:
         return Update(REFUSED, why="it has prerequisites")

@@ -72,6 +72,7 @@ class Answer:
 
     For a NOTIFY, `notified` is the zone and `ignored` is the reason if it was rejected. For a
     dynamic `update` there are no messages: the caller applies it and then calls `updated`.
+    `rejected_key` is the key name and the reason if an update was refused because of its key.
     """
 
     messages: Iterator[bytes]
@@ -80,6 +81,7 @@ class Answer:
     notified: Name | None = None
     ignored: str | None = None
     update: Update | None = None
+    rejected_key: tuple[Name, str] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,6 +148,8 @@ def answer(
             signed = (refuse(message, checked, unix_now) for message in refusal.messages)
             if query.opcode == OPCODE_NOTIFY:
                 return Answer(signed, None, None, query.name, f"its key does not fit: {why}")
+            if query.opcode == OPCODE_UPDATE:
+                return Answer(signed, rejected_key=(checked.tsig.key, why))
             return Answer(signed, None, refusal.report)
         chain = checked.chain
     if query.opcode == OPCODE_NOTIFY and snapshot.feeds:
@@ -157,6 +161,8 @@ def answer(
         return _zone(packet, query, snapshot, asker, chain, is_busy=is_busy)
     reserved = 0 if chain is None else chain.octets
     reply = respond_to(query, snapshot, asker, rotation=rotation, reserved_octets=reserved)
+    if query.opcode == OPCODE_UPDATE and chain is not None:
+        return Answer(iter([reply]), chain, rejected_key=(chain.key.name, "otherkey"))
     return Answer(iter([reply]), chain)
 
 

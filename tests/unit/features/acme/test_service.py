@@ -1,17 +1,24 @@
 """Texts for certificates: in the answers, over a reload, and gone at their end."""
 
 import asyncio
+import socket
 from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
+from ipaddress import ip_network
 
 import pytest
+from support.servers.fake_resolver import fake_resolver
 from support.worlds.tables import CONFIGURATION, configure
 
+from rrdns.features.acme import propagation
 from rrdns.features.acme.service import AcmeTexts
 from rrdns.features.acme.updates import Change, Update
+from rrdns.features.secondaries.model import Secondary, Transfers, TsigKey
 from rrdns.features.secondaries.service import Secondaries
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import NOERROR, REFUSED, SERVFAIL, TXT
+from rrdns.model.settings import Endpoint
 from rrdns.service.publisher import Publisher
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
@@ -24,8 +31,8 @@ def texts(publisher):
 
 
 @asynccontextmanager
-async def started():
-    publisher = Publisher(configure(CONFIGURATION))
+async def started(**changes):
+    publisher = Publisher(replace(configure(CONFIGURATION), **changes))
     acme = AcmeTexts(publisher, Secondaries(publisher))
     async with AsyncExitStack() as stack:
         await acme.start(stack)
@@ -93,3 +100,29 @@ async def test_a_host_has_a_hundred_texts_at_most():
         assert await acme.set_texts("mx1.example.com", many, 60) == []
         assert await carried_out(acme, Change(MX1, b"\x03one")) == REFUSED
         assert len(texts(publisher)) == 100
+
+
+KEY = TsigKey(from_text("acme."), "hmac-sha256", b"s" * 32)
+
+
+async def test_an_update_is_answered_before_a_silent_peer_times_out(monkeypatch):
+    monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 600)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        peers = (Endpoint(*silent.getsockname()),)
+        async with started(other_servers=peers, transfers=Transfers(acme=KEY)) as (_, acme):
+            async with asyncio.timeout(30):
+                assert await carried_out(acme, Change(MX1, b"\x03one")) == NOERROR
+
+
+@pytest.mark.parametrize("is_secondary", [True, False])
+async def test_a_server_without_the_record_is_reported(monkeypatch, is_secondary):
+    monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(propagation, "_TRANSFER_SECONDS", 0)
+    with fake_resolver('_acme-challenge.mx1.example.com. 60 TXT "one"') as server:
+        secondaries = (Secondary(ip_network("127.0.0.0/8")),) * is_secondary
+        transfers = Transfers(secondaries=secondaries)
+        async with started(other_servers=(server.endpoint,), transfers=transfers) as (_, acme):
+            assert await acme.set_texts("mx1.example.com", ["one"], 60) == []
+            (problem,) = await acme.set_texts("mx1.example.com", ["two"], 60)
+    assert problem.startswith(f"{server.endpoint} lacks the record")
+    assert ("transferred" in problem) == is_secondary

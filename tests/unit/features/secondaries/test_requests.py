@@ -233,6 +233,16 @@ def test_the_key_for_certificates_may_update_and_gets_a_signed_answer() -> None:
     assert (reply.rcode(), reply.had_tsig) == (dns.rcode.NOERROR, True)
     found, messages = ask(snapshot, dns.update.UpdateMessage("example.com"), FLEET)
     assert (found.update, rcode(messages)) == (None, "REFUSED")
+    assert found.rejected_key == (FLEET.name, "otherkey")
+
+
+def test_an_update_with_a_wrong_secret_is_reported() -> None:
+    update = dns.update.UpdateMessage("example.com")
+    update.use_tsig(dns.tsig.Key("fleet", b"wrong" * 8, "hmac-sha256"))
+    packet = update.to_wire()
+    asker = Asker(Transport.TCP, ipaddress.ip_address(ADDRESS).packed)
+    found = answer(packet, scan(packet), world(), asker, int(time.time()), rotation=lambda *_: 0)
+    assert found.rejected_key == (FLEET.name, "badsig")
 
 
 def test_updates_are_refused_with_a_signature() -> None:

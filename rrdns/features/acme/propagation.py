@@ -1,0 +1,176 @@
+"""Brings a change of challenge records to the other name servers, and checks that it arrived.
+
+A peer that runs rrdns gets the update forwarded. A secondary gets it by zone transfer, so it is
+queried until it has the records.
+"""
+
+import asyncio
+import ipaddress
+import logging
+import secrets
+import time
+from collections.abc import Collection, Iterator
+
+from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
+from rrdns.dns.client.own_addresses import is_this_one
+from rrdns.dns.tsig import Chain
+from rrdns.features.acme import updates as acme
+from rrdns.features.secondaries.model import Transfers
+from rrdns.model.names import is_below
+from rrdns.model.rrtypes import AAAA, NOERROR, NS, RCODE_MNEMONICS, TXT, A
+from rrdns.model.settings import Config, Endpoint
+from rrdns.model.zone_map import own_zones
+
+_log = logging.getLogger("rrdns")
+
+TIMEOUT_SECONDS = 5.0
+_QUERY_SECONDS = 1.0
+_POLL_SECONDS = 0.1
+# How long a server that is both a peer and a secondary gets for the transfer. After that the update
+# is forwarded, because it may run rrdns.
+_TRANSFER_SECONDS = 1.0
+_AUTHORITATIVE = 0x04
+_DNS_PORT = 53
+
+
+class Propagation:
+    """The propagation of one update, which has `added` and `removed` records here."""
+
+    def __init__(
+        self, config: Config, update: acme.Update, added: set[acme.Text], removed: set[acme.Text]
+    ) -> None:
+        self._config = config
+        self._transfers = config.transfers or Transfers()
+        self._update = update
+        self._added = added
+        self._removed = removed
+        self._refusing: set[Endpoint] = set()
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether a peer that is not a secondary has refused the update and lacks its records."""
+        return bool(self._refusing)
+
+    async def run(self, lifetime_seconds: float) -> list[str]:
+        """Return a message for each name server that lacks the change after the timeout."""
+        peers = self._config.other_servers
+        notified = [
+            Endpoint(str(each.network.network_address), each.port)
+            for each in self._transfers.secondaries
+            if each.port is not None and each.is_told
+        ]
+        checks = [
+            self._reach_peer(server, lifetime_seconds)
+            if server in peers
+            else self._await_transfer(server, must_respond=server in notified)
+            for server in dict.fromkeys((*peers, *notified, *self._name_servers()))
+            if not is_this_one(server, self._config.server.listen)
+        ]
+        return [problem for problem in await asyncio.gather(*checks) if problem]
+
+    def _name_servers(self) -> Iterator[Endpoint]:
+        """Yield the addresses that our own zones have for the NS names of the updated zone."""
+        zones = own_zones(self._config.zones)
+        zone = zones.get(self._update.zone)
+        # On another port this is a test instance, or a front end answers at those addresses.
+        if zone is None or all(each.port != _DNS_PORT for each in self._config.server.listen):
+            return
+        for name in map(bytes.lower, zone.contents.rrsets[b""][NS].rdatas):
+            for apex in (apex for apex in zones if is_below(name, apex)):
+                types = zones[apex].contents.rrsets.get(name.removesuffix(apex), {})
+                for rrtype in types.keys() & {A, AAAA}:
+                    for rdata in types[rrtype].rdatas:
+                        yield Endpoint(str(ipaddress.ip_address(rdata)), _DNS_PORT)
+
+    async def _reach_peer(self, server: Endpoint, lifetime_seconds: float) -> str | None:
+        address = ipaddress.ip_address(server.address)
+        is_secondary = any(
+            address in each.network and each.port in (None, server.port)
+            for each in self._transfers.secondaries
+        )
+        if is_secondary and await self._poll(server, _TRANSFER_SECONDS):
+            return None
+        rcode = await self._forward(server, lifetime_seconds)
+        if rcode == NOERROR:
+            return None
+        if rcode is not None and not is_secondary:
+            self._refusing.add(server)
+        # A DNS provider may transfer from another address than the one at which it answers.
+        may_transfer = is_secondary or (rcode is not None and self._transfers.secondaries)
+        if await self._poll(server, TIMEOUT_SECONDS if may_transfer else 0):
+            self._refusing.discard(server)
+            return None
+        if is_secondary:
+            return _missing(server, "it has not transferred the zone")
+        if self._transfers.acme is None:
+            return _missing(server, "run the same command there, or configure acme.key")
+        if rcode is None:
+            _log.warning("event=acme_unanswered server=%s: no valid response over TCP", server)
+            return f"{server} lacks the record: no valid response to the update over TCP"
+        mnemonic = RCODE_MNEMONICS.get(rcode, str(rcode))
+        _log.error("event=acme_refused server=%s rcode=%s", server, mnemonic)
+        return f"{server} refuses it: {mnemonic}"
+
+    async def _await_transfer(self, server: Endpoint, *, must_respond: bool) -> str | None:
+        """Wait for a server that is no peer; it is ignored if it does not serve the zone."""
+        host = next((host for host, _ in self._added), None)
+        if host is None:
+            return None
+        reply = await _query(server, host)
+        if reply is None and not must_respond:
+            # Its address may be unreachable from here, such as our own one behind NAT.
+            return None
+        if reply is not None and not reply[2] & _AUTHORITATIVE:
+            return None
+        if await self._poll(server, TIMEOUT_SECONDS):
+            return None
+        if must_respond:
+            return _missing(server, "it has not transferred the zone, or does not respond")
+        return _missing(server, "if it runs rrdns, add it to peers.servers")
+
+    async def _forward(self, server: Endpoint, lifetime_seconds: float) -> int | None:
+        """Forward the update; return the RCODE, or None without a key or a valid response."""
+        if self._transfers.acme is None:
+            return None
+        chain = Chain(self._transfers.acme)
+        message = acme.write_update(self._update, lifetime_seconds, secrets.randbits(16))
+        message = chain.sign(message, int(time.time()))
+        reply = await exchange_over_tcp(message, server, TIMEOUT_SECONDS)
+        if reply is None:
+            return None
+        # A peer with a different TSIG key or a skewed clock sends its error unsigned.
+        return reply[3] & 15 or (NOERROR if chain.verify(reply, int(time.time())) else None)
+
+    async def _poll(self, server: Endpoint, seconds: float) -> bool:
+        """Query a server at least once; return whether it has the change within the time."""
+        end = time.monotonic() + seconds
+        while not await self._has_change(server):
+            if time.monotonic() >= end:
+                return False
+            await asyncio.sleep(_POLL_SECONDS)
+        return True
+
+    async def _has_change(self, server: Endpoint) -> bool:
+        for host in {host for host, _ in self._added | self._removed}:
+            reply = await _query(server, host)
+            if reply is None:
+                return False
+            if not all(_served(reply, host, self._added)) or any(
+                _served(reply, host, self._removed)
+            ):
+                return False
+        return True
+
+
+async def _query(server: Endpoint, host: bytes) -> bytes | None:
+    return await exchange(encoded(acme.LABEL + host, TXT, 0), server, _QUERY_SECONDS)
+
+
+def _served(reply: bytes, host: bytes, records: Collection[acme.Text]) -> Iterator[bool]:
+    """Yield for each of a host's records whether the reply has it, as RDLENGTH and RDATA."""
+    return (len(data).to_bytes(2, "big") + data in reply for each, data in records if each == host)
+
+
+def _missing(server: Endpoint, reason: str) -> str:
+    _log.warning("event=acme_unanswered server=%s: it lacks the record: %s", server, reason)
+    return f"{server} lacks the record: {reason}"
