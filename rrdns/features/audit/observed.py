@@ -25,6 +25,7 @@ class SpfRecord:
     stands for targets that are unknown, because they use macros or did not resolve. `lookups` is
     the number of DNS lookups that a receiver needs. `mistake` says why receivers reject the record
     or an included one. `passes_all` is the term, if any, that lets anyone send.
+    `allows_ours` means that all addresses of `audit.spf_include` pass, though it is not included.
     """
 
     text: str
@@ -32,6 +33,7 @@ class SpfRecord:
     lookups: int = 0
     mistake: str = ""
     passes_all: str = ""
+    allows_ours: bool = False
 
 
 @dataclass(frozen=True, slots=True)

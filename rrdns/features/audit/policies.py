@@ -48,6 +48,7 @@ def judge_policies(
     if observed.spf is not None:
         # A domain that accepts no mail sends none through our servers, so it needs no include.
         is_fine = expected.takes_no_mail or spf_include in observed.spf.names
+        is_fine |= observed.spf.allows_ours
         yield from _spf(name, observed.spf, None if is_fine else spf_include)
         if not expected.takes_no_mail and {each.name for each in observed.mx} & expected.ours:
             yield from _bypasses(name, observed.spf)

@@ -33,13 +33,13 @@ _SERVERS_KNOWN = 8
 class Looker:
     """Collects domains' public DNS data; shared lookups such as SPF includes are cached."""
 
-    def __init__(self, asker: Asker) -> None:
+    def __init__(self, asker: Asker, spf_include: Name | None = None) -> None:
         self._asker = asker
         self._policies = Policies(asker)
         self._ends = Shared(self._end_of_chain)
         self._addresses = Shared(asker.addresses)
         self._parents = Shared(self._servers_above)
-        self._spf = SpfReader(asker)
+        self._spf = SpfReader(asker, spf_include)
 
     async def close(self) -> None:
         """Close the connections to web servers."""
@@ -72,7 +72,7 @@ class Looker:
             delegation=delegation,
             ds=ds if delegated_to_us else (),
             dnskeys=await self._rdatas(domain, DNSKEY) if delegated_to_us else (),
-            spf=await self._spf.read(domain, len(mx)),
+            spf=await self._spf.read(domain, len(mx), expected.ours),
             sts=await self._policies.find(domain),
         )
 

@@ -1,34 +1,47 @@
 """Resolves a domain's SPF record and its includes, as a receiving mail server would."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+from ipaddress import ip_address
 
 from rrdns.dns.client.resolver import Asker, Shared
 from rrdns.features.audit.codes import shown
 from rrdns.features.audit.observed import SpfRecord
 from rrdns.model.names import Name
-from rrdns.model.rrtypes import MX, TXT, A
+from rrdns.model.rrtypes import AAAA, MX, TXT, A
 from rrdns.model.spf import (
     MOST_LOOKUPS,
     MOST_VOID_LOOKUPS,
+    Mechanism,
+    Network,
     Term,
+    allowed,
     meant_as_spf,
+    mechanisms,
     read_spf,
     spf_records,
+    without,
 )
 
 
 class SpfReader:
     """Reads SPF records, caching the includes that many domains share."""
 
-    def __init__(self, asker: Asker) -> None:
+    def __init__(self, asker: Asker, include: Name | None = None) -> None:
+        self._include = include
         self._asker = asker
         self._texts = Shared(asker.texts)
         self._rdatas = Shared[tuple[Name, int], tuple[bytes, ...] | None](
             lambda question: asker.rdatas(*question)
         )
 
-    async def read(self, domain: Name, exchanges: int) -> SpfRecord | None:
-        """Return a domain's SPF policy, or None; `exchanges` is its number of MX records."""
+    async def read(
+        self, domain: Name, exchanges: int, rotating: Collection[Name] = ()
+    ) -> SpfRecord | None:
+        """Return a domain's SPF policy, or None; `exchanges` is its number of MX records.
+
+        `rotating` are our health-checked hosts. Their addresses come and go, so they do not count
+        as allowed.
+        """
         published = await self._asker.texts(domain) or ()
         own = spf_records(published) or meant_as_spf(published)
         if not own:
@@ -62,13 +75,27 @@ class SpfReader:
         if len(asked) > MOST_LOOKUPS:
             mistakes.append(f"it needs more than {MOST_LOOKUPS} lookups; remove what is not used")
         mistakes += await self._miscounts(asked, domain, exchanges)
+        names = frozenset(each.name for each in asked if each.passes and each.rrtype == TXT)
+        needs_proof = not mistakes and self._include not in names
         return SpfRecord(
             text=" and ".join(own),
-            names=frozenset(each.name for each in asked if each.passes and each.rrtype == TXT),
+            names=names,
             lookups=len(asked),
             mistake=next(iter(mistakes), ""),
             passes_all=passes_all,
+            allows_ours=needs_proof and await self._allows_ours(own[0], domain, rotating),
         )
+
+    async def _allows_ours(self, record: str, domain: Name, rotating: Collection[Name]) -> bool:
+        """Return whether a record, such as a flattened one, passes all that our include passes."""
+        if self._include is None:
+            return False
+        ours = _Evaluation(self._texts, self._rdatas, rotating)
+        required = await ours.included(self._include)
+        if not required or not ours.is_complete:
+            return False
+        theirs = _Evaluation(self._texts, self._rdatas, rotating)
+        return not without(required, await theirs.allowed(record, domain))
 
     async def _miscounts(self, asked: Iterable[Term], domain: Name, exchanges: int) -> list[str]:
         """Return errors for `mx` terms with too many hosts, and for too many void lookups."""
@@ -87,3 +114,60 @@ class SpfReader:
         if len(void) > MOST_VOID_LOOKUPS:
             mistakes.append(f"there is nothing at {', '.join(map(repr, void))}")
         return mistakes
+
+
+class _Evaluation:
+    """Computes the networks that pass one SPF record; `is_complete` if no term was skipped."""
+
+    def __init__(
+        self,
+        texts: Shared[Name, tuple[str, ...] | None],
+        rdatas: Shared[tuple[Name, int], tuple[bytes, ...] | None],
+        rotating: Collection[Name],
+    ) -> None:
+        self._texts = texts
+        self._rdatas = rdatas
+        self._rotating = rotating
+        self._lookups = 0
+        self.is_complete = True
+
+    async def included(self, name: Name) -> list[Network]:
+        records = spf_records(await self._texts.get(name) or ())
+        self.is_complete &= len(records) == 1
+        return await self.allowed(records[0], name) if len(records) == 1 else []
+
+    async def allowed(self, record: str, owner: Name) -> list[Network]:
+        return allowed(
+            [(each.passes, await self._matched(each)) for each in mechanisms(record, owner)]
+        )
+
+    async def _matched(self, mechanism: Mechanism) -> list[Network]:
+        if mechanism.networks:
+            return list(mechanism.networks)
+        self._lookups += 1
+        if (
+            mechanism.kind in ("ptr", "exists")
+            or not mechanism.name
+            or self._lookups > MOST_LOOKUPS
+        ):
+            self.is_complete = False
+            return []
+        if mechanism.kind == "include":
+            return await self.included(mechanism.name)
+        hosts = [mechanism.name]
+        if mechanism.kind == "mx":
+            exchanges = await self._query(mechanism.name, MX)
+            hosts = [rdata[2:].lower() for rdata in exchanges[:MOST_LOOKUPS]]
+        self.is_complete &= not any(host in self._rotating for host in hosts)
+        return [
+            mechanism.around(str(ip_address(rdata)))
+            for host in hosts
+            if host not in self._rotating
+            for rrtype in (A, AAAA)
+            for rdata in await self._query(host, rrtype)
+        ]
+
+    async def _query(self, name: Name, rrtype: int) -> tuple[bytes, ...]:
+        rdatas = await self._rdatas.get((name, rrtype))
+        self.is_complete &= rdatas is not None
+        return rdatas or ()

@@ -48,7 +48,7 @@ async def survey(subjects: Iterable[Subject], terms: Terms, on_result: Result) -
     """
     asker = Asker(terms.resolver, terms.per_second, terms.more_resolvers)
     await asker.check()
-    looker = Looker(asker)
+    looker = Looker(asker, terms.spf_include)
     try:
         async with asyncio.TaskGroup() as group:
             for subject in subjects:

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.model.names import Name, is_below, prefix_to_text, to_text
 from rrdns.model.rrtypes import AAAA, CNAME, MX, NS, TXT, A
+from rrdns.model.spf import mechanisms, spf_records, txt_text
 from rrdns.model.zones import Zone
 
 
@@ -32,7 +33,7 @@ def remarks(zone: Zone) -> Iterator[str]:
         )
     texts = zone.contents.rrsets.get(b"", {}).get(TXT)
     for rdata in () if texts is None else texts.rdatas:
-        if _allows_mx(rdata):
+        if _allows_mx(rdata, zone.apex):
             yield (
                 "the SPF record allows mx, which are the filter's hosts now: name the server that"
                 " sends the domain's mail with ip4: or a:"
@@ -55,10 +56,9 @@ def _has_address(zone: Zone, host: Name) -> bool:
     return A in types or AAAA in types
 
 
-def _allows_mx(rdata: bytes) -> bool:
-    position, text = 0, b""
-    while position < len(rdata):
-        text += rdata[position + 1 : position + 1 + rdata[position]]
-        position += 1 + rdata[position]
-    words = text.lower().split()
-    return words[:1] == [b"v=spf1"] and not {b"mx", b"+mx"}.isdisjoint(words)
+def _allows_mx(rdata: bytes, apex: Name) -> bool:
+    return any(
+        each.kind == "mx" and each.passes and each.name == apex
+        for record in spf_records([txt_text(rdata)])
+        for each in mechanisms(record, apex)
+    )

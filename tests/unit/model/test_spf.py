@@ -1,8 +1,19 @@
+from ipaddress import ip_network
+
 import pytest
 
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, TXT, A
-from rrdns.model.spf import Spf, Term, meant_as_spf, read_spf, spf_records
+from rrdns.model.spf import (
+    Spf,
+    Term,
+    allowed,
+    meant_as_spf,
+    mechanisms,
+    read_spf,
+    spf_records,
+    txt_text,
+)
 
 SHOP, ONE, TWO = (from_text(f"{name}.test.") for name in ("shop", "one", "two"))
 
@@ -57,6 +68,7 @@ def test_terms_are_shown_as_they_are_written():
         ("all", "+all"),
         ("~all", ""),
         ("ip4:192.0.2.0/20 ip4:0.0.0.0/0 ~all", "ip4:0.0.0.0/0"),
+        ("ip4:0.0.0.0/1 ip4:128.0.0.0/2 ip4:192.0.0.0/2", "ip4:0.0.0.0/1"),
         ("ip6:::/0", "ip6:::/0"),
         ("-ip4:0.0.0.0/0 ?all", ""),
     ],
@@ -72,6 +84,7 @@ def test_a_term_without_another_sign_may_let_everybody_pass(words, passes):
         "ip4:192.0.2.300", "ip4:2001:db8::1", "ip4:192.0.2.1,192.0.2.2", "ip4:192.0.2.0/33",
         "ip4:192.0.2.0/x", "ip4", "ip6:192.0.2.1", "a:192.0.2.1", "a/33", "mx:one", "all:x",
         "-redirect=one.test", "redirect=one", "include:%{x}.test", "include:bücher.test", "-",
+        "ip4:192.0.2.1/032", "a:one.-test", "a:one.test-", "exp=%{r}.one.test",
         "exists:one.test~all", "include:one.test\u00a0-all", "ptr:", "exp=", "\u201c-all\u201d",
     ],
 )  # fmt: skip
@@ -90,3 +103,21 @@ def test_less_usual_terms_are_valid(word):
 def test_a_second_modifier_of_a_kind_spoils_the_record(modifier):
     spf = read_spf(f"v=spf1 {modifier}=one.test {modifier}=two.test", SHOP)
     assert spf.mistake == f"it has more than one {modifier}"
+
+
+def test_the_first_matching_mechanism_decides():
+    terms = mechanisms("v=spf1 -ip4:192.0.2.0/25 ip6:::1 ip4:192.0.2.0/24 ~all ip4:10.0.0.1", SHOP)
+    passing = allowed([(each.passes, each.networks) for each in terms])
+    assert set(passing) == {ip_network("192.0.2.128/25"), ip_network("::1")}
+    assert allowed([(False, terms[2].networks), (True, terms[0].networks)]) == []
+
+
+def test_a_redirect_is_the_last_include_and_lengths_widen_addresses():
+    first, last = mechanisms("v=spf1 redirect=one.test a/24//64", SHOP)
+    assert (last.kind, last.name, first.name) == ("include", ONE, SHOP)
+    assert first.around("192.0.2.9") == ip_network("192.0.2.0/24")
+    assert first.around("2001:db8::9") == ip_network("2001:db8::/64")
+
+
+def test_the_strings_of_a_record_are_joined():
+    assert txt_text(b"\x03v=s\x03pf1") == "v=spf1"

@@ -96,3 +96,30 @@ async def test_the_term_by_which_everybody_passes_is_one_of_the_domain():
         ("-include:mail.test -all", ""),
     ):
         assert (await _read(f"v=spf1 {words}", *records)).passes_all == found
+
+
+@pytest.mark.parametrize(
+    ("words", "allows_ours"),
+    [
+        ("ip4:192.0.0.0/16", True),
+        ("ip4:192.0.2.0/25 include:half.test", True),
+        ("a/24", True),
+        ("mx:mail.test/24", True),
+        ("ip4:192.0.2.0/25 exists:%{i}.shop.test", False),
+        ("-ip4:192.0.2.7 ip4:192.0.2.0/24", False),
+        ("?ip4:192.0.2.0/24", False),
+        ("a:mx1.example.com/24", False),
+    ],
+)
+async def test_a_record_may_allow_our_servers_without_the_include(words, allows_ours):
+    with fake_resolver(
+        f'shop.test. 300 TXT "v=spf1 {words} -all"',
+        "shop.test. 300 A 192.0.2.1",
+        "mail.test. 300 MX 10 shop.test.",
+        "mx1.example.com. 300 A 192.0.2.1",
+        'half.test. 300 TXT "v=spf1 ip4:192.0.2.128/25 -all"',
+        OURS,
+    ) as resolver:
+        reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
+        record = await reader.read(from_text("shop.test."), 2, {from_text("mx1.example.com.")})
+    assert record.allows_ours == allows_ours
