@@ -5,25 +5,31 @@ import re
 from collections.abc import Iterator, Sequence
 
 from rrdns.config.document import Document, Path
+from rrdns.config.hostnames import absolute
 from rrdns.config.mistyped_names import check_handwriting, scalars
 from rrdns.config.report import Report
 from rrdns.config.role_usage import check_usage
 from rrdns.config.scalars import duration_text
 from rrdns.config.schema import RootModel
+from rrdns.config.spf_advice import check_spf
 from rrdns.config.weights import check_weights
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import Problem
 from rrdns.model.example_addresses import is_example
 from rrdns.model.hosts import Host, Node
+from rrdns.model.settings import Config
 
 _DURATIONS = re.compile(r"(?:fast_)?interval|[a-z]+_timeout")
 _LONG_SECONDS = 100
-_SPF_BY_MX = re.compile(r"v=spf1 (?:.* )?\+?mx(?:[:/ ].*)?", re.IGNORECASE)
 _SHOWN = 3
 
 
 def advise(
-    document: Document, root: RootModel, nodes: Sequence[Node], hosts: Sequence[Host]
+    document: Document,
+    root: RootModel,
+    nodes: Sequence[Node],
+    hosts: Sequence[Host],
+    config: Config,
 ) -> tuple[Problem, ...]:
     """Return warnings about likely mistakes in a configuration that has no errors."""
     report = Report(document)
@@ -32,7 +38,7 @@ def advise(
     _check_negative_ttls(report, root)
     _check_durations(report)
     _check_examples(report, root)
-    _check_spf(report)
+    check_spf(report, config, {absolute(key): key for key in root.zones})
     check_handwriting(report)
     return tuple(report.sorted())
 
@@ -63,17 +69,6 @@ def _check_durations(report: Report) -> None:
                     f" write {seconds}ms for milliseconds, or {seconds}s"
                 )
                 report.warning(report.at(*path), message)
-
-
-def _check_spf(report: Report) -> None:
-    """Warn about SPF records with `mx`, which authorizes only the nodes currently in rotation."""
-    for path, scalar in scalars(report.document.tree):
-        if _SPF_BY_MX.fullmatch(scalar.text):
-            message = (
-                "mx allows only the nodes that are answered at the moment: mail from the others"
-                " fails SPF; write their addresses with ip4: and ip6:"
-            )
-            report.warning(report.at(*path), message)
 
 
 def _check_examples(report: Report, root: RootModel) -> None:

@@ -1,0 +1,142 @@
+"""Warns about SPF records that authorize a node only while it is in rotation."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from ipaddress import ip_address, ip_network
+
+from rrdns.config.document import Path
+from rrdns.config.mistyped_names import scalars
+from rrdns.config.report import Report
+from rrdns.model import spf
+from rrdns.model.hosts import Host
+from rrdns.model.names import Name, from_text, suffix_offsets
+from rrdns.model.rrtypes import AAAA, CNAME, MX, TXT, A
+from rrdns.model.settings import Config
+from rrdns.model.zone_map import own_zones
+from rrdns.model.zones import Contents, RRset
+
+# Stands for any filtered domain of a profile.
+_ANY_DOMAIN = from_text("domain.invalid.")
+_MAX_CNAMES = 8
+
+
+def check_spf(report: Report, config: Config, zone_keys: Mapping[Name, str]) -> None:
+    """Check the SPF records of all zones and profiles; `zone_keys` are the zones' YAML keys."""
+    zones = {apex: zone.contents for apex, zone in own_zones(config.zones).items()}
+    for apex, key in zone_keys.items():
+        _check(report, ("zones", key), apex, _Records(config, zones))
+    for name, profile in config.profiles.items():
+        records = _Records(config, zones, profile.contents)
+        _check(report, ("profiles", name), _ANY_DOMAIN, records)
+
+
+def _check(report: Report, section: Path, apex: Name, records: "_Records") -> None:
+    contents, _ = records.locate(apex)
+    for prefix in contents.rrsets if contents else ():
+        for record in records.spf_records(prefix + apex):
+            if term := records.unstable_term(record, prefix + apex):
+                message = (
+                    f"{term} allows only the nodes that are in rotation: mail from the others"
+                    " fails SPF; write their addresses with ip4: and ip6:"
+                )
+                report.warning(report.at(*_path_of(report, section, record)), message)
+
+
+def _path_of(report: Report, section: Path, record: str) -> Path:
+    """Return the YAML path of a record; for one from a zone file, that of the key `file`."""
+    tree = report.document.tree.get(section[0], {}).get(section[1], {})
+    paths = (path for path, scalar in scalars(tree, section) if scalar.text.strip('"') == record)
+    return next(paths, (*section, "file"))
+
+
+class _Records:
+    """Looks up names in our own zones and profiles, as a receiver's resolver would."""
+
+    def __init__(
+        self, config: Config, zones: Mapping[Name, Contents], profile: Contents | None = None
+    ) -> None:
+        self._config = config
+        self._zones = zones
+        self._profile = profile
+
+    def locate(self, name: Name) -> tuple[Contents | None, bytes]:
+        """Return the zone that has a name, if it is ours, and the name relative to it."""
+        for offset in suffix_offsets(name):
+            apex = name[offset:]
+            contents = self._profile if apex == _ANY_DOMAIN else self._zones.get(apex)
+            if contents is None and (profile := self._config.domains.get(apex)):
+                contents = profile.contents
+            if contents is not None:
+                return contents, name[:offset]
+        return None, name
+
+    def _at(self, name: Name) -> tuple[Mapping[int, RRset], Host | None]:
+        for _ in range(_MAX_CNAMES):
+            contents, prefix = self.locate(name)
+            if contents is None:
+                break
+            types = contents.rrsets.get(prefix, {})
+            if CNAME not in types:
+                return types, contents.hosts.get(prefix)
+            name = types[CNAME].rdatas[0].lower()
+        return {}, None
+
+    def _rdatas(self, name: Name, rrtype: int) -> Sequence[bytes]:
+        rrset = self._at(name)[0].get(rrtype)
+        return rrset.rdatas if rrset else ()
+
+    def spf_records(self, name: Name) -> list[str]:
+        """Return the SPF records at a name."""
+        return spf.spf_records(map(spf.txt_text, self._rdatas(name, TXT)))
+
+    def unstable_term(self, record: str, owner: Name) -> str | None:
+        """Return the first term that authorizes an address only while a host returns it."""
+        mechanisms = spf.mechanisms(record, owner)
+        stable = self._allowed(record, owner, set())
+        for mechanism in mechanisms:
+            for host in self._hosts(mechanism) if mechanism.passes else ():
+                addresses = [ip_network(member.target.address) for member in host.members]
+                if spf.without(addresses, [*stable, *_always_matched(mechanism, host)]):
+                    return mechanism.written
+        return None
+
+    def _hosts(self, mechanism: spf.Mechanism) -> list[Host]:
+        names = self._names(mechanism)
+        if mechanism.kind == "mx" and not names and self.locate(mechanism.name)[0]:
+            # There is no MX record yet: assume that it will name our hosts.
+            return list(self._config.hosts())
+        return [host for name in names if (host := self._at(name)[1])]
+
+    def _names(self, mechanism: spf.Mechanism) -> list[Name]:
+        """Return the names whose addresses a mechanism matches."""
+        if mechanism.kind == "mx":
+            return [rdata[2:].lower() for rdata in self._rdatas(mechanism.name, MX)]
+        return [mechanism.name] if mechanism.kind == "a" else []
+
+    def _allowed(self, record: str, owner: Name, seen: set[Name]) -> list[spf.Network]:
+        """Return the networks that pass whichever nodes are in rotation."""
+        seen.add(owner)
+        return spf.allowed(
+            [
+                (each.passes, list(self._matched(each, seen)))
+                for each in spf.mechanisms(record, owner)
+            ]
+        )
+
+    def _matched(self, mechanism: spf.Mechanism, seen: set[Name]) -> Iterator[spf.Network]:
+        yield from mechanism.networks
+        for name in self._names(mechanism):
+            rdatas = (*self._rdatas(name, A), *self._rdatas(name, AAAA))
+            yield from (mechanism.around(str(ip_address(rdata))) for rdata in rdatas)
+        is_new = mechanism.name not in seen and len(seen) <= spf.MOST_LOOKUPS
+        if mechanism.kind == "include" and is_new:
+            for record in self.spf_records(mechanism.name):
+                yield from self._allowed(record, mechanism.name, seen)
+
+
+def _always_matched(mechanism: spf.Mechanism, host: Host) -> list[spf.Network]:
+    """Return the network of a term such as mx/24, if all addresses of a family give the same."""
+    networks = {mechanism.around(member.target.address) for member in host.members}
+    versions = [network.version for network in networks]
+    return [
+        each for each in networks if each.num_addresses > 1 and versions.count(each.version) == 1
+    ]
