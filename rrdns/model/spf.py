@@ -138,7 +138,7 @@ class Mechanism(NamedTuple):
 
 def mechanisms(record: str, owner: Name) -> list[Mechanism]:
     """Return a record's valid mechanisms in order, up to `all`; a redirect is a last include."""
-    result, redirects = [], []
+    result, redirects = list[Mechanism](), list[Mechanism]()
     for term in filter(None, map(_TERM.fullmatch, record.lower().split(" ")[1:])):
         passes = term["sign"] in ("", "+")
         if term["all"]:

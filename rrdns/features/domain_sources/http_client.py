@@ -23,7 +23,7 @@ def request_options(url: str, context: ssl.SSLContext | bool) -> dict[str, Any]:
 
     Redirects are not followed: headers may hold secrets meant only for the configured server.
     """
-    options = {"url": url, "ssl": context, "allow_redirects": False}
+    options: dict[str, Any] = {"url": url, "ssl": context, "allow_redirects": False}
     # aiohttp reports a malformed URL itself.
     with suppress(ValueError):
         options |= {"url": as_written(url), "proxy": proxy_for(url)}
