@@ -9,6 +9,7 @@ import ctypes
 import errno
 import os
 import socket
+import struct
 from typing import NamedTuple
 
 from rrdns.model.targets import Family
@@ -64,6 +65,13 @@ class Envelope(NamedTuple):
 
     name: bytes
     control: bytes
+
+
+def set_receive_timeout(udp: socket.socket, seconds: int) -> None:
+    """Set SO_RCVTIMEO. The size of a timeval varies: 32-bit systems may have a 64-bit time_t."""
+    size = len(udp.getsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, 16))
+    timeval = struct.pack("=qq" if size == 16 else "=ii", seconds, 0)
+    udp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, timeval)
 
 
 def post_later(

@@ -7,7 +7,6 @@ event loop nor a flood of misses delays a hit.
 
 import os
 import socket
-import struct
 import time
 from collections import Counter
 from collections.abc import Mapping
@@ -18,7 +17,7 @@ from rrdns.model.settings import Limits
 from rrdns.model.targets import Family
 from rrdns.server._loop import LoopCore
 from rrdns.server.misses import Misses
-from rrdns.server.mmsg import Envelope, post_later
+from rrdns.server.mmsg import Envelope, post_later, set_receive_timeout
 from rrdns.server.sockets import Bound
 from rrdns.server.threads import LoopThread
 from rrdns.table.table import SLOTS
@@ -72,7 +71,7 @@ class NativeUdpLoop:
         self.misses.adopt(table.table)
         self.set_limits(limits)
         udp.setblocking(True)
-        udp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("@ll", _IDLE_SECONDS, 0))
+        set_receive_timeout(udp, _IDLE_SECONDS)
         self._thread = LoopThread(f"udp-{udp.getsockname()[0]}", self._core.run)
 
     def start(self) -> None:

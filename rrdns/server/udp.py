@@ -12,7 +12,6 @@ import contextlib
 import errno
 import logging
 import socket
-import struct
 import threading
 import time
 from collections import Counter, deque
@@ -36,6 +35,7 @@ from rrdns.server.mmsg import (
     Batch,
     Envelope,
     post_later,
+    set_receive_timeout,
 )
 from rrdns.server.sockets import Bound
 from rrdns.table.table import SLOTS, Table
@@ -94,7 +94,7 @@ class UdpLoop:
         self._waiting: deque[_Waiting] = deque()
         self.set_limits(limits)
         udp.setblocking(True)
-        udp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("@ll", _IDLE_SECONDS, 0))
+        set_receive_timeout(udp, _IDLE_SECONDS)
         self._thread = threading.Thread(
             target=self._run, name=f"udp-{udp.getsockname()[0]}", daemon=True
         )

@@ -16,6 +16,7 @@ from rrdns.server.mmsg import (
     MSG_DONTWAIT,
     MSG_TRUNC,
     Batch,
+    set_receive_timeout,
 )
 from rrdns.server.sockets import Bound, bind_all
 
@@ -101,3 +102,11 @@ def test_what_cannot_be_posted_is_told(bound: Bound) -> None:
     envelope = batch.envelope(0)
     (failure,) = single.post(-1, envelope, b"reply")
     assert failure
+
+
+def test_a_receive_timeout_ends_a_blocking_read() -> None:
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.bind(("127.0.0.1", 0))
+        set_receive_timeout(udp, 1)
+        with pytest.raises(BlockingIOError):
+            udp.recv(1)
