@@ -177,7 +177,7 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         peer_secret=features.read_peer_secret(report, root, inputs.files),
     )
     lenient = None if report.failed else config
-    advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones))
+    advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones), config)
     bad_lines = (*domains.bad_lines, *whole.errors)
     report.problems.extend((*bad_lines, *unsigned))
     return Resolved(

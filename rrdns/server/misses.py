@@ -171,6 +171,8 @@ class Misses:
         self.is_owed = self.is_signed or is_given
         if found.notified is not None and self.on_notify is not None:
             self.on_notify(found.notified, asker.client, found.ignored)
+        if found.rejected_key is not None:
+            self._refusals.log_update(query.name, asker.client, *found.rejected_key)
         if found.update is not None:
             self._later = partial(self._update, found, query, asker)
             return None

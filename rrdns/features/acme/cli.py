@@ -40,7 +40,7 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
 
     When the command ends, the answer is there, also on the `other_servers` and on secondaries. For
     hooks of ACME clients; clients that know RFC 2136 need no command.
-    Exit 0: it is answered, 1: it is not, or another server refuses it.
+    Exit 0: it is answered, 1: it is not, or another name server lacks it.
 
     \b
     Example: rrdns acme mx1.example.com gfj9Xq...Rg85nM --for 10m
