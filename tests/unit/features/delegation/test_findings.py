@@ -1,0 +1,104 @@
+import hashlib
+
+import pytest
+
+from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone
+from rrdns.features.delegation.findings import judge_mx, judge_zone
+from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
+from rrdns.features.delegation.report import report_of
+from rrdns.model.names import from_text
+
+APEX, NS1, NS2, OTHER = map(from_text, ("mail.test.", "ns.mail.test.", "ns.b.test.", "ns.c.test."))
+ADDRESSES = frozenset({"192.0.2.1", "2001:db8::1"})
+ZONE = ExpectedZone(APEX, {NS1: ADDRESSES, NS2: frozenset()})
+REFERRAL = Referral(APEX, frozenset({NS1, NS2}), {NS1: ADDRESSES})
+PARENT = Parent((REFERRAL,))
+FIRST, SECOND = Server(NS1, "192.0.2.1"), Server(NS2, "192.0.2.2")
+SILENT = FIRST._replace(silent=("UDP", "TCP"))
+KEY = bytes.fromhex("0101030d") + b"k" * 64
+DS = bytes.fromhex("00010d02") + hashlib.sha256(APEX + KEY).digest()
+
+
+def summary(results):
+    report = report_of(results)
+    findings = [f"{each.severity} {each.code}" for each in report.findings]
+    return findings + ["unchecked"] * len(report.unchecked)
+
+
+@pytest.mark.parametrize(
+    ("changes", "results"),
+    [
+        ({}, []),
+        ({"glue": None}, []),
+        ({"nameservers": frozenset()}, ["error not-delegated"]),
+        ({"cut": from_text("mx1.mail.test.")}, ["error wrong-cut"]),
+        ({"nameservers": frozenset({NS1, OTHER})}, ["error ns-foreign", "warning ns-missing"]),
+        ({"glue": {}}, ["error glue"]),
+        ({"glue": {NS1: frozenset({"192.0.2.9"})}}, ["error glue"]),
+        ({"glue": {NS1: frozenset({"192.0.2.1"})}}, ["warning glue"]),
+    ],
+)
+def test_the_referral_is_compared_with_the_zone(changes, results):
+    parent = Parent((REFERRAL._replace(**changes),))
+    assert summary(judge_zone(ZONE, ObservedZone(parent, (FIRST, SECOND)))) == results
+
+
+def test_one_outdated_server_of_the_parent_is_a_finding():
+    parent = Parent((REFERRAL, Referral(APEX)))
+    (finding,) = report_of(judge_zone(ZONE, ObservedZone(parent))).findings
+    assert finding.text.endswith("(the parent's servers disagree)")
+
+
+@pytest.mark.parametrize(
+    ("servers", "is_direct", "results"),
+    [
+        ((SILENT, SECOND), True, ["warning ns-unreachable"]),
+        ((SILENT,), True, ["error ns-unreachable"]),
+        ((FIRST._replace(silent=("TCP",)),), False, ["error ns-unreachable", "unchecked"]),
+        ((SILENT,), False, ["unchecked", "unchecked"]),
+        ((SILENT._replace(is_local=True),), False, ["error ns-unreachable", "unchecked"]),
+        ((FIRST._replace(lame="it answers REFUSED"), SECOND), True, ["warning ns-lame"]),
+        ((FIRST._replace(has_route=False), SECOND), True, ["unchecked"]),
+    ],
+)
+def test_a_silent_server_counts_only_if_this_machine_can_query(servers, is_direct, results):
+    observed = ObservedZone(PARENT._replace(is_direct=is_direct), servers)
+    assert summary(judge_zone(ZONE, observed)) == results
+
+
+@pytest.mark.parametrize(
+    ("is_certain", "result"), [(True, "error ns-no-address"), (False, "unchecked")]
+)
+def test_a_name_server_needs_an_address(is_certain, result):
+    failure = Resolution(failure="SERVFAIL", is_certain=is_certain)
+    assert summary(judge_zone(ZONE, ObservedZone(PARENT, (FIRST,), {NS2: failure}))) == [result]
+
+
+@pytest.mark.parametrize(
+    ("is_signed", "ds", "keys", "results"),
+    [
+        (True, (), ((KEY,), (KEY,)), []),
+        (True, (b"outdated", DS), ((KEY,), (KEY,)), []),
+        (True, (DS,), ((KEY,), (KEY + b"other",)), ["error ds-mismatch"]),
+        (False, (DS,), ((), None), ["error ds-mismatch"]),
+        (True, (DS,), (None, None), ["unchecked"]),
+        (True, None, (None, None), ["unchecked"]),
+    ],
+)
+def test_each_server_needs_a_key_that_matches_a_ds_record(is_signed, ds, keys, results):
+    servers = FIRST._replace(dnskeys=keys[0]), SECOND._replace(dnskeys=keys[1])
+    observed = ObservedZone(PARENT._replace(ds=ds), servers)
+    assert summary(judge_zone(ZONE._replace(is_signed=is_signed), observed)) == results
+
+
+@pytest.mark.parametrize(
+    ("resolution", "results"),
+    [
+        (Resolution(frozenset({"192.0.2.1"})), []),
+        (Resolution(frozenset({"192.0.2.1", "192.0.2.9"})), ["error mx-wrong-address"]),
+        (Resolution(failure="NXDOMAIN"), ["error mx-unresolved"]),
+        (Resolution(failure="SERVFAIL", is_certain=False), ["unchecked"]),
+    ],
+)
+def test_an_mx_name_must_resolve_to_nodes(resolution, results):
+    assert summary([judge_mx(ExpectedMx(APEX, addresses=ADDRESSES), resolution)]) == results

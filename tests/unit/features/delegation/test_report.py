@@ -1,0 +1,45 @@
+from rrdns.features.delegation.report import (
+    Code,
+    Finding,
+    Passed,
+    Report,
+    Unchecked,
+    confirmed,
+    document,
+    line,
+    report_of,
+)
+
+LOST = Finding(Code.NOT_DELEGATED, "mx1.test", "no NS records", "Add them.")
+UNRESOLVED = Finding(Code.MX_UNRESOLVED, "mx1.test", "NXDOMAIN", "Wait.")
+
+
+def test_results_are_grouped_and_causes_come_first():
+    passed, unchecked = Passed("mx2.test", "resolves"), Unchecked("", "no resolver")
+    report = report_of([UNRESOLVED, passed, LOST, unchecked, LOST])
+    assert report == Report((LOST, UNRESOLVED), (unchecked,), (passed,))
+    assert [line(passed), line(unchecked)] == ["mx2.test: resolves", "no resolver"]
+    assert document(LOST) == {
+        "code": "not-delegated",
+        "subject": "mx1.test",
+        "text": "no NS records",
+        "remedy": "Add them.",
+        "severity": "error",
+    }
+
+
+def test_a_finding_needs_two_rounds_and_ends_after_one():
+    reworded = LOST._replace(text="other words")
+    assert confirmed((), Report(), Report((LOST,))) == ()
+    assert confirmed((), Report((LOST,)), Report((reworded, UNRESOLVED))) == (reworded,)
+    assert confirmed((LOST,), Report((LOST,)), Report()) == ()
+
+
+def test_a_finding_stays_only_while_its_own_check_cannot_run():
+    def after(subject, *codes):
+        latest = Report(unchecked=(Unchecked(subject, "no reply", codes),))
+        return confirmed((LOST, UNRESOLVED), Report(), latest)
+
+    assert after("", *Code) == (LOST, UNRESOLVED)
+    assert after("mx1.test", Code.MX_UNRESOLVED) == (UNRESOLVED,)
+    assert after("mx2.test", *Code) == ()
