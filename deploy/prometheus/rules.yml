@@ -400,7 +400,7 @@ groups:
           runbook: docs/operations.md#rate-limiting-is-active
 
       - alert: RrdnsNothingAnswered
-        expr: sum by (instance) (rate(rrdns_dns_responses_total{rcode!="REFUSED"}[5m])) == 0
+        expr: sum by (instance) (rate(rrdns_dns_outside_responses_total[5m])) == 0
         for: 5m
         labels: {severity: page}
         annotations:
@@ -501,7 +501,7 @@ groups:
       - alert: RrdnsAuditFindings
         expr: >-
           max by (code)
-          (rrdns_audit_domains{code=~"mx-none-of-ours|mx-foreign|mx-alias|no-mx|gone|unanswered|ds-foreign|mta-sts"})
+          (rrdns_audit_domains{code=~"mx-none-of-ours|mx-foreign|mx-unresolved|mx-alias|no-mx|gone|unanswered|ds-foreign|mta-sts"})
           > 0
         for: 1h
         labels: {severity: ticket}

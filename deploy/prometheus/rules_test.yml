@@ -331,16 +331,16 @@ tests:
   - name: silence
     interval: 1m
     input_series:
-      - series: rrdns_dns_responses_total{job="rrdns", instance="ns1:9353", proto="udp", rcode="NOERROR"}
+      - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns1:9353"}
         values: 0+60x10 600x40
-      - series: rrdns_dns_responses_total{job="rrdns", instance="ns2:9353", proto="udp", rcode="NOERROR"}
+      - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns2:9353"}
         values: 0+60x50
-      # Nobody ever asked the third one, and scanners alone ask the fourth.
-      - series: rrdns_dns_responses_total{job="rrdns", instance="ns3:9353", proto="udp", rcode="NOERROR"}
+      # Nobody ever asked the third one, and peers alone ask the fourth.
+      - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns3:9353"}
+        values: 0x20
+      - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns4:9353"}
         values: 0x20
       - series: rrdns_dns_responses_total{job="rrdns", instance="ns4:9353", proto="udp", rcode="NOERROR"}
-        values: 0x20
-      - series: rrdns_dns_responses_total{job="rrdns", instance="ns4:9353", proto="udp", rcode="REFUSED"}
         values: 0+60x20
       - series: up{job="rrdns", instance="ns1:9353"}
         values: 1x30 0x20

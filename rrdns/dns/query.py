@@ -30,6 +30,9 @@ POINTER = 0xC0
 MAX_POINTER = 0x3FFF
 FLAG_RD = 0x0100
 FLAG_DO = 0x8000
+# rrdns sets AD and CD without RD in its checks of name servers, which ignore both bits. Resolvers
+# do not send that combination, so a server can count its peers' queries apart from real ones.
+FLAGS_SELF_CHECK = 0x0030
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +115,11 @@ def scan(packet: bytes) -> Query | None:
     return Query(
         ident, opcode, recursion_desired, question, name, rrtype, rrclass, edns, error, tsig_at
     )
+
+
+def is_self_check(packet: bytes) -> bool:
+    """Return whether a query, which has a whole header, is marked with FLAGS_SELF_CHECK."""
+    return int.from_bytes(packet[2:4], "big") == FLAGS_SELF_CHECK
 
 
 def question_end(packet: bytes) -> int | None:

@@ -17,7 +17,7 @@ from rrdns.dns.options import (
     extended_error,
     reply_options,
 )
-from rrdns.dns.query import HEADER_OCTETS, Edns, limit_octets, scan
+from rrdns.dns.query import HEADER_OCTETS, Edns, is_self_check, limit_octets, scan
 from rrdns.model.snapshot import Snapshot
 
 _MAX_PLANS = 8192
@@ -84,7 +84,7 @@ class Planner:
         query = scan(packet)
         if query is None or query.opcode or query.error is not None or query.tsig_at:
             return None
-        if len(query.question) != end - HEADER_OCTETS:
+        if len(query.question) != end - HEADER_OCTETS or is_self_check(packet):
             return None
         plan = self._plan(query.edns, client, query.recursion_desired)
         if len(packet) - end <= _MAX_TAIL_OCTETS:

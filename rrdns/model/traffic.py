@@ -10,7 +10,8 @@ class TrafficCounts:
 
     The keys are (proto, family, type) for requests, (proto, rcode) for responses, the reason for
     dropped, (host name, address) as text for leads, the action for rate_limited, and (kind, result)
-    for transfers.
+    for transfers. `outside` counts replies other than REFUSED, without those to the checks of
+    peers and of the delegation.
     """
 
     requests: Mapping[tuple[str, str, str], int]
@@ -22,3 +23,4 @@ class TrafficCounts:
     table_misses: int
     tcp_connections: int
     transfers: Mapping[tuple[str, str], int] = field(default_factory=dict)
+    outside: int = 0

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 from rrdns.dns.chaos import PEER_NAME
 from rrdns.dns.lookup import Rotation
 from rrdns.dns.options import Asker, Transport
-from rrdns.dns.query import HEADER_OCTETS, Query, scan
+from rrdns.dns.query import HEADER_OCTETS, Query, is_self_check, scan
 from rrdns.dns.responder import failure, respond_to
 from rrdns.model.names import Name, to_text
-from rrdns.model.rrtypes import BADVERS, NOERROR, SERVFAIL, type_label
+from rrdns.model.rrtypes import BADVERS, NOERROR, REFUSED, SERVFAIL, type_label
 from rrdns.model.snapshot import Snapshot
 from rrdns.server.refusal_log import Refusals
 from rrdns.table.table import SLOTS, Table
@@ -54,6 +54,8 @@ class Misses:
         self.snapshot = snapshot
         self.count = 0
         self.truncated = 0
+        # Replies other than REFUSED, without those to the checks of rrdns servers.
+        self.outside = 0
         self.answered: Counter[tuple[str, int, int]] = Counter()
         self.dropped: Counter[str] = Counter()
         self.transferred: Counter[tuple[str, str]] = Counter()
@@ -110,7 +112,9 @@ class Misses:
             self.complain(packet)
             reply = failure(query, self.snapshot)
         self.truncated += reply[2] >> 1 & 1
-        self.answered[label, _rcode(query, reply), slot] += 1
+        rcode = _rcode(query, reply)
+        self.answered[label, rcode, slot] += 1
+        self.outside += rcode != REFUSED and not is_self_check(packet)
         return reply
 
     def _answer_on_demand(

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 
 from rrdns.model.names import to_text
-from rrdns.model.rrtypes import RCODE_MNEMONICS
+from rrdns.model.rrtypes import RCODE_MNEMONICS, REFUSED
 from rrdns.model.traffic import TrafficCounts
 from rrdns.server.loops import Loop
 from rrdns.server.tcp import TcpServer
@@ -30,14 +30,17 @@ def traffic(loops: Iterable[Loop], tcp: TcpServer) -> TrafficCounts:
     limited: Counter[str] = Counter()
     leads: Counter[tuple[str, str]] = Counter()
     transfers: Counter[tuple[str, str]] = Counter()
-    truncated = misses = 0
+    truncated = misses = outside = 0
     loops = tuple(loops)
     for loop in loops:
         limited.update(dict(loop.limited))
     parts: tuple[Loop | TcpServer, ...] = (*loops, tcp)
     for part in parts:
         # Copy the counters, since loop threads keep updating them; `dict()` copies atomically.
-        for answered in (part.executor.answered(), dict(part.misses.answered)):
+        hits = part.executor.answered()
+        outside += part.misses.outside
+        outside += sum(count for (_, rcode, _), count in hits.items() if rcode != REFUSED)
+        for answered in (hits, dict(part.misses.answered)):
             for (label, rcode, slot), count in answered.items():
                 proto, family = SLOTS[slot]
                 requests[proto, family, label] += count
@@ -59,6 +62,7 @@ def traffic(loops: Iterable[Loop], tcp: TcpServer) -> TrafficCounts:
         table_misses=misses,
         tcp_connections=tcp.connections,
         transfers=transfers,
+        outside=outside,
     )
 
 

@@ -14,7 +14,9 @@ from support.servers.serving import nodes_at, rrdns, serving
 from support.servers.small_internet import HINTS, HOSTER, RESOLVERS, ROOT, SmallInternet
 from support.waiting import wait_until
 from support.wire.asking import Dig
+from support.wire.metrics_page import samples_of
 
+OUTSIDE = "rrdns_dns_outside_responses_total"
 RESOLVER = RESOLVERS["unbound"][0]
 NS1, NS2, UNUSED, NODE = "198.18.1.1", "198.18.1.2", "198.18.1.9", "198.18.2.11"
 START = "$TTL 1\n@ SOA ns.hoster. hostmaster.test. 1 7200 900 1209600 1\n"
@@ -164,3 +166,19 @@ def test_a_resolver_outage_neither_raises_nor_clears_the_alert(lab: Lab) -> None
         assert (check.returncode, "Mail does not flow: no MX name" in check.stdout) == (2, True)
     with lab.parent(CORRECT), lab.resolver():
         lab.wait_for("ok")
+
+
+def test_checks_of_name_servers_do_not_count_as_outside_queries(lab: Lab) -> None:
+    def count(metric: str) -> float:
+        page = SmallInternet(lab.directory, lab.inside, lab.inside)._metrics()
+        return sum(sample.value for sample in samples_of(metric, page))
+
+    # This resolver knows no delegation, so only direct queries reach the server.
+    with lab.parent(""), lab.resolver():
+        outside, total = map(count, (OUTSIDE, "rrdns_dns_responses_total"))
+        assert "answers over UDP and TCP" in lab.run("doctor").stdout
+        assert lab.run("compare", NS1).returncode == 0
+        assert count("rrdns_dns_responses_total") > total
+        assert count(OUTSIDE) == outside
+        Dig(NS1, prefix=lab.inside.command())("mx1.mail.corp.test", "A")
+        assert count(OUTSIDE) == outside + 1

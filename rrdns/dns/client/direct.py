@@ -5,11 +5,13 @@ Nothing is cached. A server that does not respond costs four seconds.
 
 from rrdns.dns.client.exchange import encoded, exchange, exchange_over_tcp
 from rrdns.dns.client.replies import Reply, read_reply
+from rrdns.dns.query import FLAGS_SELF_CHECK
 from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
 
 _TIMEOUT_SECONDS = 2.0
-_TRIES = 2
+# The retry is an ordinary query. A marked one is a table miss, and a flood may crowd out misses.
+_FLAGS_BY_TRY = (FLAGS_SELF_CHECK, 0)
 
 
 async def ask_server(
@@ -25,8 +27,9 @@ async def ask_server(
     A truncated reply is fetched over TCP. With `over_tcp`, UDP is not tried.
     """
     ask = exchange_over_tcp if over_tcp else exchange
-    for _ in range(_TRIES):
-        reply = await ask(encoded(name, rrtype, 0, dnssec_ok=dnssec_ok), where, _TIMEOUT_SECONDS)
+    for flags in _FLAGS_BY_TRY:
+        query = encoded(name, rrtype, flags, dnssec_ok=dnssec_ok)
+        reply = await ask(query, where, _TIMEOUT_SECONDS)
         if reply is not None:
             return read_reply(reply, rrtype)
     return None

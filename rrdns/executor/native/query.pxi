@@ -23,6 +23,9 @@ cdef int32_t read_query(const uint8_t *packet, uint32_t size, asked_t *asked) no
     # Opcode QUERY, and one question.
     if rare((packet[2] & 0x78) or packet[4] or packet[5] != 1):
         return MISS
+    # FLAGS_SELF_CHECK of dns/query.py: such queries are counted among the misses.
+    if rare(packet[3] == 0x30 and not packet[2]):
+        return MISS
     if rare(not read_question(packet, size, asked)):
         return MISS
     asked.has_opt = asked.dnssec_ok = asked.wants_nsid = asked.wants_keepalive = 0

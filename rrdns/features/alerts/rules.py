@@ -10,7 +10,9 @@ _TARGET: Final = "instance, node, role, address, port"
 _HELD_BACK: Final = "rrdns_source_held_back == 1"
 _FAILING: Final = "sum by (job, instance, source) (increase(rrdns_source_failures_total[5m])) > 0"
 _BY_INSTANCE: Final = "sum by (instance)"
-_AUDITED: Final = "mx-none-of-ours|mx-foreign|mx-alias|no-mx|gone|unanswered|ds-foreign|mta-sts"
+_AUDITED: Final = (
+    "mx-none-of-ours|mx-foreign|mx-unresolved|mx-alias|no-mx|gone|unanswered|ds-foreign|mta-sts"
+)
 _UNCHECKED: Final = "rrdns_node_unchecked == 1"
 _ALL_UNCHECKED: Final = "min(rrdns_node_unchecked) == 1"
 _NODE: Final = "{{ $labels.node }}/{{ $labels.role }} ({{ $labels.address }})"
@@ -292,7 +294,7 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsNothingAnswered", "page", "5m",
-        f'{_BY_INSTANCE} (rate(rrdns_dns_responses_total{{rcode!="REFUSED"}}[5m])) == 0',
+        f"{_BY_INSTANCE} (rate(rrdns_dns_outside_responses_total[5m])) == 0",
         "{{ $labels.instance }} has answered no query for ten minutes",
         "Nobody asks, or nobody gets through: check the delegation at the parent zone and the"
         " firewall (53 over UDP and TCP). Queries for names of others do not count.",

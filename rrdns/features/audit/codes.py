@@ -14,6 +14,7 @@ class Code(StrEnum):
 
     MX_NONE_OF_OURS = "mx-none-of-ours"
     MX_FOREIGN = "mx-foreign"
+    MX_UNRESOLVED = "mx-unresolved"
     MX_ALIAS = "mx-alias"
     NO_MX = "no-mx"
     GONE = "gone"

@@ -115,6 +115,14 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
             f" Remove: {listed(foreign).removesuffix('.')}."
         )
         yield Finding(Code.MX_FOREIGN, text, listed(observed.mx))
+    if observed.unresolved:
+        text = (
+            f"MX records of {name} name our hosts {names(observed.unresolved)}, but these do not"
+            " resolve, so senders cannot reach them. Keep the records: the filter's operator has"
+            " to repair this (`rrdns doctor`)."
+        )
+        seen = ", ".join(f"{shown(host)}: {why}" for host, why in observed.unresolved.items())
+        yield Finding(Code.MX_UNRESOLVED, text, seen)
     aliases = [
         exchange
         for exchange in observed.mx

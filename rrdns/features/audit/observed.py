@@ -54,7 +54,8 @@ class Observed:
     `aliases` maps an MX host to the end of its CNAME chain, to our host if it has one of our
     addresses, or to the root if it does not exist. `delegation` has the NS names in the parent
     zone, and is empty if the domain is not a zone. `ds` (from the parent) and `dnskeys` (from the
-    domain) are RDATA in wire format.
+    domain) are RDATA in wire format. `unresolved` maps each of our hosts that an MX record names
+    and that has no address in the public DNS to the reason.
     """
 
     outcome: Outcome
@@ -69,3 +70,4 @@ class Observed:
     dnskeys: tuple[bytes, ...] = ()
     spf: SpfRecord | None = None
     sts: StsPolicy | None = None
+    unresolved: Mapping[Name, str] = field(default_factory=dict)

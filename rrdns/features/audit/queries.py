@@ -1,5 +1,6 @@
 """Runs the DNS queries for one audited domain, and returns the answers as plain values."""
 
+import time
 from collections.abc import Iterable
 
 from rrdns.dns.client.replies import Reply, records
@@ -10,6 +11,7 @@ from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.spf_lookup import SpfReader
 from rrdns.model.names import ROOT, Name
 from rrdns.model.rrtypes import (
+    AAAA,
     CNAME,
     DNSKEY,
     DS,
@@ -28,6 +30,8 @@ _SHORT_TTL_SECONDS = 14_400
 _SERVERS_TRIED = 2
 # Queries to a parent zone are spread over at most this many server addresses.
 _SERVERS_KNOWN = 8
+# Our MX names are resolved again after this time, so that a recheck does not get a cached failure.
+_RESOLUTION_SECONDS = 20
 
 
 class Looker:
@@ -40,6 +44,8 @@ class Looker:
         self._addresses = Shared(asker.addresses)
         self._parents = Shared(self._servers_above)
         self._spf = SpfReader(asker, spf_include)
+        self._failures = Shared(self._resolution_failure)
+        self._started_at = time.monotonic()
 
     async def close(self) -> None:
         """Close the connections to web servers."""
@@ -74,6 +80,7 @@ class Looker:
             dnskeys=await self._rdatas(domain, DNSKEY) if delegated_to_us else (),
             spf=await self._spf.read(domain, len(mx), expected.ours),
             sts=await self._policies.find(domain),
+            unresolved=await self._unresolved(mx, expected),
         )
 
     async def _mail_exchanges(self, domain: Name) -> tuple[Reply | None, bool]:
@@ -104,6 +111,26 @@ class Looker:
             if end != name:
                 aliases[name] = end
         return aliases
+
+    async def _unresolved(self, mx: Iterable[Exchange], expected: Expected) -> dict[Name, str]:
+        period = int((time.monotonic() - self._started_at) // _RESOLUTION_SECONDS)
+        return {
+            name: failure
+            for _, name in mx
+            if name in expected.ours and (failure := await self._failures.get((name, period)))
+        }
+
+    async def _resolution_failure(self, name_and_period: tuple[Name, int]) -> str:
+        """Return why the resolver has no address for a name; empty if it has one."""
+        for rrtype in (A, AAAA):
+            reply = await self._asker.ask(name_and_period[0], rrtype)
+            if reply is not None and records(reply, rrtype):
+                return ""
+        if reply is None:
+            return "no answer"
+        if reply.rcode == NOERROR:
+            return "no address record"
+        return RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")
 
     async def _end_of_chain(self, name: Name) -> tuple[Name, tuple[bytes, ...]]:
         """Follow an MX host's CNAMEs; return the final name (root if NXDOMAIN) and its A data."""

@@ -17,6 +17,7 @@ from typing import Final
 from rrdns.dns.chaos import joined_strings, rotation_name
 from rrdns.dns.client.exchange import encoded, exchange
 from rrdns.dns.client.replies import read_reply, records
+from rrdns.dns.query import FLAGS_SELF_CHECK
 from rrdns.model.hosts import Policy
 from rrdns.model.names import MAX_NAME_OCTETS, Name
 from rrdns.model.rrtypes import CLASS_CH, TXT
@@ -91,7 +92,8 @@ async def _sample(where: Endpoint, name: Name, rrtype: int, count: int) -> tuple
     The queries are pipelined on one TCP connection (RFC 7766, section 6.2.1.1). That takes few
     round trips, and response rate limiting does not apply.
     """
-    queries = (number.to_bytes(2, "big") + encoded(name, rrtype, 0)[2:] for number in range(count))
+    without_id = encoded(name, rrtype, FLAGS_SELF_CHECK)[2:]
+    queries = (number.to_bytes(2, "big") + without_id for number in range(count))
     rdatas, replies = set[bytes](), 0
     with suppress(OSError, EOFError, TimeoutError):
         async with asyncio.timeout(_SAMPLING_SECONDS):

@@ -48,6 +48,7 @@ def codes(observed: Observed, expected: Expected = EXPECTED, spf: Name | None = 
         (seen((10, MX1), (20, MX2), (30, MX1)), []),
         (seen((5, MX2), (10, FOREIGN)), ["mx-foreign", "mx-partial"]),
         (seen((0, ROOT)), ["mx-null"]),
+        (replace(GOOD, unresolved={MX2: "NXDOMAIN"}), ["mx-unresolved"]),
         (Observed(Outcome.NO_DATA), ["no-mx"]),
         (Observed(Outcome.NO_NAME), ["gone"]),
         (Observed(Outcome.FAILED, "SERVFAIL"), ["unanswered"]),
@@ -173,7 +174,7 @@ def test_severities_are_those_of_the_documentation() -> None:
     assert by_severity == {
         Severity.ERROR: {
             "mx-none-of-ours", "mx-foreign", "mx-alias", "no-mx", "gone", "unanswered",
-            "ds-foreign", "mta-sts",
+            "ds-foreign", "mta-sts", "mx-unresolved",
         },
         Severity.WARNING: {
             "mx-partial", "mx-order", "mx-null", "ns-foreign", "ns-missing", "spf",

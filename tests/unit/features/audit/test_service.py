@@ -37,6 +37,7 @@ from rrdns.features.audit.__main__ import main
 sys.exit(main())
 """
 RECORDS = [
+    "mx1.example.com. 60 A 192.0.2.11",
     "customer.test. 3600 MX 10 mx1.example.com.",
     "slow.test. 200000 MX 10 mx1.example.com.",
     "known.test. 200000 MX 10 mx1.example.com.",

@@ -15,6 +15,7 @@ from rrdns.features.audit.survey import Subject, Terms, survey
 from rrdns.model.names import Name, from_text, to_text
 
 MX1 = from_text("mx1.example.com.")
+MX_ADDRESS = "mx1.example.com. 60 A 192.0.2.11"
 EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
 
 
@@ -34,7 +35,7 @@ async def _codes(
 
 
 async def test_what_is_bad_twice_is_reported() -> None:
-    with fake_resolver("good.test. 3600 MX 10 mx1.example.com.") as resolver:
+    with fake_resolver(MX_ADDRESS, "good.test. 3600 MX 10 mx1.example.com.") as resolver:
         resolver.missing.add("gone.test.")
         assert await _codes(resolver, "good.test.", "gone.test.", "web.test.") == {
             "good.test.": set(),
@@ -44,7 +45,7 @@ async def test_what_is_bad_twice_is_reported() -> None:
 
 
 async def test_what_is_well_a_moment_later_is_not_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    with fake_resolver("moving.test. 3600 MX 10 mx1.example.com.") as resolver:
+    with fake_resolver(MX_ADDRESS, "moving.test. 3600 MX 10 mx1.example.com.") as resolver:
         resolver.missing.add("moving.test.")
         reply = resolver._reply
 
@@ -59,12 +60,12 @@ async def test_what_is_well_a_moment_later_is_not_reported(monkeypatch: pytest.M
 
 async def test_a_remark_is_looked_at_again_too(monkeypatch: pytest.MonkeyPatch) -> None:
     data = ("IN", "MX", "10 mx1.example.com.")
-    with fake_resolver(f"slow.test. 200000 {' '.join(data[1:])}") as resolver:
+    with fake_resolver(MX_ADDRESS, f"slow.test. 200000 {' '.join(data[1:])}") as resolver:
         reply = resolver._reply
 
         def once(query: dns.message.Message, name: str) -> dns.message.Message:
             answered = reply(query, name)
-            resolver._records = [dns.rrset.from_text("slow.test.", 3600, *data)]
+            resolver._records[1] = dns.rrset.from_text("slow.test.", 3600, *data)
             return answered
 
         monkeypatch.setattr(resolver, "_reply", once)
