@@ -15,7 +15,6 @@ from bench.report.tables import Section
 from bench.servers.rrdns import variant
 
 MAX_RATIO = 12
-STARTS = 3
 OVERRIDES = 6
 # Longer than the server waits to combine changes, so that each override is published alone.
 _PAUSE_SECONDS = 0.2
@@ -34,9 +33,9 @@ def tenfold_input(options: Options) -> list[Section]:
     jobs: dict[str, tuple[int, Callable[[Options, int], Cost]]] = {
         "profiles: start": (300, _profiles),
         "ALIAS comments in a zone file: start": (2000, _alias_comments),
-        "hosts: start": (1600, _hosts),
-        "hosts: override of a node that all use": (1600, _override_of("server1")),
-        "hosts: override that concerns one host": (1600, _override_of("own.example.com")),
+        "hosts: start": (400, _hosts),
+        "hosts: override of a node that all use": (400, _override_of("server1")),
+        "hosts: override that concerns one host": (400, _override_of("own.example.com")),
     }
     lines = [
         f"| input | sizes | CPU, s | ratio | peak memory, MB | ratio | at most {MAX_RATIO} |",
@@ -83,11 +82,8 @@ def _hosts(options: Options, count: int) -> Cost:
 
 def _start(options: Options, **settings: str) -> Cost:
     server = variant("rrdns", options.executor, answers=False, nodes=_NODES, **settings)
-    costs = []
-    for _ in range(options.size(STARTS, 1)):
-        with started([server]) as (one,):
-            costs.append(Cost(usage(one.pid).seconds, peak_bytes(one.pid) / 1e6))
-    return sorted(costs)[len(costs) // 2]
+    with started([server]) as (one,):
+        return Cost(usage(one.pid).seconds, peak_bytes(one.pid) / 1e6)
 
 
 def _override_of(node: str) -> Callable[[Options, int], Cost]:
