@@ -225,7 +225,8 @@ def _report(lines: Iterable[str]) -> None:
         if len(same) > _ALIKE:
             _note(f"{same[0]} (and {len(same) - 1} more like this)")
         else:
-            _note("\n".join(same))
+            for line in same:
+                _note(line)
 
 
 def _abridged_names(names: Sequence[str]) -> str:

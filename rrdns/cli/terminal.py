@@ -53,6 +53,12 @@ class _Escaped(str):
     __slots__ = ("original",)
     original: str
 
+    @classmethod
+    def of(cls, original: str, escaped: str) -> "_Escaped":
+        text = cls(escaped)
+        text.original = original
+        return text
+
 
 def load_escaped(data: bytes) -> object:
     """Parse the server's JSON reply, and make each string one line; raises ValueError."""
@@ -60,10 +66,16 @@ def load_escaped(data: bytes) -> object:
     if not _MAY_HAVE_CONTROLS.search(data):
         return document
     escaped = _map_strings(document, _one_line)
-    if isinstance(escaped, dict) and isinstance(document.get("error"), str):
-        # A refusal has a line for each problem. The streams escape the rest.
-        escaped["error"] = document["error"]
+    if isinstance(escaped, dict):
+        _keep_lines(escaped, "error")
+        _keep_lines(escaped.get("config"), "last_error")
     return escaped
+
+
+def _keep_lines(document: object, key: str) -> None:
+    """Restore the line feeds of a message that has one line for each problem."""
+    if isinstance(document, dict) and isinstance(text := document.get(key), _Escaped):
+        document[key] = _Escaped.of(text.original, escape_controls(text.original))
 
 
 def as_sent(document: object) -> object:
@@ -82,6 +94,4 @@ def _map_strings(value: object, convert: Callable[[str], str]) -> object:
 def _one_line(text: str) -> str:
     if text.isprintable():
         return text
-    escaped = _Escaped(escape_controls(text).replace("\n", "\\n").replace("\t", "\\t"))
-    escaped.original = text
-    return escaped
+    return _Escaped.of(text, escape_controls(text).replace("\n", "\\n").replace("\t", "\\t"))

@@ -40,6 +40,11 @@ def test_strings_from_the_server_are_one_line_each():
     assert document == {
         "zones": [{r"a\nb": ESCAPED, "serial": 1}],
         "file": r"x\ny\tz",
-        "error": "one\ntwo\x1b",
+        "error": "one\ntwo\\u001b",
     }
     assert terminal.as_sent(document) == sent
+
+
+def test_the_errors_of_a_reload_keep_their_lines():
+    sent = {"config": {"last_error": "one\ntwo"}}
+    assert terminal.load_escaped(json.dumps(sent).encode()) == sent
