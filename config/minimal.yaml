@@ -1,8 +1,8 @@
 # A minimal configuration: two filtering servers behind mx1 and mx2, and no filtered domains.
 # Change every line that is marked with CHANGE.
 nodes:
-  server1: {primary: 192.0.2.11}               # CHANGE
-  server2: {primary: 192.0.2.21}               # CHANGE
+  server1: 192.0.2.11                          # CHANGE
+  server2: 192.0.2.21                          # CHANGE
 
 # Without further settings, the transaction check stops after MAIL FROM and misses a filter that
 # lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:

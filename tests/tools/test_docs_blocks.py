@@ -51,9 +51,10 @@ def test_every_block_is_of_a_kind_that_some_test_tries() -> None:
 def test_a_configuration_loads(block: Fence, tmp_path: Path) -> None:
     (tmp_path / "domains.txt").write_text("another.test\n")
     (tmp_path / "example.zone").write_text("www A 192.0.2.80\n")
-    for key in ("fleet", "panel"):
+    for key in ("fleet", "panel", "peers"):
         secret = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n"
         (tmp_path / f"{key}.key").write_text(secret)
+    (tmp_path / "notify.urls").write_text("json://127.0.0.1/\n")
     (tmp_path / "cookie.secrets").write_text("0123456789abcdef0123456789abcdef\n")
     path = tmp_path / "rrdns.yaml"
     rest = [text for key, text in REST.items() if key not in yaml.safe_load(block.text)]

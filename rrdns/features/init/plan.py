@@ -1,0 +1,98 @@
+"""Decides what a survey means: the nodes, the changes in the parent zone, and the warnings."""
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from rrdns.features.init.model import MxHost, Record, Survey
+from rrdns.model.names import to_text
+
+# A TXT record of one string that needs no escapes in the configuration, such as an SPF record.
+_PLAIN_TEXT = re.compile(rb"[A-Za-z0-9 =:./~?+_-]+")
+
+
+class Changes(NamedTuple):
+    """The records to remove from DNS, and those to add."""
+
+    remove: list[Record]
+    add: list[Record]
+
+
+def nodes(hosts: Sequence[MxHost]) -> list[list[str]]:
+    """Return the addresses of each node; every address belongs to exactly one.
+
+    DNS does not say which addresses belong to one machine. The one A and the one AAAA record of a
+    host name are taken to, and any other address is a node of its own.
+    """
+    groups: list[list[str]] = []
+    taken: set[str] = set()
+    for host in sorted(hosts, key=lambda host: not _is_one_machine(host)):
+        new = [address for address in host.addresses if address not in taken]
+        taken.update(new)
+        groups += [new] if new and _is_one_machine(host) else [[address] for address in new]
+    return groups
+
+
+def _is_one_machine(host: MxHost) -> bool:
+    return len({":" in address for address in host.addresses}) == len(host.addresses)
+
+
+def copied_texts(host: MxHost) -> list[str]:
+    """Return the host's TXT records that the configuration takes over."""
+    return [
+        rdata[1:].decode()
+        for rdata in host.texts
+        if len(rdata) == rdata[0] + 1 and _PLAIN_TEXT.fullmatch(rdata[1:])
+    ]
+
+
+def changes(survey: Survey) -> Changes:
+    """Return the changes that delegate the hosts to the name servers."""
+    remove: list[Record] = []
+    add: list[Record] = []
+    for server in survey.nameservers:
+        name = to_text(server.name)
+        remove += [
+            Record.of_address(name, a) for a in server.published if a not in server.addresses
+        ]
+        add += [Record.of_address(name, a) for a in server.addresses if a not in server.published]
+    for host in survey.hosts:
+        name = to_text(host.name)
+        delegation = [Record(name, "NS", to_text(server.name)) for server in survey.nameservers]
+        remove += [record for record in host.replaced if record not in delegation]
+        remove += [Record(name, "TXT", f'"{text}"') for text in copied_texts(host)]
+        add += [record for record in delegation if record not in host.replaced]
+    return Changes(remove, add)
+
+
+def warnings(survey: Survey) -> Iterator[str]:
+    """Yield what the operator must know before making the changes."""
+    yield from survey.warnings
+    for parent in survey.signed_parents:
+        yield (
+            f"the parent zone {to_text(parent)} is signed (DNSSEC). The delegated names will be"
+            " unsigned, which turns off DANE for them, unless you set dnssec: true under delegated"
+            " and add their DS records to the parent (docs/dnssec.md)"
+        )
+    for host in survey.hosts:
+        is_complete = len(copied_texts(host)) == len(host.texts)
+        for rrset in (*host.hidden, *([] if is_complete else [f"{to_text(host.name)} TXT"])):
+            yield (
+                f"the delegation will hide {rrset}: move it into the records of this host"
+                " under delegated.hosts"
+            )
+    if len(nodes(survey.hosts)) == 1:
+        yield "there is only one node, so nothing can fail over: add more under nodes"
+    elif not all(map(_is_one_machine, survey.hosts)):
+        yield (
+            "an MX host has several addresses, and each became a node: list the addresses of one"
+            " machine under one node, so that a drain covers all of them"
+        )
+    if len(survey.nameservers) == 1:
+        yield "there is only one name server: while it is down, no mail arrives"
+    for server in survey.nameservers:
+        if not server.addresses:
+            yield (
+                f"the name server {to_text(server.name)} has no address: add its A record before"
+                " the NS records, and list the address under peers"
+            )

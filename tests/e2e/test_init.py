@@ -1,0 +1,169 @@
+"""From plain A records to two live servers by `init` and `doctor`; then the delegation breaks.
+
+NSD serves the root and the parent zone, and Unbound resolves, all in one network namespace.
+"""
+
+import json
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import mkdtemp
+
+import pytest
+from support.machines.netns import namespace, resolv_conf
+from support.machines.processes import background
+from support.machines.programs import require_program
+from support.servers.nsd import nsd
+from support.servers.serving import nodes_at, rrdns, serving
+from support.waiting import wait_until
+from support.wire.asking import Dig
+
+ROOT, PARENT, NOWHERE = "198.18.0.1", "198.18.0.2", "198.18.0.9"
+SERVERS = {"ns1": "198.18.1.1", "ns2": "198.18.1.2"}
+NODES = {"mx1": "198.18.2.1", "mx2": "198.18.2.2"}
+SOA = "$TTL 60\n@ SOA a.root.test. hostmaster.test. 1 7200 900 1209600 60\n"
+ROOT_ZONE = f"""{SOA}\
+@ NS a.root.test.
+a.root.test. A {ROOT}
+example.test. NS dns.example.test.
+dns.example.test. A {PARENT}
+"""
+PARENT_ZONE = f"{SOA}@ NS dns\ndns A {PARENT}\n@ MX 10 mx1\n@ MX 20 mx2\n"
+PLAIN_RECORDS = [f"{name}.example.test. IN A {address}" for name, address in NODES.items()]
+# Without a cache, a change in the parent zone is visible at once.
+UNBOUND = f"""\
+server:
+  interface: 127.0.0.1
+  do-daemonize: no
+  use-syslog: no
+  chroot: ""
+  username: ""
+  pidfile: ""
+  directory: ""
+  module-config: "iterator"
+  local-zone: "test." nodefault
+  cache-max-ttl: 0
+  cache-max-negative-ttl: 0
+stub-zone:
+  name: "."
+  stub-addr: {ROOT}
+"""
+
+
+class Deployment:
+    """The parent zone, and the commands of an operator on the first name server."""
+
+    def __init__(self, space, directory):
+        self.space, self.directory = space, directory
+        self.records = PLAIN_RECORDS
+        self.parent = ExitStack()
+
+    def publish(self, records):
+        """Restart the parent's name server with these records."""
+        self.parent.close()
+        directory = Path(mkdtemp(dir=self.directory), "nsd")
+        zones = {"example.test.": PARENT_ZONE + "".join(f"{record}\n" for record in records)}
+        self.parent.enter_context(nsd(self.space, directory, [PARENT], zones))
+        dig = Dig(PARENT, prefix=self.space.command())
+        wait_until(lambda: "aa" in dig("example.test", "SOA").flags, 120, "the parent zone")
+
+    def run(self, *words):
+        path = self.directory / "ns1" / "rrdns.yaml"
+        return rrdns("-c", str(path), *words, prefix=self.space.command())
+
+    def alerts(self):
+        """Return the name and code of each active RrdnsDelegationBroken."""
+        active = json.loads(self.run("status", "--json").stdout)["alerts"]["active"]
+        return {
+            (alert["labels"]["name"].rstrip("."), alert["labels"]["code"])
+            for alert in active
+            if "RrdnsDelegationBroken" in (alert.get("name"), alert["labels"].get("alertname"))
+        }
+
+
+def printed_records(output, heading):
+    block = output.partition(f"\n{heading}:\n")[2].partition("\n\n")[0]
+    return [line.strip() for line in block.splitlines()]
+
+
+def edited(written):
+    """Edit three lines: the peers' secret, a notification channel, and a test's short interval."""
+    edits = {
+        "# secret_file:": "secret_file:",
+        "# alerts: {apprise_file: notify.urls}": "alerts: {command: [/bin/true]}",
+        "monitor_delegation: true": "monitor_delegation: {interval: 1s}",
+    }
+    for old, new in edits.items():
+        assert written.count(old) == 1
+        written = written.replace(old, new)
+    return written
+
+
+@pytest.fixture(scope="module")
+def live(tmp_path_factory):
+    unbound, directory = require_program("unbound"), tmp_path_factory.mktemp("init")
+    with ExitStack() as stack:
+        addresses = (ROOT, PARENT, NOWHERE, *SERVERS.values(), *NODES.values())
+        space = stack.enter_context(namespace(*addresses))
+        stack.enter_context(resolv_conf(space))
+        prefix, deployment = space.command(), Deployment(space, directory)
+        stack.enter_context(nsd(space, directory / "root", [ROOT], {".": ROOT_ZONE}))
+        stack.enter_context(deployment.parent)
+        deployment.publish(PLAIN_RECORDS)
+        (directory / "unbound.conf").write_text(UNBOUND)
+        command = [*prefix, unbound, "-d", "-c", str(directory / "unbound.conf")]
+        resolver = stack.enter_context(background(command, directory / "unbound.log"))
+        resolver.wait_for_output("start of service")
+        ports = {name: [f"{address}:25"] for name, address in NODES.items()}
+        stack.enter_context(nodes_at(ports, directory, prefix))
+
+        written = directory / "written.yaml"
+        names = [f"--nameserver={name}.example.test={ip}" for name, ip in SERVERS.items()]
+        done = rrdns("init", "example.test", "-o", str(written), *names, prefix=prefix)
+        assert (done.returncode, done.stderr) == (0, "")
+        for name, address in SERVERS.items():
+            path = directory / name / "rrdns.yaml"
+            path.parent.mkdir()
+            # Only because both servers share one machine here, each needs its own `server`.
+            own = f'listen: "{address}:53", http: null, control: control.sock, state_directory: .'
+            path.write_text(f"{edited(written.read_text())}server: {{{own}}}\n")
+            path.with_name("peers.key").touch(0o600)
+            path.with_name("peers.key").write_text("0123456789abcdef0123456789abcdef\n")
+            stack.enter_context(serving(path, prefix=prefix))
+
+        assert printed_records(done.stdout, "Remove") == PLAIN_RECORDS
+        deployment.records = printed_records(done.stdout, "Add")
+        yield deployment
+
+
+def test_the_printed_changes_put_all_nodes_behind_all_names(live):
+    live.publish(live.records)
+    wait_until(lambda: live.run("doctor").returncode == 0, 120, "doctor to find nothing")
+    assert live.run("check-config", "--strict").returncode == 0
+    for name in NODES:
+        output = live.space.run(require_program("dig"), "+short", f"{name}.example.test", "A")
+        assert sorted(output.split()) == sorted(NODES.values())
+    wait_until(lambda: not live.alerts(), 120, "no alert")
+
+
+MX1 = "mx1.example.test."
+# For each fault: the start of the records to remove from the parent zone, and the record to add.
+FAULTS = {
+    "not-delegated": (MX1, ""),
+    "ns-missing": (f"{MX1} 3600 IN NS ns2", ""),
+    "ns-foreign": ((), f"{MX1} 3600 IN NS dns.example.test."),
+    "ds-mismatch": ((), f"{MX1} 3600 IN DS 12345 13 2 {'AB' * 32}"),
+    "ns-unreachable": ("ns2.example.test.", f"ns2.example.test. 3600 IN A {NOWHERE}"),
+}
+
+
+@pytest.mark.parametrize("code", FAULTS)
+def test_doctor_and_the_alert_name_a_broken_delegation(live, code):
+    removed, added = FAULTS[code]
+    expected = (MX1.rstrip("."), code)
+    assert expected not in live.alerts()
+    live.publish([*(record for record in live.records if not record.startswith(removed)), added])
+    done = live.run("doctor", "--json")
+    findings = json.loads(done.stdout)["findings"]
+    assert expected in {(each["subject"].rstrip("."), each["code"]) for each in findings}
+    assert done.returncode == 1
+    wait_until(lambda: expected in live.alerts(), 120, f"the alert for {code}")

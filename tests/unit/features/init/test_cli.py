@@ -1,0 +1,145 @@
+"""`rrdns init` against a resolver with prepared records."""
+
+import json
+
+import pytest
+from click.testing import CliRunner
+from support.servers.fake_resolver import fake_resolver
+
+from rrdns.cli import cli
+from rrdns.config.files.loader import load
+from rrdns.model.names import from_text, to_text
+from rrdns.model.rrtypes import TXT
+
+ZONE = (
+    "example.com. 60 SOA a.provider.test. hostmaster.example.com. 1 1 1 1 1",
+    "example.com. 60 MX 20 mx2.example.com.",
+    "example.com. 60 MX 10 mx1.example.com.",
+    "mx1.example.com. 60 A 192.0.2.11",
+    "mx1.example.com. 60 AAAA 2001:db8::11",
+    "mx2.example.com. 60 A 192.0.2.21",
+)
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "rrdns.yaml"
+
+
+def init(*words, records=ZONE, failing=()):
+    with fake_resolver(*records) as resolver:
+        resolver.failing.update(failing)
+        return CliRunner().invoke(cli, ["init", *words, "--resolver", str(resolver.endpoint)])
+
+
+def answers(path):
+    return {
+        to_text(host.name): [member.target.address for member in host.members]
+        for host in load(path).config.hosts()
+    }
+
+
+def test_all_nodes_are_behind_all_names(path):
+    result = init("example.com", "-o", str(path))
+    addresses = ["192.0.2.11", "2001:db8::11", "192.0.2.21"]
+    assert answers(path) == {"mx1.example.com.": addresses, "mx2.example.com.": addresses}
+    assert "  mx1.example.com. IN AAAA 2001:db8::11\n" in result.stdout
+    assert "  mx2.example.com. 3600 IN NS ns2.example.com.\n" in result.stdout
+    assert "ns1.example.com. has no address" in result.stderr
+    assert "signed" not in result.output
+
+
+def test_without_a_file_standard_output_is_the_configuration(path):
+    result = init("example.com")
+    path.write_text(result.stdout)
+    assert len(answers(path)) == 2
+    assert "IN NS ns1.example.com." in result.stderr
+
+
+def test_the_commented_lines_are_valid(path):
+    lines = init("example.com").stdout
+    for key in ("peers", "alerts", "health"):
+        lines = lines.replace(f"# {key}:", f"{key}:")
+    path.write_text(lines)
+    path.with_name("peers.key").write_text("0123456789abcdef0123456789abcdef\n")
+    path.with_name("notify.urls").write_text("json://127.0.0.1/\n")
+    config = load(path).config
+    assert len(config.other_servers) == 2
+    assert config.probe_defaults.transaction.recipient == "probe@check.example.com"
+
+
+@pytest.mark.parametrize("is_link", [False, True])
+def test_nothing_is_overwritten(path, is_link):
+    kept = path.with_name("kept")
+    if is_link:
+        path.symlink_to(kept)
+    else:
+        path.write_text("mine")
+    result = init("example.com", "-o", str(path), "--json")
+    assert (result.exit_code, json.loads(result.stdout)["ok"]) == (1, False)
+    assert not kept.exists() if is_link else path.read_text() == "mine"
+
+
+def test_json_with_a_signed_parent_and_other_records(path):
+    more = (
+        "example.com. 60 DNSKEY 257 3 15 " + "A" * 43 + "=",
+        "example.com. 60 MX 30 backup.provider.test.",
+        "example.com. 60 MX 40 example.com.",
+        'mx1.example.com. 60 TXT "v=spf1 a -all"',
+        "_25._tcp.mx2.example.com. 60 TLSA 3 1 1 " + "00" * 32,
+        "b.example.com. 60 A 203.0.113.53",
+    )
+    servers = ("--nameserver", "a.example.com=198.51.100.53", "--nameserver", "b.example.com")
+    result = init("example.com", "-o", str(path), "--json", *servers, records=ZONE + more)
+    document = json.loads(result.stdout)
+    assert (document["changed"], document["signed_parents"]) == (True, ["example.com."])
+    assert [record for record in document["add"] if record["type"] != "NS"] == [
+        {"name": "a.example.com.", "type": "A", "value": "198.51.100.53", "ttl": 3600}
+    ]
+    expected = ("backup.provider.test. is left out", "apex", "is signed", "mx2.example.com. TLSA")
+    for warning, words in zip(document["warnings"], expected, strict=True):
+        assert words in warning
+    config = load(path).config
+    assert [peer.address for peer in config.other_servers] == ["198.51.100.53", "203.0.113.53"]
+    rrsets = config.zones[from_text("mx1.example.com.")].contents.rrsets
+    assert rrsets[b""][TXT].rdatas == (b"\x0dv=spf1 a -all",)
+
+
+def test_a_customer_domain_leads_to_the_zone_of_its_mx_hosts():
+    more = ("customer.test. 60 MX 10 mx1.example.com.", "example.com. 60 NS ns1.example.com.")
+    result = init("customer.test", records=ZONE + more)
+    assert "change example.com." in result.stderr
+    # ns1 is taken: it serves the parent zone.
+    assert "mx1.example.com. 3600 IN NS rrdns1.example.com." in result.stderr
+
+
+def test_an_alias_an_earlier_delegation_and_an_unusable_address():
+    more = (
+        "example.com. 60 MX 30 alias.example.com.",
+        "alias.example.com. 60 CNAME mx1.example.com.",
+        "mx2.example.com. 60 SOA old.test. hostmaster.old.test. 1 1 1 1 1",
+        "mx2.example.com. 60 NS old.test.",
+        "mx2.example.com. 60 AAAA ::",
+    )
+    document = json.loads(init("example.com", "--json", records=ZONE + more).stdout)
+    assert [tuple(record.values()) for record in document["remove"][2:]] == [
+        ("mx2.example.com.", "NS", "old.test."),
+        ("alias.example.com.", "CNAME", "mx1.example.com."),
+    ]
+    assert "an address of mx2.example.com. is left out" in document["warnings"][0]
+    assert document["changed"] is False
+
+
+@pytest.mark.parametrize(
+    ("words", "failing", "exit_code", "message"),
+    [
+        (["other.test"], [], 1, "has no MX host"),
+        (["example.com"], ["mx2.example.com."], 2, "cannot look up mx2.example.com."),
+        (["example.com", "--nameserver", "mx1.example.com"], [], 1, "at or below an MX host"),
+        (["example.com", "--nameserver", "192.0.2.53"], [], 2, "but an address"),
+    ],
+)
+def test_a_failure_writes_no_file(path, words, failing, exit_code, message):
+    result = init(*words, "-o", str(path), failing=failing)
+    assert (result.exit_code, path.exists()) == (exit_code, False)
+    assert message in result.stderr
