@@ -230,12 +230,16 @@ class DomainMapBuilder:
     def __init__(self, expected: int = 0) -> None:
         self._blob = bytearray()
         self._slots = _empty(_slots_for(expected))
+        # Profiles are told apart by identity; the values keep them alive, so no id is reused.
+        self._numbered: dict[int, tuple[int, Profile]] = {}
         self._profiles: tuple[Profile, ...] = ()
         self._count = 0
 
     @property
     def so_far(self) -> DomainMap:
         """A view of the domains added so far; the next call of `add` invalidates it."""
+        if len(self._profiles) != len(self._numbered):
+            self._profiles = tuple(profile for _, profile in self._numbered.values())
         return DomainMap(self._blob, self._slots, self._profiles, self._count)
 
     def add(self, names: Sequence[Name], profile: Profile) -> list[int]:
@@ -273,13 +277,9 @@ class DomainMapBuilder:
         return self.so_far
 
     def _number(self, profile: Profile) -> int:
-        for number, known in enumerate(self._profiles):
-            if known is profile:
-                return number
-        if len(self._profiles) == MAX_PROFILES:
+        if id(profile) not in self._numbered and len(self._numbered) == MAX_PROFILES:
             raise ValueError(f"more than {MAX_PROFILES} profiles have domains")
-        self._profiles = (*self._profiles, profile)
-        return len(self._profiles) - 1
+        return self._numbered.setdefault(id(profile), (len(self._numbered), profile))[0]
 
     def _resize(self, count: int, end: int) -> None:
         """Rebuild the hash table with `count` slots, from the records up to blob offset `end`."""
