@@ -9,7 +9,7 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 import pytest
-from support.machines.netns import namespace, resolv_conf
+from support.machines.netns import namespace
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.nsd import nsd
@@ -66,17 +66,25 @@ class Deployment:
         dig = Dig(PARENT, prefix=self.space.command())
         wait_until(lambda: "aa" in dig("example.test", "SOA").flags, 120, "the parent zone")
 
+    def delegate(self):
+        """Publish the records that `init` printed, and wait until the server finds no fault."""
+        self.publish(self.records)
+        wait_until(lambda: self.status()["delegation"]["state"] == "ok", 60, "a good delegation")
+        wait_until(lambda: not self.alerts(), 60, "no alert")
+
+    def status(self):
+        return json.loads(self.run("status", "--json").stdout)
+
     def run(self, *words):
         path = self.directory / "ns1" / "rrdns.yaml"
         return rrdns("-c", str(path), *words, prefix=self.space.command())
 
     def alerts(self):
         """Return the name and code of each active RrdnsDelegationBroken."""
-        active = json.loads(self.run("status", "--json").stdout)["alerts"]["active"]
         return {
             (alert["labels"]["name"].rstrip("."), alert["labels"]["code"])
-            for alert in active
-            if "RrdnsDelegationBroken" in (alert.get("name"), alert["labels"].get("alertname"))
+            for alert in self.status()["alerts"]["active"]
+            if alert["alertname"] == "RrdnsDelegationBroken"
         }
 
 
@@ -90,7 +98,7 @@ def edited(written):
     edits = {
         "# secret_file:": "secret_file:",
         "# alerts: {apprise_file: notify.urls}": "alerts: {command: [/bin/true]}",
-        "monitor_delegation: true": "monitor_delegation: {interval: 1s}",
+        "monitor_delegation: {": "monitor_delegation: {interval: 1s, ",
     }
     for old, new in edits.items():
         assert written.count(old) == 1
@@ -104,7 +112,6 @@ def live(tmp_path_factory):
     with ExitStack() as stack:
         addresses = (ROOT, PARENT, NOWHERE, *SERVERS.values(), *NODES.values())
         space = stack.enter_context(namespace(*addresses))
-        stack.enter_context(resolv_conf(space))
         prefix, deployment = space.command(), Deployment(space, directory)
         stack.enter_context(nsd(space, directory / "root", [ROOT], {".": ROOT_ZONE}))
         stack.enter_context(deployment.parent)
@@ -118,8 +125,9 @@ def live(tmp_path_factory):
 
         written = directory / "written.yaml"
         names = [f"--nameserver={name}.example.test={ip}" for name, ip in SERVERS.items()]
-        done = rrdns("init", "example.test", "-o", str(written), *names, prefix=prefix)
-        assert (done.returncode, done.stderr) == (0, "")
+        options = ["--resolver", "127.0.0.1", "-o", str(written), *names]
+        done = rrdns("init", "example.test", *options, prefix=prefix)
+        assert (done.returncode, done.stderr) == (0, ""), done.stderr
         for name, address in SERVERS.items():
             path = directory / name / "rrdns.yaml"
             path.parent.mkdir()
@@ -136,13 +144,13 @@ def live(tmp_path_factory):
 
 
 def test_the_printed_changes_put_all_nodes_behind_all_names(live):
-    live.publish(live.records)
-    wait_until(lambda: live.run("doctor").returncode == 0, 120, "doctor to find nothing")
+    live.delegate()
+    done = live.run("doctor")
+    assert done.returncode == 0, done.stdout + done.stderr
     assert live.run("check-config", "--strict").returncode == 0
     for name in NODES:
-        output = live.space.run(require_program("dig"), "+short", f"{name}.example.test", "A")
+        output = live.space.run("dig", "@127.0.0.1", "+short", f"{name}.example.test", "A")
         assert sorted(output.split()) == sorted(NODES.values())
-    wait_until(lambda: not live.alerts(), 120, "no alert")
 
 
 MX1 = "mx1.example.test."
@@ -160,10 +168,10 @@ FAULTS = {
 def test_doctor_and_the_alert_name_a_broken_delegation(live, code):
     removed, added = FAULTS[code]
     expected = (MX1.rstrip("."), code)
-    assert expected not in live.alerts()
+    live.delegate()
     live.publish([*(record for record in live.records if not record.startswith(removed)), added])
     done = live.run("doctor", "--json")
     findings = json.loads(done.stdout)["findings"]
     assert expected in {(each["subject"].rstrip("."), each["code"]) for each in findings}
     assert done.returncode == 1
-    wait_until(lambda: expected in live.alerts(), 120, f"the alert for {code}")
+    wait_until(lambda: expected in live.alerts(), 60, f"the alert for {code}")
