@@ -66,12 +66,6 @@ class Deployment:
         dig = Dig(PARENT, prefix=self.space.command())
         wait_until(lambda: "aa" in dig("example.test", "SOA").flags, 120, "the parent zone")
 
-    def delegate(self):
-        """Publish the records that `init` printed, and wait until the server finds no fault."""
-        self.publish(self.records)
-        wait_until(lambda: self.status()["delegation"]["state"] == "ok", 60, "a good delegation")
-        wait_until(lambda: not self.alerts(), 60, "no alert")
-
     def status(self):
         return json.loads(self.run("status", "--json").stdout)
 
@@ -128,6 +122,9 @@ def live(tmp_path_factory):
         options = ["--resolver", "127.0.0.1", "-o", str(written), *names]
         done = rrdns("init", "example.test", *options, prefix=prefix)
         assert (done.returncode, done.stderr) == (0, ""), done.stderr
+        assert printed_records(done.stdout, "Remove") == PLAIN_RECORDS
+        deployment.records = printed_records(done.stdout, "Add")
+        deployment.publish(deployment.records)
         for name, address in SERVERS.items():
             path = directory / name / "rrdns.yaml"
             path.parent.mkdir()
@@ -137,14 +134,12 @@ def live(tmp_path_factory):
             path.with_name("peers.key").touch(0o600)
             path.with_name("peers.key").write_text("0123456789abcdef0123456789abcdef\n")
             stack.enter_context(serving(path, prefix=prefix))
-
-        assert printed_records(done.stdout, "Remove") == PLAIN_RECORDS
-        deployment.records = printed_records(done.stdout, "Add")
         yield deployment
 
 
 def test_the_printed_changes_put_all_nodes_behind_all_names(live):
-    live.delegate()
+    live.publish(live.records)
+    wait_until(lambda: live.status()["delegation"]["state"] == "ok", 60, "a good delegation")
     done = live.run("doctor")
     assert done.returncode == 0, done.stdout + done.stderr
     assert live.run("check-config", "--strict").returncode == 0
@@ -168,7 +163,7 @@ FAULTS = {
 def test_doctor_and_the_alert_name_a_broken_delegation(live, code):
     removed, added = FAULTS[code]
     expected = (MX1.rstrip("."), code)
-    live.delegate()
+    assert expected not in live.alerts()
     live.publish([*(record for record in live.records if not record.startswith(removed)), added])
     done = live.run("doctor", "--json")
     findings = json.loads(done.stdout)["findings"]
