@@ -57,7 +57,8 @@ def test_a_configuration_loads(block: Fence, tmp_path: Path) -> None:
     (tmp_path / "notify.urls").write_text("json://127.0.0.1/\n")
     (tmp_path / "cookie.secrets").write_text("0123456789abcdef0123456789abcdef\n")
     path = tmp_path / "rrdns.yaml"
-    rest = [text for key, text in REST.items() if key not in yaml.safe_load(block.text)]
+    keys = {"zones" if key == "delegated" else key for key in yaml.safe_load(block.text)}
+    rest = [text for key, text in REST.items() if key not in keys]
     path.write_text(block.text + "".join(rest))
     assert [one for one in load(path).problems if one.severity is Severity.ERROR] == []
 
