@@ -32,6 +32,7 @@ EXIT_UNREADABLE = 2
 
 # For each command: its module, its function and its summary, in the order of --help.
 VERBS = {
+    "init": ("features.init.cli", "init", "Write a configuration from a domain's MX records."),
     "serve": ("cli.serve", "serve", "Run the server in the foreground."),
     "check-config": (
         "cli.check_config",

@@ -147,7 +147,8 @@ def test_models_and_schemas_import_no_implementation_of_a_feature() -> None:
 
 
 def test_every_feature_has_a_row_in_the_table() -> None:
-    assert sorted(feature.package for feature in FEATURES) == sorted(packages.FEATURES)
+    # `init` is only a command: no key turns it on, and no server loads it.
+    assert sorted(["init", *(feature.package for feature in FEATURES)]) == sorted(packages.FEATURES)
 
 
 def _is_command(module: str) -> bool:

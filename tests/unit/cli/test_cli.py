@@ -40,8 +40,8 @@ def test_every_verb_has_help_with_an_example(rrdns: Rrdns, verb: str) -> None:
     result = rrdns(verb, "--help")
     assert result.exit_code == 0
     assert re.search(rf"Examples?: rrdns {verb}\b", result.stdout)
-    # The demo has a configuration of its own, import-zone makes one, the others need none.
-    without = ("demo", "import-zone", "completion", "schema")
+    # The demo has a configuration of its own, init and import-zone make one, the others need none.
+    without = ("demo", "init", "import-zone", "completion", "schema")
     assert ("--config FILE" in result.stdout) is (verb not in without)
 
 
