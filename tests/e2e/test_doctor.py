@@ -1,6 +1,7 @@
 """`rrdns doctor` and `monitor_delegation` with NSD as the parent and Unbound as the resolver."""
 
 import json
+import re
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from itertools import count
@@ -182,3 +183,37 @@ def test_checks_of_name_servers_do_not_count_as_outside_queries(lab: Lab) -> Non
         assert count(OUTSIDE) == outside
         Dig(NS1, prefix=lab.inside.command())("mx1.mail.corp.test", "A")
         assert count(OUTSIDE) == outside + 1
+
+
+def test_the_ds_record_is_compared_with_the_served_keys(lab: Lab) -> None:
+    path = lab.directory / "signed.yaml"
+    path.write_text(f"""\
+server: {{listen: "{UNUSED}:53", http: null, control: signed.sock, state_directory: signed}}
+nodes: {{filter1: {NODE}}}
+zones:
+  signed.test: {{nameservers: {{ns: [{UNUSED}]}}, hosts: {{mx: {{role: primary}}}}, dnssec: true}}
+alerts: {{command: [/bin/true]}}
+""")
+    with serving(path, prefix=lab.inside.command()):
+        printed = lab.run("dnssec", "ds", "signed.test", "-c", str(path)).stdout
+        ds = re.search(r"\d+ 13 2 \w{64}", printed)[0]
+        for record, exit_code in ((ds, 0), (ds[:-64] + "ab" * 32, 1)):
+            records = f"signed NS ns.signed\nns.signed A {UNUSED}\nsigned DS {record}\n"
+            with lab.parent(records), lab.resolver():
+                done = lab.run("doctor", "-c", str(path), "--resolver", RESOLVER)
+            assert done.returncode == exit_code, done.stdout
+            assert ("[ds-mismatch]" if exit_code else "DS record matches our key") in done.stdout
+
+
+def test_a_zone_without_any_running_server_is_an_error(lab: Lab) -> None:
+    path = lab.directory / "stopped.yaml"
+    path.write_text(f"""\
+nodes: {{filter1: {NODE}}}
+zones:
+  stopped.test: {{nameservers: {{ns: [{UNUSED}]}}, hosts: {{mx: {{role: primary}}}}}}
+""")
+    with lab.parent(f"stopped NS ns.stopped\nns.stopped A {UNUSED}\n"), lab.resolver():
+        done = lab.run("doctor", "-c", str(path), "--resolver", RESOLVER, "--json")
+    findings = json.loads(done.stdout)["findings"]
+    errors = [finding["code"] for finding in findings if finding["severity"] == "error"]
+    assert errors == ["ns-unreachable", "mx-unresolved"], done.stdout
