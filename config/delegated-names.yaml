@@ -4,8 +4,9 @@
 # `rrdns init example.com` writes a file like this from your present MX records, and prints the
 # changes for your zone. docs/go-live.md has all steps.
 nodes:
-  filter1: 192.0.2.11                      # CHANGE
-  filter2: [192.0.2.21, "2001:db8::21"]    # CHANGE
+  server1: 192.0.2.11   # CHANGE; with IPv6: [192.0.2.11, "2001:db8::11"]
+  server2: 192.0.2.21   # CHANGE
+  server3: 192.0.2.31   # CHANGE
 
 delegated:
   nameservers: [ns1.example.com, ns2.example.com]                               # CHANGE
