@@ -321,8 +321,8 @@ class RootModel(Model):
     profiles: dict[str, ProfileModel] = {}
     domains: list[DomainsModel] = []
     sources: SourcesModel = SourcesModel()
-    audit: AuditModel = AuditModel()
     monitor_delegation: Annotated[MonitorModel | None, WrapValidator(switchable)] = None
+    audit: AuditModel = AuditModel()
     transfers: TransfersModel = TransfersModel()
     acme: AcmeModel | None = None
     cluster: ClusterModel | None = None

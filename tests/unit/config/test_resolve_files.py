@@ -1,5 +1,6 @@
 """Whole files: broken ones beside their exact errors, good ones, and those that we ship."""
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -37,9 +38,13 @@ def test_there_are_enough_broken_files_and_each_has_its_errors() -> None:
 
 @pytest.mark.parametrize("path", GOOD, ids=_stem)
 def test_a_good_file_loads_with_exactly_these_remarks(
-    path: Path, monkeypatch: pytest.MonkeyPatch
+    path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.chdir(path.parent)
+    # Git does not keep a file private, and a secret that everyone can read draws a warning.
+    copy = shutil.copytree(path.parent, tmp_path / "good")
+    for secret in copy.glob("*.key"):
+        secret.chmod(0o600)
+    monkeypatch.chdir(copy)
     problems = load(path.name).problems
     assert "".join(f"{problem}\n" for problem in problems) == (
         path.with_suffix(".problems").read_text()
