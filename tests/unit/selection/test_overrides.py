@@ -272,6 +272,7 @@ def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> N
     assert list(troubles(fine, broken, ["server1"])) == [line]
     assert list(troubles(broken, broken, ["server1"])) == []
     assert list(troubles(fine, fine, ["server1"])) == []
+    assert list(troubles(broken, snapshot(ALL_DOWN), ["server1"])) == []
     # Only one of the two is new.
     degraded = snapshot(ALL_DOWN)
     assert list(troubles(degraded, broken, ["server2"])) == [

@@ -278,3 +278,14 @@ def test_an_override_visits_only_the_hosts_of_its_role(monkeypatch: pytest.Monke
         if any((member.node, member.role) in overrides for member in host.members)
     }
     assert visited == users != {host.name for host in config.hosts()}
+
+
+def test_the_healthy_hosts_follow_each_change() -> None:
+    config = configure()
+    keys = [target.key for target in targets_of(config)]
+    snapshot = make_snapshot(config, {})
+    for up in (keys[:1], keys, keys[-1:], keys[:1], []):
+        healths = dict.fromkeys(up, Health.UP)
+        snapshot = make_snapshot(config, healths, previous=snapshot)
+        assert snapshot.healthy_hosts == make_snapshot(config, healths).healthy_hosts
+        assert bool(snapshot.healthy_hosts) == bool(up)
