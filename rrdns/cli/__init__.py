@@ -18,7 +18,7 @@ from rrdns.cli.options import (
     WANTS_JSON,
     config_option,
     print_error,
-    print_json,
+    print_failure,
 )
 from rrdns.cli.terminal import protect_streams
 from rrdns.model.errors import RrdnsError, UnreadableError
@@ -115,8 +115,7 @@ class Verbs(click.Group):
         try:
             return super().invoke(ctx)
         except click.ClickException as error:
-            if ctx.meta[WANTS_JSON]:
-                print_json({"ok": False, "error": error.format_message()})
+            print_failure(error.format_message())
             raise
         except BrokenPipeError:
             # The reader has closed the pipe (`rrdns status | head`): click exits without a message.

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from rrdns.cli import client
-from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_json
+from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, note_change, print_json
 from rrdns.config.files.reading import read_bytes, read_limited
 from rrdns.model.errors import RefusedError, UnreadableError
 from rrdns.model.texts import in_utf_8, printable, without_comment
@@ -62,6 +62,7 @@ def add(
         if profile is not None:
             body["profile"] = profile
         reply = client.change(server, "PUT", "/api/v1/domains", body)
+        note_change(reply["added"] > 0)
         if not as_json:
             click.echo(f"{reply['added']} added, {reply['present']} there already")
         for each in reply["refused"]:
@@ -113,6 +114,7 @@ def remove(path: str, names: tuple[str, ...], profile: str | None, as_json: bool
             click.echo(str(error), err=True)
             total["refused"].append({"name": name, "error": str(error)})
             continue
+        note_change(bool(reply["removed"]))
         if not as_json:
             click.echo(f"{name}: {'removed' if reply['removed'] else 'was not there'}")
         _warn(reply)

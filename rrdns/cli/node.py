@@ -13,7 +13,7 @@ import click
 
 from rrdns.cli import client, node_drain
 from rrdns.cli.completion import complete_places
-from rrdns.cli.options import config_option
+from rrdns.cli.options import config_option, note_change
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, duration_text
 from rrdns.config.scalars import duration as read_duration
@@ -110,6 +110,7 @@ def node(
         except RefusedError as error:
             # A typo in one name must not stop the other nodes from being overridden.
             result.errors.append(str(error))
+        note_change(result.changed)
     if not result.errors:
         if duration is not None and duration.isdecimal() and int(duration) <= _SHORT_SECONDS:
             advice = f"write --for {duration}m for minutes, {duration}h for hours"

@@ -14,6 +14,8 @@ EXIT_REFUSED = 1
 EXIT_INTERRUPTED = 130
 # The key in click's `Context.meta` that says whether --json is among the arguments.
 WANTS_JSON = "rrdns.json"
+# The key in `Context.meta` that says whether the command has already changed something.
+_CHANGED = "rrdns.changed"
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
@@ -53,11 +55,23 @@ def print_json(document: object) -> None:
     click.echo(json.dumps(as_sent(document), indent=2))
 
 
+def note_change(is_change: bool) -> None:
+    """Record the result of one request, so that a later failure still reports the change."""
+    if is_change:
+        click.get_current_context().meta[_CHANGED] = True
+
+
+def print_failure(message: str) -> None:
+    """With --json, print the document of a command that failed; without it, print nothing."""
+    meta = click.get_current_context().meta
+    if meta.get(WANTS_JSON):
+        print_json({"ok": False, "changed": meta.get(_CHANGED, False), "error": message})
+
+
 def print_error(error: Exception) -> None:
     """Print the error that ends a command on stderr; with --json, also as a document on stdout."""
     click.echo(str(error), err=True)
-    if click.get_current_context().meta.get(WANTS_JSON):
-        print_json({"ok": False, "error": str(error)})
+    print_failure(str(error))
 
 
 class DomainName(click.ParamType[names.Name]):

@@ -69,7 +69,7 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     if old.monitor_delegation != new.monitor_delegation:
         yield "monitor_delegation: changed"
     if old.other_servers != new.other_servers:
-        yield "other_servers: changed"
+        yield "peers: servers changed"
     if old.peer_secret != new.peer_secret:
         yield "peers: secret_file changed"
     live = [key for key in _different(old.server, new.server) if key in LIVE_SETTINGS]
@@ -77,7 +77,7 @@ def _changes(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
         yield f"server: {', '.join(live)} changed"
     later = needs_restart(old.server, new.server)
     if later:
-        yield f"server: {', '.join(later)} changed, which counts from the next start"
+        yield f"server: {', '.join(later)} changed, which takes effect after a restart"
 
 
 def _changed_keys(old: Config, new: Config) -> Iterator[tuple[str, list[str]]]:

@@ -41,7 +41,7 @@ def run(rrdns):
 )
 def test_a_failure_is_a_document(run, command, code, error):
     exit_code, document = run(*command.split())
-    assert (exit_code, document["ok"]) == (code, False)
+    assert (exit_code, document["ok"], document["changed"]) == (code, False, False)
     assert error in document["error"]
 
 
@@ -82,7 +82,15 @@ def test_a_rollover_says_whether_it_changed_anything(run, stub, keys, changed):
 
 def test_an_empty_name_is_not_blamed_on_an_older_server(run, stub):
     stub.replies["GET", f"{DOMAINS}/"] = 404, {"error": "Not Found"}
-    assert run("domain", "show", "") == (1, {"ok": False, "error": "the name is empty"})
+    failure = {"ok": False, "changed": False, "error": "the name is empty"}
+    assert run("domain", "show", "") == (1, failure)
+
+
+def test_a_failure_after_a_change_reports_the_change(run, stub):
+    stub.replies["DELETE", f"{DOMAINS}/a.test"] = 200, {"removed": 1}
+    stub.replies["DELETE", f"{DOMAINS}/b.test"] = 500, {}
+    code, document = run("domain", "remove", "a.test", "b.test")
+    assert (code, document["ok"], document["changed"]) == (1, False, True)
 
 
 def test_check_config_lists_problems_with_their_places(run, config_path):

@@ -90,7 +90,7 @@ domains:
         (
             "domains:\n",
             "other_servers: [192.0.2.54]\ndomains:\n",
-            ["other_servers: changed"],
+            ["peers: servers changed"],
         ),
         (
             "domains:\n",
@@ -117,7 +117,7 @@ domains:
             "state_directory: state, log: {level: debug}}",
             [
                 "dnssec: keys changed",
-                "server: state_directory, log.level changed, which counts from the next start",
+                "server: state_directory, log.level changed, which takes effect after a restart",
             ],
         ),
     ],

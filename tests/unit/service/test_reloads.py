@@ -33,7 +33,7 @@ async def test_a_good_reload_changes_the_answers(
             "nodes: added server2",
             "hosts: changed mx1.example.com.",
             "domains: 1 added (new.test)",
-            "server: listen changed, which counts from the next start",
+            "server: listen changed, which takes effect after a restart",
         ]
         after = service.view()
         assert rcode(await stage.ask("new.test.", "MX")) == 0
@@ -46,7 +46,7 @@ async def test_a_good_reload_changes_the_answers(
         told = [state for state in stage.told.states if state != "WATCHDOG=1"]
         assert told == ["READY=1", "RELOADING=1", "READY=1"]
 
-    assert "event=changed server: listen changed, which counts from the next start" in caplog.text
+    assert "event=changed server: listen changed, which takes effect after a restart" in caplog.text
 
 
 async def test_a_bad_reload_changes_nothing(stage: Stage) -> None:
