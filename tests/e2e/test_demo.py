@@ -115,11 +115,24 @@ def _stable(lines: list[str]) -> list[str]:
     return sorted(" ".join(line.split()) for line in lines if line and not VOLATILE.match(line))
 
 
+def _wait_for_lines(demo: Demo, command: str, shown: list[str]) -> None:
+    wait_until(
+        lambda: _stable(demo.inside.run("sh", "-c", command).splitlines()) == _stable(shown),
+        10,
+        f"`{command}` prints {shown}",
+    )
+
+
 def test_the_readmes_commands_print_what_it_shows(demo: Demo) -> None:
     commands = list(_console((ROOT / "README.md").read_text()))
-    assert len(commands) >= 2
+    assert len(commands) >= 3
     for command, shown in commands:
-        assert _stable(demo.inside.run("sh", "-c", command).splitlines()) == _stable(shown), command
+        # The README's process ID is an example. Its comment names the node.
+        if stop := re.fullmatch(r"kill (-\w+) \d+ +# stop (\w+),.*", command):
+            demo.inside.run("kill", stop[1], str(demo.nodes[stop[2]]))
+        else:
+            assert command.startswith("dig "), command
+            _wait_for_lines(demo, command, shown)
 
 
 def test_ctrl_c_ends_the_demo_and_all_of_it(demo: Demo) -> None:
