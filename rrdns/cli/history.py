@@ -9,6 +9,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.cli.options import config_option
+from rrdns.cli.terminal import as_sent
 from rrdns.web.history import clock_text, columns, parse_since
 
 _HEADERS = ("START (UTC)", "DURATION", "EVENT", "NODE OR HOST", "REASON")
@@ -49,7 +50,7 @@ def history(path: str, node: str | None, since: str, as_json: bool) -> None:
     if node is not None:
         query += f"&node={client.quoted(node)}"
     document = client.fetch(client.find_server(path), f"/api/v1/history?{query}")
-    click.echo(json.dumps(document, indent=2) if as_json else "\n".join(_lines(document)))
+    click.echo(json.dumps(as_sent(document), indent=2) if as_json else "\n".join(_lines(document)))
 
 
 def _lines(document: Mapping[str, Any]) -> Iterator[str]:

@@ -14,6 +14,7 @@ import click
 from rrdns.cli import client, node_drain
 from rrdns.cli.completion import complete_places
 from rrdns.cli.options import config_option, note_change
+from rrdns.cli.terminal import as_sent
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import DAY_SECONDS, duration_text
 from rrdns.config.scalars import duration as read_duration
@@ -160,7 +161,7 @@ class _Result:
             document: dict[str, Any] = {"ok": not error, "changed": self.changed}
             document |= {"changes": self.changes, "servers": self.servers}
             document |= {"warnings": self.warnings, "error": error or None}
-            click.echo(json.dumps(document, indent=2))
+            click.echo(json.dumps(as_sent(document), indent=2))
             if error:
                 click.echo(error, err=True)
                 sys.exit(1)
