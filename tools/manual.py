@@ -21,26 +21,27 @@ CHANGELOG = ROOT / "CHANGELOG.md"
 
 _SUMMARY = "authoritative DNS server for mail-filter clusters"
 _ENVIRONMENT = {
-    "RRDNS_CONFIG": "The configuration file, where `-c` names none.",
-    "SSL_CERT_FILE": "The authorities that `health.verify` trusts, instead of the system's.",
-    "NO_COLOR": "`rrdns status` shows no colours.",
-    "NOTIFY_SOCKET, LISTEN_PID, LISTEN_FDS": "As systemd sets them.",
+    "RRDNS_CONFIG": "The configuration file to use if `-c` is not given.",
+    "SSL_CERT_FILE": "The CA certificates that `health.verify` trusts, instead of the system's.",
+    "NO_COLOR": "If set, `rrdns status` uses no colours.",
+    "NOTIFY_SOCKET, LISTEN_PID, LISTEN_FDS": "Set by systemd, for readiness notification and socket"
+    " activation.",
 }
 _FILES = {
     "/etc/rrdns/rrdns.yaml": "The configuration; see rrdns.yaml(5).",
     "/run/rrdns/control.sock": "The control socket (`server.control`), through which the commands"
     " find a running server. Mode 0660; `server.control_group` names its group.",
-    "/var/lib/rrdns": "What survives a restart (`server.state_directory`).",
+    "/var/lib/rrdns": "The state directory (`server.state_directory`).",
 }
 _SIGNALS = {
-    "SIGHUP": "Reload the configuration, as `rrdns reload` does; the verdict is in the log.",
-    "SIGTERM, SIGINT": "Answer what is in the sockets, and end with 0.",
+    "SIGHUP": "Reload the configuration, as `rrdns reload` does; the result is logged.",
+    "SIGTERM, SIGINT": "Answer the queries already received, then exit with status 0.",
 }
 _STATUS = {
     "0": "Success.",
-    "1": "Refused, failed, or not healthy (`probe`); the reason is on standard error.",
-    "2": "A file cannot be read, or the command line makes no sense.",
-    "130": "Ended by Ctrl-C.",
+    "1": "The command failed or was refused (see standard error), or a check found a problem.",
+    "2": "A file cannot be read, or the command line is invalid.",
+    "130": "Interrupted by Ctrl-C.",
 }
 
 

@@ -37,11 +37,11 @@ VERBS = {
     "check-config": (
         "cli.check_config",
         "check_config",
-        "Check the configuration and all files it names.",
+        "Validate the configuration and the files it refers to.",
     ),
-    "explain": ("cli.explain", "explain", "Tell the answer a query would get, and why."),
-    "probe": ("cli.probe", "probe", "Probe a node's addresses once, as the server does."),
-    "status": ("cli.status", "status", "Show what the running server knows and answers."),
+    "explain": ("cli.explain", "explain", "Show the answer that a query would get, and why."),
+    "probe": ("cli.probe", "probe", "Run a node's health checks once and show the dialogue."),
+    "status": ("cli.status", "status", "Show node health and the addresses in rotation."),
     "history": ("cli.history", "history", "List past outages, drains and fail-open periods."),
     "doctor": (
         "features.delegation.cli",
@@ -51,29 +51,29 @@ VERBS = {
     "compare": (
         "features.peers.cli",
         "compare",
-        "Compare the answers of the other name servers with those here.",
+        "Compare this server's answers with those of its peers.",
     ),
     "alerts": (
         "features.alerts.cli",
         "alerts",
-        "Show the alerts that were told, or send a test message.",
+        "List active alerts, or send a test notification.",
     ),
-    "node": ("cli.node", "node", "Overrule the checks of a node: down, up, or auto again."),
+    "node": ("cli.node", "node", "Drain a node, or override its health checks."),
     "domain": ("cli.domain", "domain", "Add, remove, list and show filtered domains."),
-    "reload": ("cli.status", "reload", "Make the running server read its configuration again."),
-    "dnssec": ("features.dnssec.cli", "dnssec", "Signed zones: state, DS records, new keys."),
-    "acme": ("features.acme.cli", "acme", "Answer an ACME challenge (DNS-01) for an MX host."),
+    "reload": ("cli.status", "reload", "Reload the configuration of the running server."),
+    "dnssec": ("features.dnssec.cli", "dnssec", "Manage DNSSEC: status, DS records, key rollover."),
+    "acme": ("features.acme.cli", "acme", "Publish an ACME DNS-01 challenge for an MX host."),
     "tlsa": ("features.dane.cli", "tlsa", "Compare TLSA records with the nodes' certificates."),
-    "records": ("cli.records", "records", "Print the MX records to hand to a customer."),
+    "records": ("cli.records", "records", "Print the MX records that a customer must publish."),
     "audit": (
         "features.audit.cli",
         "audit",
-        "Ask the public DNS whether customers' mail passes the filter.",
+        "Check in public DNS that customers' mail is filtered.",
     ),
-    "import-zone": ("cli.import_zone", "import_zone", "Turn zone files into a configuration."),
-    "demo": ("cli.serve", "demo", "Run a server with three small nodes of its own, to play with."),
+    "import-zone": ("cli.import_zone", "import_zone", "Convert zone files to a configuration."),
+    "demo": ("cli.serve", "demo", "Run a local demo server with three simulated nodes."),
     "schema": ("cli.schema", "schema", "Print the JSON Schema of the configuration."),
-    "completion": ("cli.completion", "completion", "Print the completion script of a shell."),
+    "completion": ("cli.completion", "completion", "Print a shell completion script."),
 }
 
 
@@ -146,13 +146,14 @@ def _tell_version(ctx: click.Context, _option: click.Parameter, wanted: bool) ->
     is_eager=True,
     expose_value=False,
     callback=_tell_version,
-    help="Show the version, and which executor this install has.",
+    help="Show the version and the executor: native (C extension) or python.",
 )
 def cli() -> None:
     """Authoritative DNS server for mail-filter clusters.
 
-    Answers mx1, mx2, ... with the filtering nodes that are alive, rotated at every query.
-    `rrdns demo` shows it at work, and each command has help of its own: rrdns serve --help
+    Provides round-robin load balancing and automatic failover for MX hosts: queries for mx1, mx2,
+    ... return the filtering nodes that pass an SMTP health check. Try it with `rrdns demo`. For
+    help on a command, run `rrdns COMMAND --help`.
 
     \b
     Examples: rrdns demo

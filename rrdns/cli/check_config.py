@@ -43,8 +43,8 @@ class _CopyReader(Reader):
 
 
 @click.command("check-config")
-@click.option("--strict", is_flag=True, help="Exit with 1 also for warnings.")
-@click.option("--fetch", is_flag=True, help="Also fetch the lists of databases, pages, programs.")
+@click.option("--strict", is_flag=True, help="Treat warnings as errors (exit status 1).")
+@click.option("--fetch", is_flag=True, help="Also fetch domains from SQL, URLs and commands.")
 @click.option(
     "--installed-as",
     metavar="FILE",
@@ -57,11 +57,12 @@ class _CopyReader(Reader):
 def check_config(
     copy: str, installed_as: str | None, *, strict: bool, fetch: bool, as_json: bool
 ) -> None:
-    """Check the configuration and all files that it names; change nothing.
+    """Validate the configuration and all files that it refers to, without changing anything.
 
     All problems are printed at once on stderr, each as FILE:LINE:COLUMN: PATH: MESSAGE.
-    Exit 0: valid, 1: invalid, 2: FILE cannot be read. With --fetch, a list that cannot be had is
-    exit 1, too. Root is told which files the service's own user cannot read.
+    Run as root, it also reports files that the service user cannot read.
+
+    Exit 0: valid, 1: invalid, or --fetch could not fetch a domain list, 2: FILE cannot be read.
 
     \b
     Examples: rrdns check-config -c /etc/rrdns/rrdns.yaml --strict
@@ -113,7 +114,7 @@ def check_config(
         rest = "" if fetch else not_asked(loaded.config)
         click.echo(f"{path}: valid: {_summary(counts)}{rest}")
     if fetch_errors:
-        click.echo(f"{path}: not all lists can be had", err=True)
+        click.echo(f"{path}: some domain lists could not be fetched", err=True)
         sys.exit(EXIT_INVALID)
     if is_refused:
         click.echo(f"{path}: refused by --strict because of its warnings", err=True)

@@ -97,7 +97,7 @@ def warn_of_file(error: RrdnsError) -> None:
     """Warn that the configuration file is unusable, and that the running server is queried."""
     first, *_ = str(error).splitlines()
     click.echo(f"warning: {first}", err=True)
-    click.echo("warning: the server runs on with what it read before; it is asked", err=True)
+    click.echo("warning: querying the server, which keeps its previous configuration", err=True)
 
 
 def _read(path: str) -> str:
@@ -226,7 +226,7 @@ def _body_or_raise(server: Server, reply: Reply) -> dict[str, Any]:
     refused = 400 <= reply.status < 500 or reply.status == HTTPStatus.SERVICE_UNAVAILABLE
     if refused and isinstance(reply.body, dict) and "error" in reply.body:
         raise RefusedError(str(reply.body["error"]))
-    raise ControlError(f"the server at {server.socket} answered {reply.status}")
+    raise ControlError(f"the server at {server.socket} returned HTTP status {reply.status}")
 
 
 def _request(
@@ -256,10 +256,10 @@ def _request(
         return reply
     except TimeoutError:
         raise NotRunningError(
-            f"the server at {server.socket} gave no answer within {timeout_seconds:g} s"
+            f"the server at {server.socket} did not respond within {timeout_seconds:g} s"
         ) from None
     except (HTTPException, ConnectionResetError, BrokenPipeError, ValueError) as error:
-        raise ControlError(f"the server at {server.socket} broke off: {error}") from None
+        raise ControlError(f"the server at {server.socket} aborted its reply: {error}") from None
     except OSError as error:
         why = why_unreachable(server, error)
         raise (NotRunningError if why.startswith(_NO_SERVER) else ControlError)(why) from None
@@ -270,11 +270,11 @@ def _request(
 def why_unreachable(server: Server, error: OSError) -> str:
     """Return a line with the reason why the connection failed, and what to do."""
     if error.errno == errno.ENOENT and server.socket in control_sockets():
-        return f"the server runs, but somebody deleted {server.socket}: restart the server"
+        return f"the server is running, but {server.socket} was deleted: restart the server"
     if error.errno in _NO_SERVER_ERRNOS:
         start = f"rrdns serve -c {server.config_path}"
         if runs_the_server():
-            start = "systemctl start rrdns (and journalctl -u rrdns tells why it ended)"
+            start = "systemctl start rrdns (journalctl -u rrdns shows why it stopped)"
         return f"{_NO_SERVER} {server.socket}; start it with: {start}"
     if error.errno in (errno.EACCES, errno.EPERM):
         group = _group_of(server.socket) or server.group

@@ -22,7 +22,7 @@ def plain_table(*columns: str) -> Table:
 
 def others_table(servers: Sequence[Mapping[str, Any]]) -> Table:
     """Return the table of peer name servers: a row per difference, or one row if there is none."""
-    table = plain_table("OTHER SERVER", "STATE", "KIND", "NAME", "ANSWERED HERE", "ANSWERED THERE")
+    table = plain_table("PEER", "STATE", "KIND", "NAME", "OUR ANSWER", "PEER'S ANSWER")
     for server in servers:
         endpoint = str(Endpoint(server["address"], server["port"]))
         state = Text(server["state"], _COLOURS[server["state"]])

@@ -31,7 +31,7 @@ SHELLS = ("bash", "zsh", "fish")
 @click.argument("shell", type=click.Choice(SHELLS))
 @click.pass_context
 def completion(ctx: click.Context, shell: str) -> None:
-    """Print the completion script of a shell: for commands, options and names.
+    """Print a shell script that completes commands, options and names.
 
     \b
     Examples: rrdns completion bash > /etc/bash_completion.d/rrdns

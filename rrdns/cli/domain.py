@@ -22,8 +22,8 @@ _BULK = 100_000
 def domain() -> None:
     """Add, remove, list and show the filtered domains of the running server.
 
-    What is added here is answered at once and survives a restart. The configuration has to allow
-    it with the item `{profile: default, api: true}` under `domains`.
+    Added domains are served immediately and survive a restart. To allow adding domains, put the
+    item `{profile: default, api: true}` under `domains` in the configuration.
 
     \b
     Examples: rrdns domain add customer.test
@@ -32,20 +32,19 @@ def domain() -> None:
     """
 
 
-@domain.command("add", short_help="Answer for more domains.")
+@domain.command("add", short_help="Add domains.")
 @click.argument("names", nargs=-1, metavar="NAME...")
-@click.option("--profile", metavar="PROFILE", help="Their profile, if there are several.")
-@click.option("--file", "listed", metavar="FILE", help="Also the names in a file, - for stdin.")
+@click.option("--profile", metavar="PROFILE", help="The profile to use, if there are several.")
+@click.option("--file", "listed", metavar="FILE", help="Also read names from FILE (- for stdin).")
 @json_option
 @config_option()
 @click.pass_obj
 def add(
     path: str, names: tuple[str, ...], profile: str | None, listed: str | None, as_json: bool
 ) -> None:
-    """Answer for more domains, from now on and after a restart.
+    """Add domains to the running server. They survive a restart.
 
-    Names that are there already are no error. Exit 1: some name was refused; the others are
-    answered.
+    Adding an existing domain is not an error. Exit 1: a name was refused; the others were added.
 
     \b
     Examples: rrdns domain add customer.test shop.test
@@ -64,7 +63,7 @@ def add(
         reply = client.change(server, "PUT", "/api/v1/domains", body)
         note_change(reply["added"] > 0)
         if not as_json:
-            click.echo(f"{reply['added']} added, {reply['present']} there already")
+            click.echo(f"{reply['added']} added, {reply['present']} already present")
         for each in reply["refused"]:
             click.echo(f"{printable(each['name'])}: {each['error']}", err=True)
         _warn(reply)
@@ -87,17 +86,17 @@ def _names(listed: str) -> list[str]:
     return [line for line in lines if line]
 
 
-@domain.command("remove", short_help="Remove domains that were added here.")
+@domain.command("remove", short_help="Remove domains added by command or API.")
 @click.argument("names", nargs=-1, required=True, metavar="NAME...")
-@click.option("--profile", metavar="PROFILE", help="Only those that have this profile.")
+@click.option("--profile", metavar="PROFILE", help="Only remove domains with this profile.")
 @json_option
 @config_option()
 @click.pass_obj
 def remove(path: str, names: tuple[str, ...], profile: str | None, as_json: bool) -> None:
     """Remove domains that were added with `rrdns domain add`.
 
-    A domain that comes from elsewhere has to be removed there: `rrdns domain show` tells where.
-    Exit 1: some name was refused; the others are removed.
+    A domain from another source must be removed at that source, which `rrdns domain show` names.
+    Exit 1: a name was refused; the others were removed.
 
     \b
     Example: rrdns domain remove customer.test
@@ -132,12 +131,12 @@ def _warn(reply: dict[str, Any]) -> None:
 
 
 @domain.command("list", short_help="List all domains.")
-@click.option("--long", "as_table", is_flag=True, help="Also each one's profile and source.")
+@click.option("--long", "as_table", is_flag=True, help="Also show the profile and the source.")
 @json_option
 @config_option()
 @click.pass_obj
 def list_domains(path: str, as_table: bool, as_json: bool) -> None:
-    """List all domains that the server answers for, a domain a line.
+    """List all domains that the server serves, one per line.
 
     \b
     Example: rrdns domain list --long
@@ -151,13 +150,13 @@ def list_domains(path: str, as_table: bool, as_json: bool) -> None:
         click.echo(f"{each['domain']}{more}")
 
 
-@domain.command("show", short_help="Tell where a domain comes from, and what is answered.")
+@domain.command("show", short_help="Show a domain's source, profile and MX records.")
 @click.argument("name")
 @json_option
 @config_option()
 @click.pass_obj
 def show(path: str, name: str, as_json: bool) -> None:
-    """Tell where a domain comes from, its profile, and the MX records that are answered.
+    """Show a domain's source, its profile, and the MX records served for it.
 
     \b
     Example: rrdns domain show customer.test
@@ -191,13 +190,13 @@ def _zone_text(zone: dict[str, Any]) -> str:
     return ", ".join(words)
 
 
-@domain.command("accept", short_help="Take a list that was held back.")
+@domain.command("accept", short_help="Apply a domain list that was held back.")
 @click.argument("source")
 @json_option
 @config_option()
 @click.pass_obj
 def accept(path: str, source: str, as_json: bool) -> None:
-    """Take the list of a source as it is, although it is empty or lost many domains.
+    """Apply the domain list of SOURCE even though it is empty or has lost many domains.
 
     `rrdns status` names the sources whose list is held back.
 
@@ -208,4 +207,4 @@ def accept(path: str, source: str, as_json: bool) -> None:
     if as_json:
         print_json({"ok": True, "changed": True, "source": source})
     else:
-        click.echo(f"{source}: its list is in force as it is")
+        click.echo(f"{source}: its domain list was applied")

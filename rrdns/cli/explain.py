@@ -17,17 +17,17 @@ from rrdns.model.rrtypes import type_text
 @click.option(
     "--offline",
     is_flag=True,
-    help="Answer from the configuration alone, with every address taken for healthy.",
+    help="Use only the configuration, and assume that every address is healthy.",
 )
 @json_option
 @config_option()
 @click.pass_obj
 def explain(path: str, name: Name, rrtype: int, offline: bool, as_json: bool) -> None:
-    """Tell the answer that a query for NAME and TYPE would get from the running server, and why.
+    """Show the answer that a query for NAME and TYPE would get from the running server, and why.
 
-    Shows the zone, the host, its policy, and for each address whether it is answered and the
-    reason: an override, or what the probes say, since when, and the last result. With --offline no
-    server is asked and nothing is probed.
+    Shows the zone, the host and its policy. For each address it shows whether it is in rotation,
+    and the override or health check result that decided this. With --offline, the server is not
+    contacted and no health checks run.
 
     \b
     Examples: rrdns explain mx1.example.com A
@@ -57,4 +57,4 @@ def _from_server(path: str, name: Name, rrtype: int) -> dict[str, Any]:
     try:
         return client.fetch_explanation(client.find_server(path), to_text(name), type_text(rrtype))
     except ControlError as error:
-        raise ControlError(f"{error}; --offline asks the configuration instead") from None
+        raise ControlError(f"{error}; --offline uses the configuration instead") from None

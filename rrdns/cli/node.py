@@ -49,12 +49,12 @@ class State(click.Choice[str]):
 @click.argument(
     "names", metavar="NAME[/ROLE]...", nargs=-1, required=True, shell_complete=complete_places
 )
-@click.option("--for", "duration", metavar="DURATION", help="End it after 30m, 2h, 1d, ...")
+@click.option("--for", "duration", metavar="DURATION", help="Expire after 30m, 2h, 1d, ...")
 @click.option("--reason", metavar="TEXT", help="Shown in status, explain and the log.")
 @click.option(
     "--wait", is_flag=True, help="drain: wait for the TTL. undrain: wait until the node is back."
 )
-@click.option("--force", is_flag=True, help="drain: also the last healthy node of a host.")
+@click.option("--force", is_flag=True, help="drain: allow draining the last healthy node.")
 @click.option("--timeout", metavar="DURATION", help="undrain --wait: give up after this. [10m]")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @config_option()
@@ -73,13 +73,15 @@ def node(
 ) -> None:
     """Drain nodes, or override their health checks.
 
-    `drain` takes a node out of the answers on this server and on all peers, and `undrain` ends
-    that. Both exit 0 only if every server confirmed. `drain` refuses the last healthy node of a
-    host.
+    `drain` takes a node out of rotation for maintenance, on this server and on all peers.
+    `undrain` puts it back. Both exit 0 only if every server confirmed. Without --force, `drain`
+    refuses to remove the last healthy node of a host.
 
-    `down` and `up` take a node out or put it in on this server (or its cluster), whatever the
-    checks say, and `auto` ends that. NAME may be a host with addresses of its own. NAME and ROLE
-    may contain * ? and [...]: put those in quotes. Drains and overrides survive a restart.
+    `down` and `up` force a node out of or into rotation, regardless of its health checks. They
+    affect only this server (or its cluster). `auto` clears the override.
+
+    NAME is a node, or a host with its own addresses. NAME and ROLE may contain the wildcards * ?
+    and [...], which need shell quotes. Drains and overrides survive a restart.
 
     \b
     Examples: rrdns node drain server1 --wait --for 2h --reason "new disks"
@@ -115,7 +117,7 @@ def node(
     if not result.errors:
         if duration is not None and duration.isdecimal() and int(duration) <= _SHORT_SECONDS:
             advice = f"write --for {duration}m for minutes, {duration}h for hours"
-            result.warn(f"{duration} are seconds: {advice}")
+            result.warn(f"{duration} means {duration} seconds: {advice}")
         if wait and state == "drain":
             _wait_for_ttl(duration, result)
         elif wait:
@@ -207,7 +209,7 @@ def _wait_until_back(
     result.servers.clear()
     for name in names:
         report = node_drain.wait_until_back(server, name, since, since + seconds)
-        result.add_servers(name, report, f"does not have it back after {duration_text(seconds)}")
+        result.add_servers(name, report, f"has not put it back after {duration_text(seconds)}")
         if report["ok"]:
             result.say(f"{name}: healthy on all servers")
 
@@ -230,12 +232,12 @@ def _override(
     result.changed |= any(map(_is_effective, reply["changed"]))
     result.add_changes(reply["changed"])
     if not reply["changed"]:
-        result.say(f"nothing to lift: there is no override on {name}")
+        result.say(f"nothing to clear: there is no override on {name}")
     # An override applies to this server only, so print the command to run on its peers.
     command = shlex.join(["rrdns", "node", *_arguments(state, name, duration, reason)])
     for each in reply.get("other_servers", ()):
         server = Endpoint(each["address"], each["port"])
-        does = "gives no answer" if each["state"] == "silent" else "still answers otherwise"
+        does = "is not responding" if each["state"] == "silent" else "still answers differently"
         result.say(f"{server} {does}: run there: {command}")
         result.servers.append(
             {"node": name, "server": str(server), "confirmed": False, "error": f"it {does}"}
@@ -271,7 +273,7 @@ def _changed(changes: list[dict[str, Any]], now: float) -> Iterator[str]:
 def _until(override: dict[str, Any]) -> str:
     until = override["until"]
     if until is None:
-        return "until it is lifted"
+        return "until it is cleared"
     when = datetime.fromtimestamp(until).astimezone().strftime("%Y-%m-%d %H:%M:%S %Z")
     return f"for {duration_text(round(until - override['since'], 3))}, until {when}"
 

@@ -93,7 +93,7 @@ class DomainName(click.ParamType[names.Name]):
             raw = str(value).encode("utf-8", "surrogateescape")
             text = raw.decode("utf-8", "replace")
             if "://" in text:
-                raise ValueError(f"{text!r} is a web address: write the name alone")
+                raise ValueError(f"{text!r} is a URL: write only the host name")
             return absolute(text)
         except ValueError as error:
             self.fail(str(error), param, ctx)

@@ -40,13 +40,14 @@ class Probed(NamedTuple):
 @config_option()
 @click.pass_obj
 def probe(path: str, node: str, as_json: bool) -> None:
-    """Run all checks of each address of NODE once, and show each dialogue.
+    """Run all health checks once for each address of NODE, and show each dialogue.
 
-    NODE is a node of the configuration, or a host with addresses of its own. An ADDRESS that the
-    configuration has is probed with its settings, any other one with the defaults of `health`.
-    Lines are marked > for what rrdns says, < for what the other side says, * for remarks.
-    An accepted sample fails only if the running server has seen the node refuse it before.
-    Exit 0: no check failed, 1: some did.
+    NODE is a configured node, or a host with its own addresses. A configured ADDRESS is checked
+    with its own settings, and any other ADDRESS with the defaults under `health`. Lines are marked
+    > for sent, < for received and * for remarks. A node that accepts a spam or virus sample fails
+    only if the running server has seen it reject that sample before.
+
+    Exit 0: no check failed, 1: a check failed.
 
     \b
     Examples: rrdns probe server1

@@ -30,12 +30,12 @@ DEFAULT_TTL_SECONDS = 3600
     type=click.Choice(["zone", "plain", "json"]),
     default="zone",
     show_default=True,
-    help="zone: lines of a zone file; plain: what web forms ask for; json: for programs.",
+    help="zone: zone file lines; plain: a table for DNS control panels; json: for scripts.",
 )
 @click.option(
     "--mta-sts", "is_policy", is_flag=True, help="Print the records for the MTA-STS policy instead."
 )
-@click.option("--profile", "profile_name", metavar="NAME", help="Records of this profile.")
+@click.option("--profile", "profile_name", metavar="NAME", help="Use this profile.")
 @json_option
 @config_option()
 @click.pass_obj
@@ -48,12 +48,12 @@ def records(
     is_policy: bool,
     as_json: bool,
 ) -> None:
-    """Print the MX records to hand to a customer, from the profile of DOMAIN.
+    """Print the MX records that a customer must publish for DOMAIN, according to its profile.
 
-    A DOMAIN that is not configured gets the records of the profile `default`, or else of the first
-    one that accepts mail; without DOMAIN they are shown for customer.example. Where the
-    configuration has no profiles (only the MX hosts are delegated to rrdns), its hosts are listed
-    in their order with preferences 10, 20, ...
+    A DOMAIN that is not configured uses the profile `default`, or else the first profile that
+    accepts mail. Without DOMAIN, the records are shown for customer.example. If the configuration
+    has no profiles (only the MX hosts are delegated to rrdns), its hosts are listed in order, with
+    preferences 10, 20, ...
 
     \b
     Example: rrdns records customer.test --format plain

@@ -25,16 +25,16 @@ PORT = click.IntRange(0, 65535)
 @click.option(
     "--strict",
     is_flag=True,
-    help="Start from the present configuration or not at all, never from the last accepted one.",
+    help="Exit if the configuration is invalid; do not fall back to the last accepted one.",
 )
 @config_option()
 @click.pass_obj
 def serve(path: str, strict: bool) -> None:
     """Run the server in the foreground until SIGTERM or Ctrl-C.
 
-    The log has a line with `ready` once answers are served. SIGHUP reloads the configuration. Bad
-    lines of a domain file are logged and left out. If the configuration is broken, or lost many
-    zones or domains, the server starts with the last accepted one, and `rrdns status` says so.
+    The server logs `ready` once it answers queries. SIGHUP reloads the configuration. Invalid
+    lines in a domain file are logged and skipped. If the configuration is invalid, or has lost many
+    zones or domains, the server starts with the last accepted one, and `rrdns status` reports that.
 
     \b
     Example: rrdns serve -c /etc/rrdns/rrdns.yaml
@@ -90,14 +90,14 @@ def _load(path: str, *, strict: bool) -> "Loaded":
 
 
 @click.command()
-@click.option("--port", type=PORT, default=5300, show_default=True, help="DNS; 0: any free one.")
-@click.option("--http-port", type=PORT, default=9353, show_default=True, help="HTTP; 0: any.")
-@click.option("--smtp-port", type=PORT, default=2525, show_default=True, help="Nodes; 0: any.")
+@click.option("--port", type=PORT, default=5300, show_default=True, help="DNS port (0: any).")
+@click.option("--http-port", type=PORT, default=9353, show_default=True, help="HTTP port (0: any).")
+@click.option("--smtp-port", type=PORT, default=2525, show_default=True, help="SMTP port (0: any).")
 def demo(port: int, http_port: int, smtp_port: int) -> None:
-    """Run a server on 127.0.0.1 with three small SMTP nodes of its own, until Ctrl-C.
+    """Run a server on 127.0.0.1 with three simulated SMTP nodes, until Ctrl-C.
 
     It serves the zone example.com (mx1 to mx4) and the filtered domain customer.test, and prints
-    what to ask it and how to stop a node. All of it stays on loopback; nothing is left behind.
+    example queries and how to stop a node. It uses only loopback, and removes its files on exit.
 
     \b
     Example: rrdns demo

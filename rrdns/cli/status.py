@@ -37,21 +37,21 @@ class _Status(click.Command):
 
 @click.command(cls=_Status)
 @click.option("--json", "as_json", is_flag=True, help="Print the document of /api/v1/status.")
-@click.option("--watch", is_flag=True, help="Show it anew each second, until Ctrl-C.")
+@click.option("--watch", is_flag=True, help="Refresh every second, until Ctrl-C.")
 @click.option(
-    "--check", is_flag=True, help="Print a line for a monitoring system, and end with 0 to 3."
+    "--check", is_flag=True, help="Act as a Nagios plugin: print one line, exit with 0 to 3."
 )
 @config_option()
 @click.pass_obj
 def status(path: str, as_json: bool, watch: bool, check: bool) -> None:
-    """Show what the running server knows of its nodes, and what its hosts answer.
+    """Show the health of all nodes, and the addresses returned for each MX host.
 
-    For each address: its state and since when, whether it is answered, its share of the leads
-    (first places of answers), and the last probe's result. For each host: the addresses in the
-    answers, and `degraded` or `failopen` where its own addresses fail.
+    The node table shows each address: its health state, whether it is in rotation (ANSWER), how
+    often it was listed first in answers (FIRST), and its last health check result. The host table
+    shows the addresses in rotation, and `degraded` or `failopen` if too few of them are healthy.
 
-    With --check, one line and the exit codes of monitoring plugins: 0 OK, 1 WARNING (can wait),
-    2 CRITICAL (act now, or no server runs), 3 UNKNOWN.
+    With --check, it prints one line and exits like a monitoring plugin: 0 OK, 1 WARNING,
+    2 CRITICAL (also if the server is not running), 3 UNKNOWN.
 
     \b
     Examples: rrdns status --watch
@@ -103,18 +103,19 @@ def _show_tables(server: client.Server, watch: bool) -> None:
 
 
 @click.command("reload")
-@click.option("--accept", is_flag=True, help="Take it even if many zones or domains are gone.")
+@click.option("--accept", is_flag=True, help="Reload even if many zones or domains are gone.")
 @json_option
 @config_option()
 @click.pass_obj
 def reload(path: str, accept: bool, as_json: bool) -> None:
-    """Make the running server read its configuration again, and wait for its verdict.
+    """Reload the configuration of the running server, and wait for the result.
 
-    Tells what changed: nodes, zones, hosts, profiles, domains, settings, and which of these count
-    from the next start only.
-    Exit 0: the new configuration is in force. Exit 1: there are errors, which are printed. For bad
-    lines of a domain file, and for a file that lost many domains, only that part stays as it was;
-    otherwise the configuration is refused, and the old one stays in force.
+    Lists the changed nodes, zones, hosts, profiles, domains and settings, and names the settings
+    that take effect only after a restart.
+
+    Exit 0: the new configuration is active. Exit 1: there are errors, which are printed. Invalid
+    lines in a domain file, or a file that has lost many domains, do not block the rest of the
+    reload. After any other error, the old configuration stays active.
 
     \b
     Example: rrdns reload -c /etc/rrdns/rrdns.yaml
@@ -126,7 +127,7 @@ def reload(path: str, accept: bool, as_json: bool) -> None:
     is_applied = reply.status == HTTPStatus.OK
     changes, warnings, errors = (body.get(key, []) for key in ("changes", "warnings", "errors"))
     if not is_applied and not errors:
-        raise ControlError(f"the server at {server.socket} answered {reply.status}")
+        raise ControlError(f"the server at {server.socket} returned HTTP status {reply.status}")
     if as_json:
         verdict = {"ok": not errors, "changed": bool(changes), "applied": is_applied}
         print_json(verdict | {"changes": changes, "warnings": warnings, "errors": errors})

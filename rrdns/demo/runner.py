@@ -144,22 +144,22 @@ def advice(path: Path, port: int, http_port: int, nodes: Sequence[NodeProcess]) 
     )
     first = nodes[0]
     return f"""
-The demo is ready. Ask it:
+The demo is ready. Query it:
   dig @{IPV4} -p {port} mx1.example.com A +short
   dig @{IPV4} -p {port} customer.test MX +short
   curl http://{IPV4}:{http_port}/metrics
   {_program()} status -c {path}
   delv @{IPV4} -p {port} -a {path.parent / TRUST_ANCHOR} +root=example.com mx1.example.com
 
-Stop a node, see its addresses leave the answers within 4 seconds, and start it again:
+Stop a node, watch the failover remove its addresses within 4 seconds, and start it again:
 {stops}
 
-Break only the filter of {first.name}. The node still greets, but the transaction check removes it:
+Break only the filter of {first.name}. SMTP still responds, but the transaction check removes it:
   kill -ALRM {first.process.pid}   # the filter is dead: the node defers all mail
   kill -URG {first.process.pid}   # the filter is bypassed: the node accepts spam
   kill -USR2 {first.process.pid}   # repair it
 
-Ctrl-C ends the demo and everything that belongs to it.
+Ctrl-C ends the demo, stops its nodes and removes its files.
 """
 
 
@@ -207,7 +207,7 @@ def _check_http(port: int) -> None:
     except OSError as error:
         raise StartError(
             f"cannot serve HTTP on {IPV4}:{port}: {error.strerror}."
-            " Does another demo run? --http-port 0 takes a free port"
+            " Is another demo running? --http-port 0 picks a free port"
         ) from None
 
 

@@ -53,7 +53,7 @@ def test_a_drain_a_forgotten_reload_and_a_server_that_is_off(pair: Pair) -> None
         assert pair.differences(0, 0) == []
 
         down = pair.run(0, "node", "down", "filter2", "--for", "2h")
-        there = f"{pair.places[1]} still answers otherwise: run there: "
+        there = f"{pair.places[1]} still answers differently: run there: "
         assert f"{there}rrdns node down filter2 --for 2h\n" in down.stdout
         assert ("mx1.example.com", one, both) in pair.differences(0, 1)
         assert pair.run(1, "node", "down", "filter2").returncode == 0

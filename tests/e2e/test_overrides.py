@@ -128,7 +128,7 @@ def test_what_the_verb_refuses_and_warns_of(site: Site) -> None:
         # Fail open: a host is never without addresses.
         assert site.addresses() == BOTH
         short = rrdns(*command, "down", "server1", "--for", "2")
-        assert "2 are seconds: write --for 2m for minutes, 2h for hours" in short.stderr
+        assert "2 means 2 seconds: write --for 2m for minutes, 2h for hours" in short.stderr
 
 
 def test_a_reload_tells_whom_a_renamed_node_lets_back(site: Site) -> None:

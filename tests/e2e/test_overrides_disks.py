@@ -95,7 +95,7 @@ def test_a_full_disk_stops_nothing_and_is_told(path: Path, state: Path, port: in
             assert control.put("node1", "down")["kept"] is True
             small.fill()
             done = rrdns("-c", str(path), "node", "down", "node2")
-            assert (done.returncode, done.stdout) == (0, "node2: down until it is lifted\n")
+            assert (done.returncode, done.stdout) == (0, "node2: down until it is cleared\n")
             assert "warning: this will not survive a restart: " in done.stderr
             assert "No space left on device" in done.stderr
             assert dig.addresses(MX1) == ALL - {"192.0.2.1", "192.0.2.2"}

@@ -82,7 +82,7 @@ def test_a_broken_configuration_is_no_outage(path: Path, port: int) -> None:
         server.wait_for_output("event=config_stale")
         metrics = f"http://127.0.0.1:{http}/metrics"
         assert "\nrrdns_config_stale 1.0\n" in fetch(metrics)
-        assert "an old configuration serves" in rrdns("-c", str(path), "status").stdout
+        assert "running on an old configuration" in rrdns("-c", str(path), "status").stdout
         path.write_text(good.replace("server2", "other"))
         domains.write_text("shop.test\n")
         assert rrdns("-c", str(path), "reload").returncode == 0

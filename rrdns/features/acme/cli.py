@@ -30,17 +30,18 @@ class _WithDigests(click.Command):
     metavar="DURATION",
     default="10m",
     show_default=True,
-    help="How long the answer is there; an hour at most.",
+    help="How long to serve the record; at most one hour.",
 )
 @json_option
 @config_option()
 @click.pass_obj
 def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json: bool) -> None:
-    """Answer TXT questions for `_acme-challenge.HOST` with each VALUE.
+    """Publish each VALUE as a TXT record at `_acme-challenge.HOST`.
 
-    When the command ends, the answer is there, also on the `other_servers` and on secondaries. For
-    hooks of ACME clients; clients that know RFC 2136 need no command.
-    Exit 0: it is answered, 1: it is not, or another name server lacks it.
+    The command returns once this server, its peers and its secondaries serve the records. Call it
+    from the hook of an ACME client. Clients that support dynamic updates (RFC 2136) do not need it.
+
+    Exit 0: all name servers serve the records, 1: at least one does not.
 
     \b
     Example: rrdns acme mx1.example.com gfj9Xq...Rg85nM --for 10m
@@ -54,7 +55,7 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
         # Repeating a value extends its lifetime, so every accepted request is a change.
         print_json({"ok": not done["troubles"], "changed": True, "troubles": done["troubles"]})
     else:
-        click.echo(f"_acme-challenge.{name}: answered for {duration}")
+        click.echo(f"_acme-challenge.{name}: published for {duration}")
     for trouble in done["troubles"]:
         click.echo(f"warning: {trouble}", err=True)
     if done["troubles"]:

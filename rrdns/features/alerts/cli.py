@@ -10,15 +10,15 @@ from rrdns.cli.options import EXIT_REFUSED, config_option, json_option, print_js
 
 
 @click.command()
-@click.option("--test", is_flag=True, help="Send a message that says that nothing is wrong.")
+@click.option("--test", is_flag=True, help="Send a test notification to every channel.")
 @json_option
 @config_option()
 @click.pass_obj
 def alerts(path: str, test: bool, as_json: bool) -> None:
-    """Show the alerts that somebody was told of and that are not over, and how people are told.
+    """List the active alerts and the state of each notification channel.
 
-    With --test, the running server sends a message by each way that the configuration's `alerts`
-    names. Exit 1: one of them does not work, or nobody is told at all.
+    With --test, the running server sends a test notification to each channel under `alerts`.
+    Exit 1: a channel is failing, or none is configured.
 
     \b
     Example: rrdns alerts --test
@@ -39,7 +39,7 @@ def alerts(path: str, test: bool, as_json: bool) -> None:
     else:
         _show(document)
     if not troubles:
-        click.echo("nobody is told: the configuration has no alerts", err=True)
+        click.echo("no notification channel is configured under alerts", err=True)
     if not is_ok:
         sys.exit(EXIT_REFUSED)
 

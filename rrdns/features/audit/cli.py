@@ -53,20 +53,20 @@ class Resolver(click.ParamType[Endpoint]):
     "file",
     metavar="FILE",
     type=click.Path(),
-    help="Audit the domains of FILE: one a line, and its profile after it if you like; - is the"
-    " standard input.",
+    help="Audit the domains in FILE (- for stdin): one per line, optionally followed by its"
+    " profile.",
 )
 @click.option(
     "--resolver",
     metavar="ADDRESS[:PORT]",
     type=Resolver(),
-    help="Ask this resolver.  [default: the configuration's audit.resolver, else this machine's]",
+    help="Query this resolver.  [default: the configuration's audit.resolver, else this machine's]",
 )
 @click.option(
     "--rate",
     metavar="N",
     type=click.IntRange(1, 10_000),
-    help="Ask at most N questions a second.  [default: the configuration's audit.rate]",
+    help="Send at most N queries per second.  [default: the configuration's audit.rate]",
 )
 @click.option("--json", "form", flag_value="json", help="Print one JSON document.")
 @click.option("--csv", "form", flag_value="csv", help="Print a line for each finding.")
@@ -76,13 +76,13 @@ class Resolver(click.ParamType[Endpoint]):
     type=click.FloatRange(min=0),
     default=60.0,
     show_default=True,
-    help="Ask again after this time about what is bad, and report only what is still bad.",
+    help="Recheck findings after this delay, and report only those that persist.",
 )
 @click.option(
     "--resume",
     metavar="FILE",
     type=click.Path(dir_okay=False),
-    help="Keep results in FILE until the audit is complete, and continue from it.",
+    help="Save progress in FILE, and resume an interrupted audit from it.",
 )
 @config_option()
 @click.pass_obj
@@ -96,12 +96,13 @@ def audit(
     recheck: float,
     resume: str | None,
 ) -> None:
-    """Ask the public DNS whether the mail of each customer passes the filter.
+    """Check in the public DNS that each customer's mail is routed through the filter.
 
     Compares the MX records, delegation, DNSSEC, MTA-STS policy and SPF record of each DOMAIN with
-    its profile. Without DOMAIN and --file, all domains that the server answers are audited, those
-    of databases and primaries too. What customers should do is in the text of each finding.
-    Exit 0: all are well, 1: there are findings, 2: nobody could be asked.
+    its profile. Without DOMAIN and --file, all served domains are audited, including those from
+    databases and zone transfers. Each finding says what the customer should do.
+
+    Exit 0: no findings, 1: there are findings, 2: the audit could not run.
 
     \b
     Examples: rrdns audit customer.test
@@ -192,7 +193,7 @@ def _progress(stack: contextlib.ExitStack, total: int, done: int) -> Callable[[]
 
     console = Console(file=for_colours(sys.stderr))
     progress = stack.enter_context(Progress(console=console, transient=True))
-    task = progress.add_task("asking", total=total, completed=done)
+    task = progress.add_task("auditing", total=total, completed=done)
     return lambda: progress.advance(task)
 
 

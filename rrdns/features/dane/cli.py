@@ -45,11 +45,11 @@ class Shown(NamedTuple):
 @config_option()
 @click.pass_obj
 def tlsa(path: str, host: str | None, as_json: bool) -> None:
-    """Ask each node for its certificate by the host's name, and compare the TLSA records.
+    """Compare the TLSA records of MX hosts with the certificates that their nodes present.
 
-    Shows which node fits which record, the records that no node needs, and whether a new key may be
-    deployed now. HOST is one host; else all with `tlsa`. Exit 1: senders that use DANE would not
-    deliver to some node.
+    Shows which nodes match each record, which records are unused, and whether a new key may be
+    deployed now. Without HOST, all hosts with `tlsa` are checked. Exit 1: a certificate matches no
+    record, so senders that use DANE would not deliver to that node.
 
     \b
     Examples: rrdns tlsa
@@ -125,7 +125,7 @@ def _lines(host: Host, found: list[Shown], ages: Ages) -> Iterator[str]:
     yield name
     for record in host.tlsa:
         users = [str(shown) for shown in found if record in shown.records]
-        yield f"  {tlsa_text(record)}: {', '.join(users) or 'no node shows it'}"
+        yield f"  {tlsa_text(record)}: {', '.join(users) or 'matches no node'}"
         if not users:
             unused.append(record)
     for shown in found:
@@ -139,8 +139,8 @@ def _lines(host: Host, found: list[Shown], ages: Ages) -> Iterator[str]:
     age = min(ages.get((name, tlsa_text(record)), -1.0) for record in unused)
     left = round(2 * host.ttl_seconds - age)
     if age < 0:
-        yield "  a key that no node shows yet: its record is not answered, run rrdns reload first"
+        yield "  new key: its record is not served yet, run rrdns reload first"
     elif left > 0:
-        yield f"  a key that no node shows yet: wait {left} s until all caches have its record"
+        yield f"  new key: wait {left} s until all caches have its record"
     else:
-        yield "  a key that no node shows yet may be deployed now"
+        yield "  new key: may be deployed now"

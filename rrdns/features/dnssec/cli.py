@@ -42,7 +42,7 @@ class HolderName(DomainName):
 @click.group()
 @config_option()
 def dnssec() -> None:
-    """Look after the signed zones of the running server.
+    """Manage the DNSSEC-signed zones of the running server.
 
     NAME is a zone, or profile:PROFILE for the domains of a profile, which share a key.
 
@@ -53,13 +53,13 @@ def dnssec() -> None:
     """
 
 
-@dnssec.command(short_help="Keys, signatures, the DS at the parent, what happens next.")
+@dnssec.command(short_help="Show keys, signatures, the parent's DS and the next step.")
 @click.argument("name", required=False, type=HolderName())
 @json_option
 @config_option()
 @click.pass_obj
 def status(path: str, name: str | None, as_json: bool) -> None:
-    """Show the keys of signed zones, and what happens next with them."""
+    """Show the keys of signed zones, the state of the parent's DS, and the next step."""
     report = client.fetch_signed(client.find_server(path), name)
     zones = report["zones"] if name is None else [report]
     if as_json:
@@ -74,7 +74,7 @@ def status(path: str, name: str | None, as_json: bool) -> None:
             click.echo(line)
 
 
-@dnssec.command(short_help="The records to hand to the parent zone.")
+@dnssec.command(short_help="Print the DS records to submit to the parent zone.")
 @click.argument("name", required=False, type=HolderName())
 @click.option("--digest", type=click.Choice(["sha256", "sha384"]), default="sha256")
 @click.option("--format", "form", type=click.Choice(["ds", "dnskey", "cds"]), default="ds")
@@ -82,9 +82,9 @@ def status(path: str, name: str | None, as_json: bool) -> None:
 @config_option()
 @click.pass_obj
 def ds(path: str, name: str | None, digest: str, form: str, as_json: bool) -> None:
-    """Print the DS records of a zone or domain, as the parent zone or the registrar wants them.
+    """Print the DS records of a zone or domain, to submit to the parent zone or the registrar.
 
-    Without NAME: those of all signed zones. Each domain of a profile has a DS of its own.
+    Without NAME, prints them for all signed zones. Each domain of a profile has its own DS.
     """
     server = client.find_server(path)
     report = client.fetch_signed(server, name)
@@ -111,22 +111,22 @@ def _warn(report: dict[str, Any]) -> None:
         click.echo(f"warning: {trouble}", err=True)
 
 
-@dnssec.command(short_help="Replace the key.")
+@dnssec.command(short_help="Start a key rollover.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.option("--ds-seen", is_flag=True, help="Confirm that the parent has only the new DS.")
 @json_option
 @config_option()
 @click.pass_obj
 def roll(path: str, name: str, ds_seen: bool, as_json: bool) -> None:
-    """Replace the key of a zone, or of all domains of a profile.
+    """Start a key rollover for a zone, or for all domains of a profile.
 
-    The new key signs beside the old one until the parent has its DS and the old DS is in no cache.
-    With dnssec.parent_resolver the server sees that by itself; else say it with --ds-seen.
+    Both keys sign until the parent publishes the new DS and the old DS has expired from caches.
+    With dnssec.parent_resolver, the server detects the new DS. Otherwise confirm it with --ds-seen.
     """
     _change(path, name, "roll", confirmed=ds_seen, as_json=as_json)
 
 
-@dnssec.command(short_help="Make a zone unsigned, safely.")
+@dnssec.command(short_help="Turn off DNSSEC for a zone safely.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.option("--ds-gone", is_flag=True, help="Confirm that the parent has no DS.")
 @json_option
@@ -135,12 +135,13 @@ def roll(path: str, name: str, ds_seen: bool, as_json: bool) -> None:
 def withdraw(path: str, name: str, ds_gone: bool, as_json: bool) -> None:
     """Make a zone unsigned once its DS is gone from the parent and from all caches.
 
-    CDS asks the parent to remove the DS (RFC 8078); many registrars want to be told by hand.
+    A CDS record asks the parent to remove the DS (RFC 8078). Many registrars ignore it, and you
+    must then remove the DS manually.
     """
     _change(path, name, "withdraw", confirmed=ds_gone, as_json=as_json)
 
 
-@dnssec.command(short_help="Make a new key for a zone whose key is lost.")
+@dnssec.command(short_help="Generate a new key for a zone whose key is lost.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @json_option
 @config_option()
@@ -148,36 +149,36 @@ def withdraw(path: str, name: str, ds_gone: bool, as_json: bool) -> None:
 def generate(path: str, name: str, as_json: bool) -> None:
     """Write a new key into dnssec.keys, for a zone whose key is lost, or was withdrawn.
 
-    The server makes the first key of a zone itself. This is for the day on which no backup has it.
-    Remove the DS at the parent, and wait for its TTL. Then run this and rrdns reload, and hand in
-    the new DS.
+    The server generates a zone's first key automatically. Use this command if the key cannot be
+    restored from a backup. First remove the DS at the parent and wait for its TTL. Then run this
+    command and `rrdns reload`, and submit the new DS.
     """
     config = load(path, tolerant=True).config
     directory, holder = _directory(config), _holder(config, name)
     if holder not in config.signed:
-        raise click.UsageError(f"{name} is not to be signed: set dnssec: true first")
+        raise click.UsageError(f"{name} is not configured for signing: set dnssec: true first")
     owner, now = owner_of(holder), int(time.time())
     for key in lasting(directory.read([owner])[owner], now):
         if key.is_published(now):
             file, hint = f"{key.file_stem}.private", f"rrdns dnssec roll {name} replaces it"
-            raise RrdnsError(f"{directory.path / file}: there is a key of {name}: {hint}")
+            raise RrdnsError(f"{directory.path / file}: {name} already has a key: {hint}")
     timing = first_timing(contents_of(config, holder), now)
     key = directory.generate(owner, ALGORITHMS[config.dnssec.algorithm], timing)
     _show_written(directory, key, as_json=as_json)
 
 
-@dnssec.command("import", short_help="Take over a key from another server.")
+@dnssec.command("import", short_help="Import a key from another DNS server.")
 @click.argument("name", metavar="NAME|profile:PROFILE", type=HolderName())
 @click.argument("file", type=click.Path(exists=True, dir_okay=False))
-@click.option("--zsk", is_flag=True, help="The key signs the zone's records, and not its keys.")
+@click.option("--zsk", is_flag=True, help="Import the key as a zone-signing key (ZSK).")
 @json_option
 @config_option()
 @click.pass_obj
 def import_(path: str, name: str, file: str, zsk: bool, as_json: bool) -> None:
-    """Write the key of a private file into dnssec.keys, before the zone is signed here.
+    """Import a private key into dnssec.keys. Do this before you enable signing for the zone.
 
-    FILE is a PEM file of Knot's keys directory, or what `pdnsutil export-zone-key` prints. Files of
-    BIND need no import: copy them there.
+    FILE is a PEM file from Knot's keys directory, or the output of `pdnsutil export-zone-key`. BIND
+    key files need no import: copy them into dnssec.keys.
     """
     now = int(time.time())
     timing = Timing(created=now, publish=now, activate=now, sync_publish=now)
@@ -186,7 +187,7 @@ def import_(path: str, name: str, file: str, zsk: bool, as_json: bool) -> None:
     try:
         holder, file_name = _holder(config, name), read_file_name(Path(file).name)
         if isinstance(holder, bytes) and file_name is not None and file_name.owner != holder:
-            raise ValueError(f"by its name, this is a key of {to_text(file_name.owner)}")
+            raise ValueError(f"the file name says that this is a key of {to_text(file_name.owner)}")
         owner = owner_of(holder)
         key = import_file(Path(file).name, Path(file).read_bytes(), owner, timing, zsk=zsk)
     except ValueError as error:
@@ -203,16 +204,16 @@ def _show_written(directory: KeyDirectory, key: Key, *, as_json: bool) -> None:
         click.echo(f"{file}: key {key.tag}")
 
 
-@dnssec.command(short_help="Write the keys for BIND, Knot or PowerDNS.")
+@dnssec.command(short_help="Export the keys for BIND, Knot or PowerDNS.")
 @click.argument("name", type=HolderName())
 @click.argument("directory", type=click.Path(file_okay=False))
 @json_option
 @config_option()
 @click.pass_obj
 def export(path: str, name: str, directory: str, as_json: bool) -> None:
-    """Write the keys of a zone into DIRECTORY, for another server that goes on signing with them.
+    """Export a zone's keys to DIRECTORY, so that another DNS server can continue signing with them.
 
-    Prints what BIND, Knot and PowerDNS need beside the files.
+    Also prints the steps to use the files with BIND, Knot and PowerDNS.
 
     \b
     Example: rrdns dnssec export example.com /root/keys
@@ -220,7 +221,7 @@ def export(path: str, name: str, directory: str, as_json: bool) -> None:
     source = _directory(load(path, tolerant=True).config)
     now, apex = int(time.time()), holder_of(name)
     if isinstance(apex, str):
-        raise click.UsageError("each domain of a profile takes a copy of its key: name the domain")
+        raise click.UsageError("a profile's key is exported for one domain at a time: name it")
     owner = apex
     if not source.read([apex])[apex]:
         # No key of its own: ask the server for the domain's profile, as only it has all lists.
@@ -231,7 +232,7 @@ def export(path: str, name: str, directory: str, as_json: bool) -> None:
     if not keys:
         raise RrdnsError(f"{source.path} has no key of {name}")
     if (state := phase(keys, now)) is not Phase.SIGNED:
-        raise UnsafeError(f"a change is under way ({state}): wait for its end, see dnssec status")
+        raise UnsafeError(f"a change is under way ({state}): wait until it ends, see dnssec status")
     target = KeyDirectory(Path(directory))
     for key in keys:
         target.write(key, state_text(key, now, is_single=have_no_zsk(keys)))
@@ -251,7 +252,7 @@ def _holder(config: Config, name: str) -> Holder:
     profile = config.domains.get(holder) if isinstance(holder, bytes) else None
     if profile is not None and holder not in config.zones:
         shared = f"the key of the profile {profile.name} signs all its domains"
-        raise click.UsageError(f"{shared}: remove the DS of {name} before its move")
+        raise click.UsageError(f"{shared}: remove the DS of {name} before moving it")
     return holder
 
 
@@ -280,7 +281,7 @@ def _counts(parent: dict[str, Any]) -> str:
 
 def _lines(zone: dict[str, Any]) -> Iterator[str]:
     days = (zone["expires"] - time.time()) / 86400
-    yield f"{zone['zone']}: {zone['state']}, signatures for {days:.1f} days or longer"
+    yield f"{zone['zone']}: {zone['state']}, signatures valid for {days:.1f} days or longer"
     for key in zone["keys"]:
         does = "signs" if key["active"] else "published" if key["published"] else "not in use"
         yield f"  key {key['tag']} (algorithm {key['algorithm']}, flags {key['flags']}): {does}"

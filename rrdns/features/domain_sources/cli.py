@@ -43,7 +43,7 @@ def not_asked(config: Config) -> str:
     """Return the summary suffix that counts the sources that were not fetched, if any."""
     words = Counter(origin.what for _, origin in _kinds(config))
     listed = [f"{count} {word}{'' if count == 1 else 's'}" for word, count in words.items()]
-    return f", and those of {' and '.join(listed)}, not asked" if listed else ""
+    return f", and those of {' and '.join(listed)} (not fetched)" if listed else ""
 
 
 def fetch_lists(config: Config) -> list[FetchedList]:

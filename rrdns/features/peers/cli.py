@@ -27,12 +27,12 @@ _NAME = re.compile(r"(?=[^:]*[^\W\d_])([\w.-]+)(?::(\d+))?")
 @config_option()
 @click.pass_obj
 def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
-    """Ask other name servers what they answer, and show what differs from the server here.
+    """Compare the answers of other name servers with those of this server.
 
-    Without ADDRESS these are the `other_servers` of the configuration. What checks explain is given
-    some time to pass: one server sees a node's death before the other.
-    Exit 0: all answer the same, 1: something differs, 2: one of them, or the server here, gives no
-    answer.
+    Without ADDRESS, the configured `peers` are compared. Brief differences in health state are
+    ignored, because one server detects a node's failure before another.
+
+    Exit 0: all answers match, 1: there are differences, 2: a peer or this server does not respond.
 
     \b
     Examples: rrdns compare

@@ -40,7 +40,7 @@ def test_a_server_that_says_nothing_is_given_up(config_path: Path) -> None:
     with socket.socket(socket.AF_UNIX) as silent:
         silent.bind(path)
         silent.listen()
-        with pytest.raises(ControlError, match=r"no answer within 0\.05 s"):
+        with pytest.raises(ControlError, match=r"did not respond within 0\.05 s"):
             client.fetch_status(client.Server("rrdns.yaml", path, None), 0.05)
 
 
@@ -93,7 +93,7 @@ def test_a_running_server_is_found_beside_a_broken_file(
     assert result.exit_code == 0
     first, second = result.stderr.splitlines()
     assert first.endswith("indent with spaces, not with tabs")
-    assert second == "warning: the server runs on with what it read before; it is asked"
+    assert second == "warning: querying the server, which keeps its previous configuration"
     # The server tells what is wrong, and knows of it.
     refused = rrdns("reload")
     assert (refused.exit_code, refused.stderr.splitlines()[0]) == (1, "a tab")
@@ -118,7 +118,7 @@ def test_a_running_server_is_found_without_its_file_and_after_control_changed(
 def test_a_socket_that_somebody_deleted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = str(tmp_path / "control.sock")
     monkeypatch.setattr(client, "control_sockets", lambda: iter([path]))
-    with pytest.raises(ControlError, match="the server runs, but somebody deleted") as error:
+    with pytest.raises(ControlError, match=r"the server is running, but \S+ was deleted") as error:
         client.fetch_status(client.Server("rrdns.yaml", path, None))
     assert not isinstance(error.value, NotRunningError)
 

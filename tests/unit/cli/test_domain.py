@@ -17,7 +17,7 @@ def test_add_tells_what_became_of_the_names(
     listed = tmp_path / "names"
     listed.write_text("# exported\nthree.test # a comment\n\n#N/A\n")
     done = rrdns("domain", "add", "one.test", "two.test", "--file", str(listed))
-    assert (done.exit_code, done.stdout) == (0, "2 added, 1 there already\n")
+    assert (done.exit_code, done.stdout) == (0, "2 added, 1 already present\n")
     stub.replies["PUT", DOMAINS] = (
         200,
         {
@@ -111,5 +111,5 @@ def test_show_a_whole_zone(rrdns: Rrdns, stub: ControlStub) -> None:
 def test_accept(rrdns: Rrdns, stub: ControlStub) -> None:
     stub.replies["POST", "/api/v1/sources/accept"] = 200, {"ok": True}
     assert rrdns("domain", "accept", "domains.txt").stdout == (
-        "domains.txt: its list is in force as it is\n"
+        "domains.txt: its domain list was applied\n"
     )

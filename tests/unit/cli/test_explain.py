@@ -21,7 +21,7 @@ def test_without_a_server_explain_tells_of_the_other_way(rrdns: Rrdns, config_pa
     assert (result.exit_code, result.stdout) == (1, "")
     (line,) = result.stderr.splitlines()
     assert "no server runs at" in line
-    assert line.endswith("; --offline asks the configuration instead")
+    assert line.endswith("; --offline uses the configuration instead")
 
 
 def test_explain_shows_the_answer_of_a_host(rrdns: Rrdns) -> None:

@@ -59,7 +59,7 @@ def test_up_until_it_is_lifted_replaces_what_a_role_had(rrdns: Rrdns, stub: Cont
         },
     )
     first, second = rrdns("node", "up", "server1").stdout.splitlines()
-    assert first == "server1: up until it is lifted"
+    assert first == "server1: up until it is cleared"
     assert second.startswith("server1/primary: auto (was down for ")
     assert second.endswith(": new disks)")
     assert stub.bodies == [{"state": "up"}]
@@ -80,7 +80,7 @@ def test_patterns_arrive_as_they_were_typed(
 ) -> None:
     stub.replies["PUT", f"/api/v1/nodes/{path}"] = _done()
     result = rrdns("node", "auto", name)
-    assert result.stdout == f"nothing to lift: there is no override on {name}\n"
+    assert result.stdout == f"nothing to clear: there is no override on {name}\n"
     assert stub.bodies == [{"state": "auto"}]
 
 
@@ -105,7 +105,7 @@ def test_an_odd_answer_is_told(rrdns: Rrdns, stub: ControlStub, status: int, bod
     stub.replies["PUT", "/api/v1/nodes/server1"] = (status, body)
     result = rrdns("node", "down", "server1")
     assert result.exit_code == 1
-    assert f"answered {status}" in result.stderr
+    assert f"returned HTTP status {status}" in result.stderr
 
 
 def test_a_state_that_is_none_is_a_usage_error(rrdns: Rrdns) -> None:
@@ -137,7 +137,7 @@ def test_the_other_servers_need_the_same(rrdns: Rrdns, stub: ControlStub) -> Non
     stub.replies["PUT", "/api/v1/nodes/server1"] = status, {**done, "other_servers": others}
     lines = rrdns("node", "down", "server1", "--reason", "new disks").stdout.splitlines()
     assert lines[1:] == [
-        "203.0.113.53:53 still answers otherwise: run there:"
+        "203.0.113.53:53 still answers differently: run there:"
         " rrdns node down server1 --reason 'new disks'",
-        "[::1]:53 gives no answer: run there: rrdns node down server1 --reason 'new disks'",
+        "[::1]:53 is not responding: run there: rrdns node down server1 --reason 'new disks'",
     ]

@@ -62,7 +62,7 @@ def test_a_check_ends_before_its_agent_gives_up(
         silent.listen()
         result = rrdns("status", "--check")
     assert result.exit_code == 2
-    assert "gave no answer within 0.05 s" in result.stdout
+    assert "did not respond within 0.05 s" in result.stdout
 
 
 @pytest.mark.parametrize("form", [(), ("--json",)])
@@ -112,7 +112,7 @@ def test_an_unexpected_reply_is_reported(rrdns: Rrdns, stub: ControlStub, comman
     result = rrdns(command)
     assert result.exit_code == 1
     (line,) = result.stderr.splitlines()
-    assert "answered 500" in line
+    assert "returned HTTP status 500" in line
 
 
 @pytest.mark.parametrize("command", ["status", "reload"])

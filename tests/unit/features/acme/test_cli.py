@@ -4,7 +4,7 @@ def test_a_challenge_is_answered(rrdns, stub):
     result = rrdns("acme", "MX1.example.com.", "one", "two", "--for", "5m")
     assert (result.exit_code, result.stdout) == (
         0,
-        "_acme-challenge.mx1.example.com: answered for 5m\n",
+        "_acme-challenge.mx1.example.com: published for 5m\n",
     )
     # Some clients give the name of the record to their hooks.
     rrdns("acme", "_acme-challenge.mx1.example.com", "one", "two", "--for", "5m")

@@ -8,7 +8,7 @@ from support.stages.verbs import Rrdns
 
 WORKS = {"hook": "mail", "waiting": 0, "trouble": None}
 FAILS = {"hook": "url", "waiting": 2, "trouble": "away"}
-NOBODY = "nobody is told: the configuration has no alerts\n"
+NOBODY = "no notification channel is configured under alerts\n"
 
 
 @pytest.mark.parametrize(

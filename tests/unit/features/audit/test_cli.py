@@ -58,7 +58,7 @@ def test_progress_is_shown_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> Non
     with ExitStack() as stack:
         advance = audit._progress(stack, 4, 1)
         advance()
-    assert "asking" in terminal.getvalue()
+    assert "auditing" in terminal.getvalue()
     assert "50%" in terminal.getvalue()
     monkeypatch.setattr(sys, "stderr", quiet := io.StringIO())
     with ExitStack() as stack:

@@ -35,10 +35,10 @@ def test_records_and_certificates_are_compared(
     assert lines[0] == "mx1.example.com."
     assert lines[1].startswith("  3 1 1 ")
     assert "server1 127.0.0.1" in lines[1]
-    assert lines[2] == f"  {OTHER}: no node shows it"
+    assert lines[2] == f"  {OTHER}: matches no node"
     assert lines[3] == "  server2 127.0.3.9: no certificate to compare (unreachable)"
     # No server runs that answers with it.
-    assert "its record is not answered, run rrdns reload first" in lines[-1]
+    assert "its record is not served yet, run rrdns reload first" in lines[-1]
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ ZONE = {
     "records": {"sha256": ["9369 13 2 AB"], "sha384": ["9369 13 4 CD"], "dnskey": ["257 3 13 EF"]},
 }
 SHOWN = """\
-example.com: signed, signatures for 10.0 days or longer
+example.com: signed, signatures valid for 10.0 days or longer
   key 9369 (algorithm 13, flags 257): signs
   DS at the parent: not asked: the resolver gives no answer
   next: nothing to do

@@ -16,8 +16,8 @@ def test_what_was_not_asked(tmp_path: Path) -> None:
     for items, words in {
         (): "",
         ("api: true",): "",
-        (URL,): ", and those of 1 page, not asked",
-        (SQL, URL, "api: true", SQL): ", and those of 2 databases and 1 page, not asked",
+        (URL,): ", and those of 1 page (not fetched)",
+        (SQL, URL, "api: true", SQL): ", and those of 2 databases and 1 page (not fetched)",
     }.items():
         listed = "".join(f"  - {item}\n" for item in items) or "  - names: [a.test]\n"
         path.write_text(f"{REST}domains:\n{listed}")
