@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from rrdns.cli.import_verification import differences
-from rrdns.cli.options import DomainName
+from rrdns.cli.options import DomainName, json_option, print_json
 from rrdns.config.hostnames import prefix
 from rrdns.config.import_hosts import chosen_hosts, unchecked_hosts
 from rrdns.config.import_zone import ImportedZone, configuration
@@ -43,20 +43,23 @@ _DETAIL = re.compile(r"\S*[.:0-9]\S*")
 @click.argument(
     "files", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path)
 )
-@click.option("--zone", "apex", type=DomainName(), help="The zone, where FILE does not name it.")
+@click.option("--zone", "apex", type=DomainName(), help="The zone name, if FILE does not have it.")
 @click.option(
     "--host",
     "hosts",
     type=DomainName(),
     multiple=True,
-    help="A name whose addresses are filtering nodes; can be given several times. Without it: the"
-    " hosts that the zones' MX records name.",
+    help="A host name whose addresses are filtering nodes; may be repeated. The default is the"
+    " hosts in the zones' MX records.",
 )
-def import_zone(files: tuple[Path, ...], apex: Name | None, hosts: tuple[Name, ...]) -> None:
-    """Print a configuration that answers as the zones in FILE... do, with their MX hosts checked.
+@json_option
+def import_zone(
+    files: tuple[Path, ...], apex: Name | None, hosts: tuple[Name, ...], as_json: bool
+) -> None:
+    """Convert zone files to a configuration with health checks for their MX hosts, and print it.
 
     The addresses of the MX hosts become nodes, everything else becomes static records. The result
-    is read back and compared with the files; what differs is told on stderr, and makes exit 1.
+    is read back and compared with the files; differences are reported on stderr, with exit 1.
 
     \b
     Examples: rrdns import-zone db.example.com > rrdns.yaml
@@ -69,21 +72,24 @@ def import_zone(files: tuple[Path, ...], apex: Name | None, hosts: tuple[Name, .
     _check_distinct(zones)
     chosen = list(dict.fromkeys(_host(zones, host) for host in hosts)) or chosen_hosts(zones)
     text = configuration(zones, chosen, rdata_text)
-    click.echo(text, nl=False)
+    if not as_json:
+        click.echo(text, nl=False)
     if not chosen:
         _note(
-            "no MX names a host with addresses here, so there are no nodes in this: put its zones"
-            " into the configuration that has your nodes, or name their hosts with --host. A domain"
-            " that is only filtered needs no zone but a line under domains"
+            "no MX host has an address in these zones, so there are no nodes in the output: copy"
+            " its zones into the configuration that has your nodes, or name the MX hosts with"
+            " --host. A domain that is only filtered needs no zone, just a line under domains"
         )
     if unchecked := [to_text(name) for name in unchecked_hosts(zones, chosen)]:
         _note(
-            "the addresses of these stay as they are, without checks; if they are those of filters,"
+            "these hosts keep static addresses, without health checks; if they are filtering nodes,"
             f" name them with --host: {_abridged_names(unchecked)}"
         )
     mismatches = [f"left out: {each}" for _, specials in read for each in specials]
     mismatches += differences(text, zones)
     _report(mismatches)
+    if as_json:
+        print_json({"ok": not mismatches, "configuration": text, "differences": mismatches})
     if mismatches:
         sys.exit(EXIT_DIFFERENT)
 
@@ -106,7 +112,7 @@ def _read(file: Path, wanted: Name | None) -> tuple[ZoneText, Name | None]:
     named = named_after(str(file)) if parsed.nameless else None
     if named is None or len(labels(named)) < _LABELS:
         return parsed, wanted
-    _note(f"{file} does not name its zone: it is {to_text(named)} by the file's name")
+    _note(f"{file} does not name its zone: assuming {to_text(named)} from the file name")
     return read_zone_file(file, named), named
 
 
@@ -121,13 +127,13 @@ def _zone(
     problems = [each for each in parsed.problems if each not in specials]
     errors = [each for each in problems if each.severity is Severity.ERROR]
     if parsed.nameless:
-        raise RrdnsError(f"{file} does not name its zone: say which it is, as --zone example.com")
+        raise RrdnsError(f"{file} does not name its zone: specify it, as in --zone example.com")
     if errors:
         raise ConfigError(errors)
     _report(map(str, (*problems, *parsed.remarks)))
     apex = wanted or parsed.apex
     if apex is None:
-        raise RrdnsError(f"{file} has no SOA: it is no whole zone")
+        raise RrdnsError(f"{file} has no SOA: it is not a complete zone")
     rrsets: dict[Name, dict[int, RRset]] = {}
     sets: dict[Prefix, dict[int, RRset]] = {}
     for each in _importable(parsed.rrsets, apex, file):
@@ -145,7 +151,7 @@ def _zone(
     if any(
         rrset.ttl_seconds == _AUTOMATIC for types in fitting.values() for rrset in types.values()
     ):
-        _note(f"{file}: a TTL of 1 means automatic there: it is {_USUAL_SECONDS} now")
+        _note(f"{file}: a TTL of 1 means automatic at the provider: changed to {_USUAL_SECONDS}")
     own = rrsets.get(apex, {})
     if SOA not in own:
         raise RrdnsError(_without_soa(apex, parsed.apex, file))
@@ -154,7 +160,7 @@ def _zone(
         server = soa_of(own[SOA]).mname
         own[NS] = RRset(NS, own[SOA].ttl_seconds, (server,))
         shown = to_text(server)
-        _note(f"{file} has no NS at {to_text(apex)}: {shown} of its SOA is taken, write your own")
+        _note(f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; add your own")
     return ImportedZone(apex, rrsets, str(file)), specials
 
 
@@ -173,7 +179,7 @@ def _without_soa(apex: Name, owner: Name | None, file: Path) -> str:
     if owner is not None and owner != apex:
         dot = ": is a dot missing at the end of a name?" if is_below(owner, apex) else ""
         return f"{shown}, but at {to_text(owner)}{dot}"
-    return f"{shown}: is that the zone? --zone names another"
+    return f"{shown}: if that is the wrong zone, name the right one with --zone"
 
 
 def _importable(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator[FileRRset]:
@@ -190,12 +196,12 @@ def _importable(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator
             yield each
     if signed:
         _note(
-            f"{file}: left out what DNSSEC signing made. While the parent zone has a DS, resolvers"
+            f"{file}: left out the DNSSEC records. While the parent zone has a DS, resolvers"
             " refuse unsigned answers: sign here too, or have the DS removed first"
         )
     if outside:
         _note(
-            f"{file}: left out, since outside the zone {to_text(apex)}: {_abridged_names(outside)}"
+            f"{file}: left out names outside the zone {to_text(apex)}: {_abridged_names(outside)}"
         )
     if doubled:
         _note(f"{file}: is a dot missing at the end of these names? {_abridged_names(doubled)}")

@@ -32,7 +32,7 @@ Document = dict[str, Any]
 # The width in a pipe, where nothing may be cut off: wider than any row.
 PIPE_COLUMNS = 400
 # The columns to drop on a narrow terminal, in this order, and the minimum width of the last column.
-SPARE_COLUMNS = ("LEADS", "SINCE", "LAST RESULT")
+SPARE_COLUMNS = ("FIRST", "SINCE", "LAST RESULT")
 LAST_CHARACTERS = 12
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
 COLOURS = {"up": "green", "down": "red", "unknown": "yellow"}
@@ -112,11 +112,11 @@ def _headlines(document: Document, now: float) -> Iterable[Text]:
         f" configuration loaded {_age(config['loaded'], now)} ago",
     )
     if digest := document.get("answers", {}).get("digest"):
-        yield Text(f"answers: digest {digest}, the same on servers that answer the same")
+        yield Text(f"answers: digest {digest} (equal on servers that are in sync)")
     if config["last_error"]:
         in_part = config.get("in_part", False)
         what = "left out of the configuration" if in_part else "last reload refused"
-        what = "an old configuration serves" if config.get("stale") else what
+        what = "running on an old configuration" if config.get("stale") else what
         yield Text(f"{what}: {config['last_error']}", "red")
     if cluster := document.get("cluster"):
         names = ", ".join(member["name"] for member in cluster["members"]) or "nobody"
@@ -138,7 +138,7 @@ def _sources(document: Document) -> Iterable[Text]:
         name = source["source"]
         if why := source["held_back"]:
             command = shlex.join(["rrdns", "domain", "accept", name])
-            yield Text(f"{name} is held back: {why}; to take it: {command}", "red")
+            yield Text(f"{name} is held back: {why}; to apply it: {command}", "red")
         if why := source["trouble"]:
             yield Text(f"{name}: {why}", "red")
         if count := source["odd"]:
@@ -184,7 +184,7 @@ def _overrides(document: Document, now: float) -> Iterable[RenderableType]:
             "/".join(place),
             Text(override["state"], "magenta"),
             f"{_age(override['since'], now)} ago",
-            "when lifted" if until is None else f"in {left_text(until - now)}",
+            "when cleared" if until is None else f"in {left_text(until - now)}",
             Text(" ".join(remarks)),
         )
     yield table
@@ -199,7 +199,7 @@ def _nodes(document: Document, now: float, most: int | None) -> Iterable[Rendera
     yield _AdaptiveTable([_node(node, cluster, leads, now) for node in nodes])
     if more := len(document["nodes"]) - len(nodes):
         hidden = _count_unhealthy(document["nodes"]) - _count_unhealthy(nodes)
-        yield Text(f"and {more} more addresses, {hidden or 'none'} of them in trouble")
+        yield Text(f"and {more} more addresses, {hidden or 'none'} of them with a problem")
 
 
 def _node(
@@ -214,7 +214,7 @@ def _node(
         **({"VOTES": Text(votes_text(node["votes"], members))} if cluster else {}),
         "ANSWER": "in" if node["in_rotation"] else Text("out", "red"),
         "SINCE": _age(node["since"], now),
-        "LEADS": _share(leads.get(node["address"], (0, 0))),
+        "FIRST": _share(leads.get(node["address"], (0, 0))),
         "LAST RESULT": Text(_last(node, now), no_wrap=True, overflow="ellipsis"),
     }
 
@@ -247,7 +247,7 @@ def _last(node: Document, now: float) -> str:
 
 
 def _hosts(document: Document, most: int | None) -> Iterable[RenderableType]:
-    table = plain_table("HOST", "FAMILY", "STATE", "ANSWERS (SHARE OF LEADS)")
+    table = plain_table("HOST", "FAMILY", "STATE", "ADDRESSES (LISTED FIRST)")
     hosts = document["hosts"]
     if most is not None and len(hosts) > most:
         hosts = sorted(hosts, key=lambda host: not (host["failopen"] or host["degraded"]))[:most]

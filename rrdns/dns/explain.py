@@ -81,7 +81,7 @@ class Explanation:
         """Return the explanation as lines for a terminal."""
         why = _KIND_TEXT[self.kind]
         if self.kind is Kind.SERVFAIL and self.is_partial:
-            why = f"not known now: {self.file} has an error, or gave no zone (see domain show)"
+            why = f"unavailable: {self.file} has an error, or provided no zone (see domain show)"
         lines = [f"{self.name} {self.rrtype}: {self.rcode}, {why}"]
         if self.zone is not None:
             owner = f"profile {self.profile}" if self.profile is not None else "a zone of our own"
@@ -118,14 +118,14 @@ class Explanation:
 
 
 _KIND_TEXT = {
-    None: "no type that can be asked for here",
+    None: "this query type is not supported",
     Kind.ANSWER: "an answer",
-    Kind.NODATA: "the name is there, but has no record of this type (NODATA)",
+    Kind.NODATA: "the name exists, but has no record of this type (NODATA)",
     Kind.NXDOMAIN: "no such name in the zone",
     Kind.YXDOMAIN: "a DNAME redirects the name to one that is too long",
     Kind.REFERRAL: "the name is delegated to other servers",
     Kind.REFUSED: "outside of all zones of this server",
-    Kind.SERVFAIL: "not known now: this signed zone lacks its key",
+    Kind.SERVFAIL: "unavailable: the key of this signed zone is missing",
 }
 
 
@@ -219,7 +219,9 @@ def _address(choice: Choice, fallback: str | None) -> AddressReason:
 def _host_lines(host: HostReason) -> list[str]:
     answered = sum(entry.answered for entry in host.addresses)
     notes = [host.policy]
-    notes += [f"{host.max_answers} of {answered} a reply"] if host.max_answers < answered else []
+    notes += (
+        [f"{host.max_answers} of {answered} per response"] if host.max_answers < answered else []
+    )
     notes += ["fail open: too few are healthy"] if host.failopen else []
     notes += ["degraded: none is healthy"] if host.degraded else []
     notes += ["by fallback"] if host.by_fallback else []

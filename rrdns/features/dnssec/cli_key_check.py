@@ -30,7 +30,7 @@ def about_keys(path: str, config: Config) -> Iterator[Problem]:
     # The server creates the key directory at its first start, so it may not exist yet.
     files = (directory, *directory.glob("K*.private")) if directory.exists() else ()
     if not all(os.access(each, os.R_OK) for each in files):
-        text = "you may not read all of them, so they are not checked: use sudo"
+        text = "no permission to read the key files, so they are not checked: use sudo"
         yield Problem(path, 1, 1, "dnssec.keys", f"{directory}: {text}", Severity.INFO)
         return
     key_files, was_signed, now = KeyDirectory(directory), _signed_before(config), int(time.time())
@@ -81,7 +81,7 @@ def _unused_domain_keys(path: str, config: Config, key_files: KeyDirectory) -> I
         shared = KeyFileName(owner_of(profile.name), key_name.algorithm, key_name.tag)
         if profile.name in config.signed and shared not in files.values():
             text = f"the key of the profile {profile.name} signs this domain"
-            text = f"{key_files.path / stem}: {text}: remove the DS of the old one, or it is bogus"
+            text = f"{key_files.path / stem}: {text}: remove the old key's DS, or validation fails"
             yield Problem(path, 1, 1, "dnssec.keys", text, Severity.WARNING)
 
 

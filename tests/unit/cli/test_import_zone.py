@@ -1,5 +1,6 @@
 """import-zone: its output, its errors, and the differences that it reports."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -49,11 +50,11 @@ def test_the_zone_is_found_by_its_soa_or_named(rrdns: Rrdns, zone_file: Path) ->
     zone_file.write_text(bare)
     by_file = rrdns("import-zone", str(zone_file))
     assert (by_file.exit_code, by_file.stdout) == (0, by_origin)
-    assert "does not name its zone: it is example.com. by the file's name" in by_file.stderr
+    assert "does not name its zone: assuming example.com. from the file name" in by_file.stderr
     zone_file = zone_file.rename(zone_file.with_name("zone"))
     nameless = rrdns("import-zone", str(zone_file))
     assert nameless.exit_code == 1
-    assert "does not name its zone: say which it is, as --zone example.com" in nameless.stderr
+    assert "does not name its zone: specify it, as in --zone example.com" in nameless.stderr
     named = rrdns("import-zone", str(zone_file), "--zone", "example.com").stdout
     assert named.splitlines()[1:] == by_origin.splitlines()[1:]
 
@@ -75,7 +76,7 @@ def test_what_a_server_would_not_answer_is_left_out_alone(rrdns: Rrdns, zone_fil
     assert "www.example.com. TXT is left out: the name has a CNAME" in result.stderr
     assert "example.com. SOA is left out: a zone has one SOA" in result.stderr
     # An automatic TTL of Cloudflare.
-    assert "a TTL of 1 means automatic there: it is 300 now" in result.stderr
+    assert "a TTL of 1 means automatic at the provider: changed to 300" in result.stderr
     assert "- {type: A, ttl: 300, values: [192.0.2.9]}" in result.stdout
 
 
@@ -83,7 +84,7 @@ def test_an_export_may_lack_the_name_servers(rrdns: Rrdns, zone_file: Path) -> N
     text = ZONE.replace("@ NS ns1\n@ NS ns2.other.net.\n", "").replace("SOA ns1", "SOA a.ns")
     zone_file.write_text(text + "a.ns A 192.0.2.53\n")
     result = rrdns("import-zone", str(zone_file))
-    assert "has no NS at example.com.: a.ns.example.com. of its SOA is taken" in result.stderr
+    assert "has no NS at example.com.: using a.ns.example.com. from its SOA" in result.stderr
     assert "      a.ns.example.com.: [192.0.2.53]" in result.stdout
     assert result.exit_code == 0
 
@@ -91,7 +92,7 @@ def test_an_export_may_lack_the_name_servers(rrdns: Rrdns, zone_file: Path) -> N
 @pytest.mark.parametrize(
     ("changed", "said"),
     [
-        (("@ SOA", "@ TXT"), "has no SOA: it is no whole zone"),
+        (("@ SOA", "@ TXT"), "has no SOA: it is not a complete zone"),
         (("192.0.2.21", "192.0.2.321"), ":9:1: "),
     ],
 )
@@ -129,7 +130,7 @@ def test_a_zone_without_mail_hosts_brings_no_nodes(rrdns: Rrdns, zone_file: Path
     zone_file.write_text(ZONE.replace("@ MX 10 mx1\n", "").replace("mx1", "www"))
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
-    assert "there are no nodes in this" in result.stderr
+    assert "there are no nodes in the output" in result.stderr
     assert "nodes:" not in result.stdout
 
 
@@ -205,7 +206,7 @@ def test_signatures_are_left_out(rrdns: Rrdns, zone_file: Path) -> None:
     zone_file.write_text(ZONE + "mx1 60 NSEC ns1 A NSEC\n")
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
-    assert "left out what DNSSEC signing made" in result.stderr
+    assert "left out the DNSSEC records" in result.stderr
     assert "NSEC" not in result.stdout
 
 
@@ -237,3 +238,13 @@ def test_names_keep_their_capitals(rrdns: Rrdns, zone_file: Path, tmp_path: Path
     assert zone.rrsets[b""][NS].rdatas[0] == b"\x03NS1\x07Example\x03com\x00"
     assert zone.rrsets[b""][MX].rdatas == (b"\x00\x0a\x03MX1\x07example\x03com\x00",)
     assert zone.rrsets[b"\x03ns1"][A].rdatas == (bytes([198, 51, 100, 53]),)
+
+
+@pytest.mark.parametrize(("record", "code"), [("", 0), ("www ALIAS other.test.\n", 1)])
+def test_json_has_the_configuration_and_the_differences(rrdns, zone_file, record, code):
+    zone_file.write_text(ZONE + record)
+    result = rrdns("import-zone", str(zone_file), "--json")
+    document = json.loads(result.stdout)
+    assert (result.exit_code, document["ok"]) == (code, not code)
+    assert len(document["differences"]) == code
+    assert document["configuration"] == rrdns("import-zone", str(zone_file)).stdout

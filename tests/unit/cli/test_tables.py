@@ -138,7 +138,7 @@ def test_an_override_is_told_with_its_end_and_its_reason() -> None:
     assert "OVERRIDE  STATE  SINCE  ENDS  REASON" in lines
     assert "server1  down  10m ago  in 2h  new disks" in lines
     assert (
-        "gone/primary  up  5s ago  when lifted"
+        "gone/primary  up  5s ago  when cleared"
         "  (not in the configuration) (will not survive a restart)"
     ) in lines
     assert "down (override)" in text
@@ -197,7 +197,7 @@ def test_a_screen_has_those_in_trouble_first_and_tells_how_many_more() -> None:
     at = next(i for i, line in enumerate(lines) if line.startswith("NODE")) + 1
     names = [line.split()[0] for line in lines[at : at + 18]]
     assert names == ["server4000", "server4500", *(f"server{i}" for i in range(15)), "and"]
-    assert "and 4983 more addresses, none of them in trouble" in out.getvalue()
+    assert "and 4983 more addresses, none of them with a problem" in out.getvalue()
     assert "5000 addresses" in lines[-1]
     assert len(lines) <= 30
 

@@ -55,7 +55,7 @@ def test_a_whole_zone_shows_what_its_owner_wrote(world: Snapshot) -> None:
     partial = dataclasses.replace(zone.contents, is_partial=True)
     whole = dataclasses.replace(world, zones={apex: dataclasses.replace(zone, contents=partial)})
     assert tell(whole, "other.zone.test.", "A").lines()[0] == (
-        "other.zone.test. A: SERVFAIL, not known now: zone.test.zone has an error, or gave no zone"
+        "other.zone.test. A: SERVFAIL, unavailable: zone.test.zone has an error, or provided no zone"
         " (see domain show)"
     )
 
@@ -84,7 +84,7 @@ def tell(world: Snapshot, name: str, rrtype: str) -> Explanation:
             "  mx1.zone.test. 60 IN A 192.0.2.2",
         ]),
         ("mx1.zone.test.", "AAAA", [
-            "mx1.zone.test. AAAA: NOERROR, the name is there, but has no record of this type"
+            "mx1.zone.test. AAAA: NOERROR, the name exists, but has no record of this type"
             " (NODATA)",
             "zone: zone.test. (a zone of our own)",
             "host: mx1.zone.test. ipv6 (round-robin)",
@@ -228,7 +228,7 @@ def test_tiers_weights_overrides_and_the_fallback_are_told(
 def test_how_many_are_answered_at_a_time_and_whose_they_are_is_told() -> None:
     config = configure(LAYERS)
     told = tell(make_snapshot(config, {}), "mx1.example.com.", "A")
-    assert told.lines()[2] == "host: mx1.example.com. ipv4 (weighted, 2 of 3 a reply)"
+    assert told.lines()[2] == "host: mx1.example.com. ipv4 (weighted, 2 of 3 per response)"
     down = {each.key: Health.DOWN for each in targets_of(config) if each.address == "203.0.113.10"}
     host = tell(make_snapshot(config, down), "mx4.example.com.", "A").as_dict()["host"]
     assert host["by_fallback"] is True
@@ -260,4 +260,4 @@ def test_types_that_are_no_records_are_answered_as_on_the_wire(rrtype: int, rcod
     explanation = explain(Snapshot({}, {}, {}, {}), from_text("www.test."), rrtype)
     assert explanation.rcode == rcode
     assert explanation.as_dict()["outcome"] is None
-    assert explanation.lines()[0].endswith(f"{rcode}, no type that can be asked for here")
+    assert explanation.lines()[0].endswith(f"{rcode}, this query type is not supported")
