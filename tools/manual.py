@@ -92,7 +92,7 @@ def configuration_page() -> str:
 
 
 def pages() -> dict[Path, str]:
-    """Return the contents of man/ by file."""
+    """Return the text of each man page, by its path."""
     return {MAN / "rrdns.1": program_page(), MAN / "rrdns.yaml.5": configuration_page()}
 
 
@@ -105,12 +105,12 @@ def _header(name: str, section: int) -> str:
 
 
 def _released() -> str:
-    """Return the day of this release, as the changelog has it."""
+    """Return the date of this release, from the changelog."""
     (day,) = re.findall(rf"(?m)^## \[{re.escape(__version__)}\] - (\S+)$", CHANGELOG.read_text())
     return str(day)
 
 
-# --- what click knows ---------------------------------------------------------------------------
+# --- text from the commands' help ---------------------------------------------------------------
 
 
 def _command(command: click.Command, context: click.Context) -> list[str]:

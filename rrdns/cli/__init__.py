@@ -81,7 +81,7 @@ class Verbs(click.Group):
     """The group of all commands: imports them on demand, and prints their errors."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
-        """Return the commands in the order in which an operator needs them."""
+        """Return the command names in the order of `VERBS`, rather than alphabetically."""
         return list(VERBS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002
@@ -106,9 +106,9 @@ class Verbs(click.Group):
         return [*(CompletionItem(verb, help=does) for verb, does in found.items()), *options]
 
     def invoke(self, ctx: click.Context) -> object:
-        """Run the command; an RrdnsError becomes its text on stderr and an exit code.
+        """Run the command; on an RrdnsError, print it on stderr and exit with an error status.
 
-        With --json, the error is also printed on stdout as a document.
+        With --json, the error is also printed on stdout as a JSON document.
         """
         # Look at the raw arguments, because a usage error may occur before the option is parsed.
         ctx.meta[WANTS_JSON] = "--json" in takewhile(lambda word: word != "--", ctx.args)

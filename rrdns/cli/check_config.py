@@ -148,7 +148,7 @@ def _about_lists(path: str, copy: str, loaded: Loaded) -> Iterator[Problem]:
 
 
 def _about_others(path: str, config: Config) -> Iterator[Problem]:
-    """Yield a warning if `other_servers` names this server, as in a file copied from a peer."""
+    """Yield a warning if this server is its own only peer, as in a file copied from a peer."""
     listen, servers = config.server.listen, config.other_servers
     if servers and all(is_this_one(server, listen) for server in servers):
         yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)

@@ -66,8 +66,10 @@ def find_server(path: str, *, warn: bool = True) -> Server:
     """Return the control socket of the server that runs with a configuration file.
 
     Only the socket's settings are read, so this is fast with many domains and works while the rest
-    of the file has errors. If the file is unreadable or not YAML, likely sockets are tried and a
-    warning is printed. If none has a matching server, raises UnreadableError or ConfigError.
+    of the file has errors.
+
+    If the file is unreadable or not YAML, the likely socket paths are tried, and a warning is
+    printed. Raises UnreadableError or ConfigError if no server at those paths uses this file.
     """
     try:
         document, problems = read_document(path, _read(path))
@@ -94,7 +96,7 @@ def _socket_path(path: str, socket: str) -> str:
 
 
 def warn_of_file(error: RrdnsError) -> None:
-    """Warn that the configuration file is unusable, and that the running server is queried."""
+    """Warn that the configuration file is unusable, so the running server is queried instead."""
     first, *_ = str(error).splitlines()
     click.echo(f"warning: {first}", err=True)
     click.echo("warning: querying the server, which keeps its previous configuration", err=True)
@@ -197,13 +199,13 @@ def fetch_explanation(server: Server, name: str, rrtype: str) -> dict[str, Any]:
 
 
 def fetch_comparison(server: Server, others: Iterable[str]) -> dict[str, Any]:
-    """Return a comparison with the name servers in `others`, or else with the configured peers."""
+    """Return a comparison with the name servers in `others`, or with the peers if it is empty."""
     query = "&".join(f"server={quoted(other)}" for other in others)
     return fetch(server, f"/api/v1/compare?{query}")
 
 
 def fetch_signed(server: Server, name: str | None) -> dict[str, Any]:
-    """Return `/api/v1/dnssec`, of one zone or of all; raises ControlError."""
+    """Return the DNSSEC status of zone `name`, or of all zones if None; raises ControlError."""
     path = "/api/v1/dnssec" + ("" if name is None else f"/{quoted(name)}")
     return _body_or_raise(server, _request(server, "GET", path, STATUS_TIMEOUT_SECONDS))
 

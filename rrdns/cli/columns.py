@@ -21,7 +21,7 @@ def plain_table(*columns: str) -> Table:
 
 
 def others_table(servers: Sequence[Mapping[str, Any]]) -> Table:
-    """Return the table of peer name servers: a row per difference, or one row if there is none."""
+    """Return the table of peers: one row per difference, and one per peer without differences."""
     table = plain_table("PEER", "STATE", "KIND", "NAME", "OUR ANSWER", "PEER'S ANSWER")
     for server in servers:
         endpoint = str(Endpoint(server["address"], server["port"]))

@@ -180,7 +180,7 @@ def show(path: str, name: str, as_json: bool) -> None:
 
 
 def _zone_text(zone: dict[str, Any]) -> str:
-    """Return one line with the state, source, serial and age of a hosted zone."""
+    """Return one line with the state, source, SOA serial and age of a hosted zone."""
     words = [f"{zone['state']}, from {zone['origin']}"]
     if zone["serial"] is not None:
         words.append(f"serial {zone['serial']}")

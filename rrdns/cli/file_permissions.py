@@ -40,9 +40,9 @@ def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:
 
 
 def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
-    """Yield a warning for each file that the service's user cannot read; only when run as root.
+    """When run as root, yield a warning for each file that the service's user cannot read.
 
-    `named` is the configuration's `server.user`.
+    `named` is the value of `server.user`, or None if it is not set.
     """
     if os.geteuid() != 0 or (named is None and not runs_the_server()):
         return
@@ -64,7 +64,10 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
 
 
 def _may(path: Path, other_bit: int, user: pwd.struct_passwd | None, groups: list[int]) -> bool:
-    """Return whether a user has a permission, given as its "other" mode bit, such as S_IROTH."""
+    """Return whether a user has a permission on `path`.
+
+    `other_bit` names the permission by its mode bit for "other", such as S_IROTH for reading.
+    """
     try:
         status = path.stat()
     except OSError:

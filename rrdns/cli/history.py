@@ -56,7 +56,7 @@ def history(path: str, node: str | None, since: str, as_json: bool) -> None:
 def _lines(document: Mapping[str, Any]) -> Iterator[str]:
     entries = sorted([*document["events"], *document["gaps"]], key=lambda entry: entry["start"])
     if entries:
-        # Not a rich table: that would wrap the reasons, and each event should be one line for grep.
+        # A rich table would wrap long reasons. Pad by hand to keep each event on one line for grep.
         rows = [_HEADERS, *map(columns, entries)]
         widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
         for row in rows:

@@ -17,7 +17,7 @@ from rrdns.zonefile.rdata import parse_rdata, rdata_text
 from rrdns.zonefile.records_file import parse_zone_file
 
 _FILE = "rrdns.yaml"
-# A placeholder: a configuration needs a node, and zones without mail hosts produce none.
+# A placeholder node, for zones without MX hosts: a configuration without nodes is invalid.
 _A_NODE = "nodes: {server1: {primary: 192.0.2.1}}\n"
 
 

@@ -1,4 +1,4 @@
-"""`rrdns status --check`: one line, and the exit codes of monitoring plugins."""
+"""`rrdns status --check`: reports the status as a Nagios-compatible monitoring plugin."""
 
 import time
 from collections.abc import Callable
@@ -15,7 +15,7 @@ _MAX_CHARACTERS = 900
 
 
 def check(fetch: Callable[[], dict[str, Any]]) -> tuple[int, str]:
-    """Return the exit code and the line for the status that `fetch` returns."""
+    """Fetch the server's status, and return the plugin's exit code and output line."""
     try:
         document = fetch()
         return _evaluate(document, time.time())
@@ -28,7 +28,7 @@ def check(fetch: Callable[[], dict[str, Any]]) -> tuple[int, str]:
 
 
 def unknown(why: str) -> tuple[int, str]:
-    """Return the exit code and the line for a check that could not be made."""
+    """Return the exit code and the output line for a check that could not run."""
     return UNKNOWN, _line("UNKNOWN", why)
 
 
@@ -39,7 +39,7 @@ def _evaluate(document: dict[str, Any], now: float) -> tuple[int, str]:
     nodes = filters(document["nodes"])
     working = sum(not each.is_down for each in nodes)
     in_rotation = sum(node["in_rotation"] for node in document["nodes"])
-    # LABEL=VALUE;WARN;CRIT;MIN;MAX, and "3:" is an alert below 3.
+    # The format is LABEL=VALUE;WARN;CRIT;MIN;MAX. A threshold of "3:" alerts on values below 3.
     performance_data = (
         f"filters={working};{len(nodes)}:;1:;0;{len(nodes)}"
         f" addresses={in_rotation};;;0;{len(document['nodes'])} domains={document['domains']};;;0"

@@ -24,8 +24,8 @@ from rrdns.model.settings import Endpoint
 from rrdns.model.similar_names import near_names
 from rrdns.web.words import age_text
 
-# A `--for` value without a unit, up to this number, gets a warning: nobody drains a node for less
-# than a TTL, so minutes or hours were probably meant.
+# A `--for` value without a unit is in seconds. Values up to this limit get a warning: a drain
+# shorter than the TTL is useless, so the operator probably meant minutes or hours.
 _SHORT_SECONDS = 60
 _SHOWN = 4
 _DRAINS = ("drain", "undrain")
@@ -127,7 +127,7 @@ def node(
 
 @dataclass
 class _Result:
-    """Collects the results for all names, and prints them at once unless JSON is wanted."""
+    """Collects the results for all nodes. Text is printed immediately, and JSON by `finish`."""
 
     as_json: bool
     changed: bool = False
@@ -157,7 +157,7 @@ class _Result:
                 self.errors.append(f"{name}: {each['server']} {failure}: {each['error']}")
 
     def finish(self) -> None:
-        """Print the JSON document if it is wanted, and fail if there were errors."""
+        """Print the JSON document if --json was given, and fail if there were errors."""
         error = "\n".join(dict.fromkeys(self.errors))
         if self.as_json:
             document: dict[str, Any] = {"ok": not error, "changed": self.changed}
@@ -215,7 +215,7 @@ def _wait_until_back(
 
 
 def _is_effective(change: dict[str, Any]) -> bool:
-    """Return whether a change does more than set the same override again."""
+    """Return whether an override really changed, rather than being repeated with equal values."""
     was, now = change["was"], change["override"]
     return not (was and now) or any(was[key] != now[key] for key in ("state", "until", "reason"))
 

@@ -12,15 +12,16 @@ _POLL_SECONDS = 0.5
 
 
 def request(server: client.Server, action: str, name: str, options: Mapping[str, Any]) -> Report:
-    """Send one action for one name, and return the server's report. Raises ControlError."""
+    """Send a node's drain, undrain or check request; return the report or raise ControlError."""
     body = {key: value for key, value in options.items() if value is not None}
     return client.change(server, "POST", "/api/v1/drain", {"action": action, "node": name, **body})
 
 
 def wait_until_back(server: client.Server, name: str, since: float, until: float) -> Report:
-    """Poll until a node is back on all servers, and return the last report.
+    """Poll until all servers report the node healthy again, and return the last report.
 
-    `since` is when the drain ended and `until` is the deadline, both on the monotonic clock.
+    `since` is the time at which the drain ended. `until` is the deadline for polling. Both are
+    values of the monotonic clock.
     """
     while True:
         report = request(server, "check", name, {"age": time.monotonic() - since})

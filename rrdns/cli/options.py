@@ -82,7 +82,7 @@ class DomainName(click.ParamType[names.Name]):
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> names.Name:
-        """Return the wire name; invalid text is a usage error."""
+        """Return the name in wire format; invalid text is a usage error."""
         # Imported late: loading the IDNA library takes as long as a quick command takes to run.
         from rrdns.config.hostnames import absolute
 

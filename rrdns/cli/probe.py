@@ -88,7 +88,7 @@ def _find(config: Checked, name: str) -> list[Subject]:
         address = str(ipaddress.ip_address(name))
     except ValueError:
         return _find_node(config, name)
-    # One target can belong to several nodes or roles and is probed once.
+    # Several nodes or roles can share one target. Probe it only once.
     distinct: dict[Target, Subject] = {}
     for subject in config.subjects:
         if subject.target.address == address:
@@ -107,7 +107,10 @@ def _find_node(config: Checked, name: str) -> list[Subject]:
 
 
 def _refused_samples(path: str) -> RefusedSamples:
-    """Return the samples that each address has ever refused; empty without a running server."""
+    """Return the spam and virus samples that each address has ever rejected.
+
+    Only the running server knows them, so the result is empty if it cannot be reached.
+    """
     try:
         status = client.fetch(client.find_server(path, warn=False), "/api/v1/status")
     except RrdnsError:
@@ -137,7 +140,7 @@ async def _probe_one(
         lines: Transcript = []
         result = await probe_hosts(target, helo=helo, transcript=lines)
         probed.append(Probed(CheckKind.FAST, Outcome(result), lines))
-    # As in the server, a node that fails the fast check gets no transaction.
+    # As in the server, skip the transaction check if the fast check failed.
     if settings.transaction and all(each.outcome.result.ok for each in probed):
         lines = []
         result = await probe_transaction(target, settings.transaction, helo, lines)

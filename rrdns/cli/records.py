@@ -98,7 +98,11 @@ def _show(
     rows: Sequence[tuple[str, ...]],
     ttl_seconds: int = DEFAULT_TTL_SECONDS,
 ) -> None:
-    """Print records as zone, plain or json; each row is (owner, type, *RDATA fields)."""
+    """Print records in the format `form`: "zone", "plain" or "json".
+
+    The JSON format prints `document`. The other two print `rows`, each of which is (owner, type,
+    *RDATA fields). `head` is the heading of the RDATA columns in the plain format.
+    """
     if form == "json":
         print_json(document)
     elif form == "zone":

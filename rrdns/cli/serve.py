@@ -39,8 +39,8 @@ def serve(path: str, strict: bool) -> None:
     \b
     Example: rrdns serve -c /etc/rrdns/rrdns.yaml
     """
-    # Imports create no garbage, and collections would take a tenth of the start. `_load` turns the
-    # collector on again.
+    # Garbage collection would take a tenth of the startup time, although imports create no garbage.
+    # `_load` turns the collector on again.
     gc.disable()
     continue_below_init()
     from rrdns.prober.spawn import fork_checker
@@ -54,7 +54,8 @@ def serve(path: str, strict: bool) -> None:
         asyncio.run(run_server(_load(path, strict=strict), spawn=lambda: checker))
     finally:
         # If the start failed, the checker must not outlive the server and write to its terminal.
-        # After a change to `server.user` the signal may be refused; the closed channel ends it.
+        # After switching to `server.user` we may lack permission to kill it. It then exits when its
+        # channel closes.
         with suppress(PermissionError):
             checker.kill()
 
@@ -67,7 +68,7 @@ def _load(path: str, *, strict: bool) -> "Loaded":
     from rrdns.service.reloads import log_problems
     from rrdns.store.lists import kept_list
 
-    # Reloads use the absolute path, and cached file names must match theirs.
+    # Use the absolute path, as reloads do, so that they find the files cached under these names.
     path = str(Path(path).absolute())
     with uncollected():
         loaded = (

@@ -13,12 +13,13 @@ from rrdns.cli.terminal import as_sent
 from rrdns.model.errors import ControlError
 
 WATCH_SECONDS = 1.0
-# The timeout of --check. Monitoring agents give up after ten seconds, without showing a reason.
+# The timeout of --check. It must expire before the usual 10-second timeout of monitoring agents,
+# which report no reason.
 CHECK_SECONDS = 7.0
 
 
 class _Status(click.Command):
-    """Makes a usage error with --check exit with 3 (UNKNOWN); click's 2 would mean CRITICAL."""
+    """With --check, a usage error exits with 3 (UNKNOWN), since click's usual 2 means CRITICAL."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments as usual; with --check, print a usage error as a plugin line."""

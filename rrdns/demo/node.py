@@ -1,10 +1,15 @@
 """One SMTP node of the demo: `python -m rrdns.demo.node NAME PORT ADDRESS...`.
 
-Prints `listening PORT` once it listens on all its addresses (PORT 0: any port that is free on all
-of them), or the error. It ends when its stdin is closed, so it never outlives the demo.
+The node prints `listening PORT` once it listens on all its addresses, or an error if it cannot. A
+PORT of 0 picks a port that is free on all addresses. The node exits when its stdin is closed, so it
+never outlives the demo.
 
-SIGUSR1 closes its sockets as if the node had died. SIGALRM kills its filter, so that it greets but
-defers all mail. SIGURG makes it accept mail unfiltered. SIGUSR2 repairs all of that.
+Signals simulate failures:
+
+- SIGUSR1 closes the sockets, as if the node had crashed.
+- SIGALRM stops the filter: the node sends its banner but defers all mail.
+- SIGURG bypasses the filter: the node accepts spam.
+- SIGUSR2 repairs all of these failures.
 """
 
 import asyncio
@@ -27,7 +32,7 @@ REPLIES = {
 }
 # Mail for this local part is scanned and then discarded, as on a real node.
 PROBE_RECIPIENT = b"<probe@"
-# The reply of Postfix when its milter is gone.
+# Postfix's reply when its milter is unavailable.
 FILTER_DEAD = "451 4.7.1 Service unavailable - try again later\r\n"
 # Substrings of the GTUBE and EICAR test messages; EICAR may be base64-encoded.
 SAMPLE_MARKS = (b"GTUBE-STANDARD", b"EICAR-STANDARD", base64.b64encode(b"X5O!P%@AP"))

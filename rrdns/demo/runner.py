@@ -22,7 +22,7 @@ from rrdns.service.service import serve
 
 IPV4 = "127.0.0.1"
 IPV6 = "::1"
-# node -> its primary and its secondary address
+# The primary and the secondary address of each node.
 ADDRESSES = {
     "server1": ("127.0.1.1", "127.0.2.1"),
     "server2": ("127.0.1.2", "127.0.2.2"),
@@ -73,7 +73,7 @@ async def _serve(path: Path, text: str) -> None:
     try:
         await serve(load(path), notify=False, announce=announce)
     finally:
-        # A second signal (make forwards its own, too) must not interrupt the clean-up.
+        # Under make, a signal arrives twice. The second one must not interrupt the clean-up.
         ignore_signals()
 
 

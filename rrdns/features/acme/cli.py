@@ -8,8 +8,8 @@ from rrdns.cli import client
 from rrdns.cli.options import CustomerName, config_option, json_option, print_json
 from rrdns.model.names import Name, to_text
 
-# Matches a base64url digest (RFC 8555, section 8.4) that starts with a dash. One in 64 does, and
-# would be parsed as an option.
+# Matches a base64url digest (RFC 8555, section 8.4) that starts with a dash. One digest in 64
+# starts that way, and click would parse it as an option.
 _DASHED = re.compile("-[A-Za-z0-9_-]{42}")
 
 

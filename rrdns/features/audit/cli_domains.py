@@ -65,7 +65,7 @@ def expected_by_domain(
 
 
 class _Served:
-    """Looks up the expected records of the domains that a server serves.
+    """Looks up the expected DNS records of each served domain.
 
     Domains from databases, the API and primaries are known only to the running server.
     """
@@ -138,7 +138,7 @@ def profile_elsewhere(path: str, config: Config, domain: Name) -> str | None:
 
 
 def accepted(config: Config) -> tuple[Exceptions, Sequence[Problem]]:
-    """Read the findings that the operator wants ignored; the file may be missing."""
+    """Read the exceptions file, which lists findings to ignore. A missing file is not an error."""
     file = config.audit.exceptions_file
     if file is None or not Path(file).exists():
         return NO_EXCEPTIONS, ()

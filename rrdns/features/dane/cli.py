@@ -23,7 +23,7 @@ from rrdns.prober.probe import probe
 EXIT_MISMATCH = 1
 
 
-# (host, record text) -> seconds since the TLSA record was first served.
+# Maps (host, record text) to the seconds since that TLSA record was first served.
 Ages = Mapping[tuple[str, str], float]
 
 
@@ -76,7 +76,7 @@ def tlsa(path: str, host: str | None, as_json: bool) -> None:
 
 
 def _ages(path: str) -> Ages:
-    """Return how long the running server has served each record; empty if none is running."""
+    """Return how long the running server has served each record; empty without a server."""
     try:
         records = client.fetch_status(client.find_server(path)).get("tlsa", [])
     except RrdnsError:

@@ -27,7 +27,7 @@ from rrdns.model.settings import Config
 
 
 class HolderName(DomainName):
-    """A click argument that is a domain name or profile:PROFILE, in the API's spelling."""
+    """A domain name or profile:PROFILE as a click argument, normalized for use in the API."""
 
     def convert(  # type: ignore[override]
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
@@ -224,7 +224,7 @@ def export(path: str, name: str, directory: str, as_json: bool) -> None:
         raise click.UsageError("a profile's key is exported for one domain at a time: name it")
     owner = apex
     if not source.read([apex])[apex]:
-        # No key of its own: ask the server for the domain's profile, as only it has all lists.
+        # The domain uses its profile's key. Only the server has all domain lists to look it up in.
         report = client.fetch_signed(client.find_server(path), name)
         owner = owner_of(holder_of(report["zone"]))
     read = lasting(source.read([owner])[owner], now)

@@ -16,10 +16,12 @@ from rrdns.model.sources import Source
 
 
 class FetchedList(NamedTuple):
-    """The result of fetching one domain list: its domains, or the error in `trouble`.
+    """The result of fetching one domain list.
 
-    `odd` counts the invalid names that were skipped, and `first_odd` describes the first. `warning`
-    points out valid names that may be unintended.
+    - `trouble` is the error message if the fetch failed.
+    - `odd` is the number of invalid names that were skipped.
+    - `first_odd` describes the first invalid name.
+    - `warning` points out valid names that may be unintended, such as www.example.com.
     """
 
     source: str
@@ -56,7 +58,7 @@ def fetch_lists(config: Config) -> list[FetchedList]:
 
 
 def count_domains(loaded: Loaded, fetched: list[FetchedList]) -> int:
-    """Return how many domains all lists have together."""
+    """Return the number of distinct domains in all lists."""
     return len(merged({**loaded.lists, **{each.source: each.domains for each in fetched}}))
 
 
