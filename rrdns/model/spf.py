@@ -78,12 +78,12 @@ def read_spf(record: str, owner: Name) -> Spf:
     and 6.1). A syntax error anywhere invalidates the record (section 4.6).
     """
     is_spf = bool(spf_records([record]))
-    mistakes = [] if is_spf else ["it has to begin with v=spf1 and a blank"]
+    mistakes = [] if is_spf else ["it must begin with v=spf1 and a space"]
     terms = list[re.Match[str]]()
     for word in filter(None, record.lower().split(" ")[1:]):
         term = _TERM.fullmatch(word)
         if term is None or not _is_network(term["network"], term["version"]):
-            mistakes.append(f"{word!r} is no valid term")
+            mistakes.append(f"{word!r} is not a valid term")
         else:
             terms.append(term)
     modifiers = [term["modifier"] for term in terms]

@@ -192,7 +192,7 @@ class Checks:
             # restart.
             pause = 0.0 if self._reported else _AGAIN_SECONDS
             self._reported = False
-            self._troubles = ("no node is checked: the checker is being started again",)
+            self._troubles = ("health checks are paused: the checker process is restarting",)
             self._tasks.start(self._replace(pause), "replace-checker")
 
     async def _replace(self, pause: float) -> None:
@@ -213,7 +213,7 @@ class Checks:
         """Publish new verdicts while the event loop hangs; called in the watchdog thread."""
         healths = self.healths()
         if healths != (self._published_late or self._healths):
-            _log.error("event=late: the main event loop hangs, and verdicts go past it")
+            _log.error("event=late: the main event loop hangs, so health results bypass it")
             self._published_late = healths
             self.on_late()
 

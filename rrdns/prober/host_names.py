@@ -170,5 +170,5 @@ def _name_text(host: str, connection: _Connection | None) -> str:
 
 def _tlsa_text(matches: TlsaRecords) -> str:
     if matches.records:
-        return f"the certificate fits the TLSA records of {matches.host}"
-    return f"the certificate fits no TLSA record of {matches.host}"
+        return f"the certificate matches the TLSA records of {matches.host}"
+    return f"the certificate matches no TLSA record of {matches.host}"

@@ -290,4 +290,4 @@ def _remarks(session: TlsSession) -> Iterator[str]:
     if session.earliest_expiry is not None:
         at = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(session.earliest_expiry))
         days = int((session.earliest_expiry - time.time()) // 86400)
-        yield f"good until {at} ({days} days from now)"
+        yield f"valid until {at} ({days} days from now)"

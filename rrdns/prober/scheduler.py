@@ -115,13 +115,13 @@ class Scheduler:
     def troubles(self) -> Iterable[str]:
         """Describe problems that prevent health checks from running; down nodes are not listed."""
         if self._timer is not None and self._clock() - self._pulse.due >= _STOPPED_SECONDS:
-            yield "the timer that looks after the checks has stopped"
+            yield "the health check watchdog has stopped"
         if self.blind:
             yield f"this machine is too busy to check {self.blind} addresses in time"
         if self.stuck:
             others = f" and of {len(self.stuck) - 1} others" if len(self.stuck) > 1 else ""
             first = f"{self.stuck[0].address} port {self.stuck[0].port}"
-            yield f"the checks of {first}{others} give no results any more"
+            yield f"the checks of {first}{others} have stopped returning results"
 
     def set_concurrency(self, concurrency: int) -> None:
         """Limit the running probes; if more are running, some have to end before others start."""

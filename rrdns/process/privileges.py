@@ -86,7 +86,7 @@ def _find(name: str) -> pwd.struct_passwd:
         user = pwd.getpwnam(name)
     except KeyError:
         raise StartError(
-            f"there is no user {name}, which server.user names: make it with"
+            f"there is no user {name}, (server.user): create it with"
             f" useradd --system --no-create-home {name}"
         ) from None
     if user.pw_uid == 0:
@@ -115,7 +115,7 @@ def _give(directory: Path, user: pwd.struct_passwd) -> None:
         finally:
             os.close(parent)
     _log.warning(
-        "event=not_made %s: others than root may write to %s; make it for the user %s",
+        "event=not_made %s: users other than root can write to %s; make it for the user %s",
         *(directory, above, user.pw_name),
     )
 

@@ -18,12 +18,12 @@ def why_not_started(words: Sequence[str], error: Exception) -> str:
     program = Path(words[0])
     code = getattr(error, "errno", None)
     if code == errno.ENOEXEC:
-        return "its first line has to name what runs it, such as #!/bin/sh"
+        return "its first line must name an interpreter, such as #!/bin/sh"
     if code == errno.ENOENT and program.is_file():
         with suppress(OSError), program.open("rb") as file:
             if file.readline(_FIRST_LINE_OCTETS).endswith(b"\r\n"):
-                return "its lines end as on Windows: save it with the line ends of Unix"
-        return "what its first line names is not there"
+                return "it has Windows line endings (CRLF): save it with Unix line endings (LF)"
+        return "the interpreter in its first line does not exist"
     return getattr(error, "strerror", None) or str(error)
 
 

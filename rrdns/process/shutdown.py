@@ -30,7 +30,7 @@ def ending_in_time(seconds: float) -> Iterator[Callable[[], None]]:
 
 
 def _end() -> None:
-    _log.warning("event=stop_forced: something hangs, and is left behind")
+    _log.warning("event=stop_forced: exiting without waiting for a hung task")
     for handler in logging.getLogger().handlers:
         handler.flush()
     os._exit(0)

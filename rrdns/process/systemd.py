@@ -30,7 +30,9 @@ class SystemdNotifier:
             self._socket.sendto(state.encode(), self._address)
         except OSError as error:
             _log.warning(
-                "event=notify_failed: systemd could not be told %r: %s", state, error.strerror
+                "event=notify_failed: cannot send systemd the notification %r: %s",
+                state,
+                error.strerror,
             )
 
     def close(self) -> None:

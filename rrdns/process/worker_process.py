@@ -53,7 +53,7 @@ class WorkerProcess:
                 result, seconds = pickle.load(results)  # noqa: S301 - our own process wrote it
             except (OSError, EOFError, pickle.UnpicklingError) as error:
                 self._end()
-                raise ChildProcessError("the process for long work has died") from error
+                raise ChildProcessError("the background worker process has died") from error
             self.used_seconds += seconds
             return result
 

@@ -29,7 +29,7 @@ _USABLE = (Standing.HEALTHY, Standing.UNVERIFIED, Standing.FULL)
 _HEALTH_TEXT = {
     Health.UP: "healthy",
     Health.UNKNOWN: "unknown, counts as healthy",
-    Health.PENDING: "new, without a verdict yet",
+    Health.PENDING: "new, not checked yet",
     Health.DOWN: "down",
     Health.UNFIT: "its certificate is not valid for this host",
 }
@@ -240,7 +240,7 @@ def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _An
         choices=_choices(own, chosen, instead),
         failopen=answer.failopen,
         degraded=bool(own.candidates) and not own.usable,
-        stand_ins=_choices(spare, chosen, "" if by_fallback else "it does not stand in"),
+        stand_ins=_choices(spare, chosen, "" if by_fallback else "it is not used as a fallback"),
         one_at_a_time=answer.one_at_a_time,
     )
 

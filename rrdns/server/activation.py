@@ -93,21 +93,23 @@ def match_sockets(
         bound.append(Bound(endpoint, family, wildcard, (udp,) * udp_sockets, tcp, held=True))
     if places:
         shown = ", ".join(f"{kind} {place}" for kind, place in places)
-        raise StartError(f"systemd passed sockets that server.listen has not ({shown}): {_ADVICE}")
+        raise StartError(
+            f"systemd passed sockets that are not in server.listen ({shown}): {_ADVICE}"
+        )
     return bound
 
 
 def _place(sock: socket.socket) -> tuple[str, str]:
     """Return udp or tcp, and the address as `Endpoint` writes it."""
     if sock.family not in (socket.AF_INET, socket.AF_INET6) or sock.type not in _KINDS:
-        raise StartError(f"systemd passed a socket that DNS is not served on: {sock}: {_ADVICE}")
+        raise StartError(f"systemd passed a socket that cannot serve DNS: {sock}: {_ADVICE}")
     address, port = sock.getsockname()[:2]
     endpoint = Endpoint(address, port)
     if sock.family == socket.AF_INET6 and not sock.getsockopt(
         socket.IPPROTO_IPV6, socket.IPV6_V6ONLY
     ):
         raise StartError(
-            f"the socket that systemd passed for {endpoint} takes IPv4 too: set"
+            f"the socket that systemd passed for {endpoint} also accepts IPv4: set"
             " BindIPv6Only=ipv6-only in rrdns.socket"
         )
     return _KINDS[sock.type], str(endpoint)

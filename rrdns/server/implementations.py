@@ -132,10 +132,10 @@ def choose(executor: str) -> Kind:
         return NativeKind()
     if executor == "native":
         raise StartError(
-            f"server.executor is native, but the compiled extension is not there ({reason}):"
-            " install rrdns where a C compiler and Python's headers are, or set it to auto"
+            f"server.executor is native, but the C extension is not available ({reason}):"
+            " install rrdns where a C compiler and Python's headers exist, or set it to auto"
         )
-    _log.info("event=executor executor=python: the compiled extension is not there (%s)", reason)
+    _log.info("event=executor executor=python: the C extension is not available (%s)", reason)
     return PythonKind()
 
 

@@ -181,7 +181,7 @@ def _advice(endpoint: Endpoint, error: OSError) -> str:
     if error.errno in (errno.EACCES, errno.EPERM):
         return (
             f"{place}: ports below 1024 need CAP_NET_BIND_SERVICE"
-            f" (uid {os.getuid()} has it not): start by systemd or choose another port"
+            f" (uid {os.getuid()} lacks it): start by systemd or choose another port"
         )
     if error.errno == errno.EADDRNOTAVAIL:
         return f"{place}: no interface of this machine has that address; see server.listen"

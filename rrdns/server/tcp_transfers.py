@@ -124,7 +124,7 @@ class Transfers:
         try:
             message = next(outgoing.streams[0], None)
         except Exception:
-            _log.exception("event=transfer_failed a transfer broke off, please report it")
+            _log.exception("event=transfer_failed a transfer was aborted, please report it")
             transport.abort()
             return
         if message is not None:

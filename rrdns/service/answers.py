@@ -174,7 +174,7 @@ class Answers(Component):
 
     def troubles(self) -> Iterable[str]:
         """Return an error message if a serving loop is stuck."""
-        return () if self.healthy else ("a loop makes no progress",)
+        return () if self.healthy else ("a DNS server loop makes no progress",)
 
     def traffic(self) -> TrafficCounts:
         """Return the traffic counters, accumulated since startup."""
@@ -198,4 +198,4 @@ class Answers(Component):
             if has_moved:
                 self._on_progress()
             elif not self.healthy:
-                _log.error("event=loop_stuck: a loop makes no progress")
+                _log.error("event=loop_stuck: a DNS server loop makes no progress")

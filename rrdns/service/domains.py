@@ -150,7 +150,7 @@ class Domains:
     def _check_item(self) -> None:
         if API not in self._domain_lists.lists:
             raise NoListError(
-                "the configuration takes no domains from here: add the item {api: true} to"
+                "adding domains by API or CLI is not enabled: add the item {api: true} to"
                 " domains, and reload"
             )
 
@@ -202,7 +202,7 @@ class Domains:
         except UnreadableFileError as error:
             raise NotKeptError(f"nothing was changed: {error.strerror}") from None
         except OSError as error:
-            text = f"nothing was changed, as the disk takes nothing: {error.strerror or error}"
+            text = f"nothing was changed: cannot save the list: {error.strerror or error}"
             raise NotKeptError(text) from None
         if not kept:
             found = [replace(each, warnings=[*each.warnings, _NOT_KEPT]) for each in found]

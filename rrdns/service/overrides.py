@@ -138,8 +138,8 @@ class OperatorOverrides(Component):
         """Log a warning for each override whose node or role is not in this configuration."""
         for place in idle(self.current, config):
             _log.warning(
-                "event=override_idle %s: the configuration has no such node or role; it holds when"
-                " one comes back, or lift it: rrdns node auto %s",
+                "event=override_idle %s: the configuration has no such node or role; the override"
+                " applies again if it returns; to clear it: rrdns node auto %s",
                 _described(place),
                 place_text(place),
             )
@@ -161,7 +161,7 @@ class OperatorOverrides(Component):
             async with asyncio.timeout(_PUBLISH_SECONDS):
                 await publisher.published()
         except TimeoutError:
-            late = ("the answers do not follow it yet: rrdns status has the reason",)
+            late = ("not yet applied to DNS responses: see rrdns status for the reason",)
         nodes = {change.place[0] for change in changes}
         warnings = (*held, *late, *troubles(before, publisher.table.snapshot, nodes))
         return OverrideResult(changes, not_kept, warnings, not_shared)
@@ -298,7 +298,7 @@ def name_servers(config: Config) -> tuple[str, ...]:
 
 def _log_trouble(path: Path, trouble: str | None) -> None:
     if trouble is None:
-        _log.info("event=overrides_saved_again: they survive a restart now")
+        _log.info("event=overrides_saved_again: overrides now survive a restart")
     else:
         _log.error("event=overrides_not_saved %s: %s", path, trouble)
 

@@ -186,7 +186,7 @@ class Publisher:
         if self._trouble is not None:
             yield self._trouble
         for part in sorted(self._failing):
-            yield f"answers follow the verdicts, but not {part}, which failed: see the log"
+            yield f"DNS responses reflect health checks, but not {part}, which failed: see the log"
 
     # --- one publish --------------------------------------------------------------------------
 
@@ -247,12 +247,12 @@ class Publisher:
             found = question()
         except Exception:
             if part not in self._failing:
-                _log.exception("event=publish_impaired: answers do not follow %s", part)
+                _log.exception("event=publish_impaired: DNS responses do not reflect %s", part)
             self._failing.add(part)
             return last()
         if part in self._failing:
             self._failing.discard(part)
-            _log.info("event=publish_unimpaired: answers follow %s again", part)
+            _log.info("event=publish_unimpaired: DNS responses reflect %s again", part)
         return found
 
     def _publish(self, like: Table) -> None:
@@ -290,7 +290,7 @@ class Publisher:
             if self._trouble is not None:
                 raise
             # The data reused from the old table may be the cause, so build from scratch.
-            _log.exception("event=publish_impaired: the whole table is made anew")
+            _log.exception("event=publish_impaired: rebuilding the whole answer table")
             table = self._make(None)
         if table.snapshot.zones is not self.config.zones:
             # The next snapshot continues from these serials.

@@ -203,11 +203,14 @@ class KeptLists:
         except Exception as error:
             # Catch everything: an unexpected error must not end the task that retries.
             if self._write_error is None:
-                _log.error("event=lists_not_kept: a restart finds older ones: %s", error)
+                _log.error(
+                    "event=lists_not_kept: a restart would load outdated domain lists: %s",
+                    error,
+                )
             self._write_error = getattr(error, "strerror", None) or repr(error)
             return False
         if self._write_error is not None:
-            _log.info("event=lists_kept_again: the disk takes them again")
+            _log.info("event=lists_kept_again: domain lists are being saved again")
         self._write_error = None
         return True
 

@@ -309,7 +309,9 @@ class Service:
     def troubles(self) -> tuple[str, ...]:
         """Return the server's own faults, which make `/healthz` fail. A down node is not one."""
         found = [trouble for each in self._components() for trouble in each.troubles()]
-        found += [f"{name} goes by an older configuration: see the log" for name in self._unadopted]
+        found += [
+            f"{name} still uses an older configuration: see the log" for name in self._unadopted
+        ]
         return (*found, *self.publisher.troubles())
 
     @property

@@ -137,7 +137,10 @@ class Dialogue:
         text = self._text or printable(bytes(self._buffer)) or None
         code = int(self._code) if self._code else None
         result = ProbeResult(Reason.PROTOCOL, self.phase, code, text)
-        return [Judged(result, "the peer closed the connection in the middle"), *self._end()]
+        return [
+            Judged(result, "the peer closed the connection during the SMTP session"),
+            *self._end(),
+        ]
 
     def tls_established(self) -> list[Event]:
         """Continue after the handshake with a new EHLO (RFC 3207, section 4.2)."""
@@ -189,7 +192,7 @@ class Dialogue:
         if isinstance(after, Step):
             return self._go_on(after, code, text)
         reason = after or Reason.PROTOCOL
-        detail = "" if after else f"{code} is no reply to this"
+        detail = "" if after else f"{code} is not valid here"
         phase = None if reason is Reason.OK else self.phase
         judged = Judged(ProbeResult(reason, phase, code, text), detail)
         # Ending at RCPT or DATA leaves a transaction open, so send RSET first, unless the peer is
@@ -209,7 +212,7 @@ class Dialogue:
         # A peer may send 421 at any time; any other reply has to wait for our command. Plain text
         # that arrives before the handshake must not count as protected by TLS (CVE-2011-0411).
         if early and (after is Step.HANDSHAKE or not b"421".startswith(early[:3])):
-            return self._malformed(early, "the peer spoke before its turn")
+            return self._malformed(early, "the peer sent data out of turn")
         self._step = after
         if after is Step.STARTTLS and not self._offers_tls:
             judged = Judged(ProbeResult(Reason.TLS, self.phase, code, text), "it is not offered")

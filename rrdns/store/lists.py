@@ -57,7 +57,7 @@ class ListFiles:
 
         Only the list of the API cannot be fetched again.
         """
-        at_stake = "the domains of the API (some may not be answered)" if source == API else None
+        at_stake = "the domains of the API (some may not be served)" if source == API else None
         return self.guard(source).load(lambda: self._read(source), at_stake=at_stake)
 
     def _read(self, source: str) -> bytes:

@@ -54,17 +54,17 @@ class OverrideFile:
 
 def _overrides(document: Mapping[str, Any]) -> dict[Place, Override]:
     if set(document) != {"overrides"}:
-        raise ValueError("it is no file of overrides")
+        raise ValueError("it is not an overrides file")
     return dict(map(_entry, document["overrides"]))
 
 
 def _entry(entry: Mapping[str, Any]) -> tuple[Place, Override]:
     if set(entry) != _KEYS:
-        raise ValueError(f"an override has other keys than {', '.join(sorted(_KEYS))}")
+        raise ValueError(f"an override must have exactly the keys {', '.join(sorted(_KEYS))}")
     role, until = entry["role"], entry["until"]
     state = Verdict(entry["state"])
     if state is Verdict.UNKNOWN:
-        raise ValueError("an override is up or down")
+        raise ValueError("an override must be up or down")
     place = _text(entry["node"]), None if role is None else _text(role)
     until = None if until is None else _time(until)
     return place, Override(state, _time(entry["since"]), until, _text(entry["reason"]))
@@ -81,5 +81,5 @@ def _time(value: Any) -> float:
         raise TypeError(f"{value!r} is no time")
     # This comparison is also false for NaN.
     if not 0 <= value < _MAX_TIME:
-        raise ValueError(f"{value!r} is no time of an override")
+        raise ValueError(f"{value!r} is not a valid time for an override")
     return float(value)

@@ -25,16 +25,16 @@ def open_directory(directory: str | None) -> Path | None:
         return None
     path = Path(directory)
     if (error := write_error(path)) is not None:
-        advice = "create it for this user, or set it to null to keep nothing"
+        advice = "create it for this user, or set it to null to save no state"
         message = f"cannot write to server.state_directory {path}: {error.strerror}; {advice}"
         if (
             isinstance(error, FileNotFoundError | PermissionError)
             and directory == DEFAULT_STATE_DIRECTORY
             and not _may_hold_state(path)
         ):
-            _log.warning("event=nothing_kept: nothing will be kept for a restart: %s", message)
+            _log.warning("event=nothing_kept: no state will be saved across restarts: %s", message)
             return None
-        _log.error("event=state_directory_trouble: nothing is kept for a restart: %s", message)
+        _log.error("event=state_directory_trouble: no state is saved across restarts: %s", message)
     return path
 
 
@@ -77,8 +77,8 @@ def held(directory: Path) -> Iterator[None]:
         # Other errors are ignored: some file systems do not support flock.
         if isinstance(error, BlockingIOError):
             _log.error(
-                "event=state_directory_trouble: another server uses %s, too, and each replaces what"
-                " the other keeps: give each a server.state_directory of its own",
+                "event=state_directory_trouble: another server uses %s, too, and they overwrite"
+                " each other's state: give each a server.state_directory of its own",
                 directory,
             )
     try:

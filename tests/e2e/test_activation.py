@@ -173,4 +173,4 @@ def test_a_socket_too_many_is_refused(tmp_path: Path, port: int, passing: Passin
     with held(port) as descriptors, held(free_port()) as others:
         server = passing([*descriptors, *others], path)
         assert server.wait(20) == 1
-    server.wait_for_output("systemd passed sockets that server.listen has not (udp 127.0.0.1:")
+    server.wait_for_output("systemd passed sockets that are not in server.listen (udp 127.0.0.1:")

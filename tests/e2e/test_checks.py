@@ -33,7 +33,8 @@ NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]
     "ssh": (script(b"SSH-2.0-x\r\n"), "", ("protocol", "banner", None, "SSH-2.0-x")),
     "plain": (script(*GOOD), "check: starttls", ("tls", "starttls", 250, "mx hello")),
     "new": (secured(), "check: starttls, dane: require",
-                ("tls", "tls", None, "the certificate fits no TLSA record of b-new.example.com")),
+                ("tls", "tls", None,
+                 "the certificate matches no TLSA record of b-new.example.com")),
 }  # fmt: skip
 
 

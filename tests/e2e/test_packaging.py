@@ -185,7 +185,7 @@ def test_installed_it_answers_by_compiled_loops_and_without_them_in_python(
     for path in tmp_path.glob("venv/lib/python*/site-packages/rrdns/**/*.so"):
         path.unlink()
     server = answers(installed, tmp_path, "python")
-    server.wait_for_output("executor=python: the compiled extension is not there")
+    server.wait_for_output("executor=python: the C extension is not available")
 
 
 def test_make_install_can_go_elsewhere_and_keeps_a_configuration() -> None:

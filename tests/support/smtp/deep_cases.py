@@ -16,9 +16,9 @@ GREETING, OFFER, PLAIN, GO = (
     b"220 go\r\n",
 )
 BYE = b"221 bye\r\n"
-CLOSED = "the peer closed the connection in the middle"
+CLOSED = "the peer closed the connection during the SMTP session"
 NO_REPLY = "this is not an SMTP reply"
-EARLY_DETAIL = "the peer spoke before its turn"
+EARLY_DETAIL = "the peer sent data out of turn"
 
 
 def tls(name: str, *turns: bytes, result: ProbeResult, said: str = "", detail: str = "") -> Case:
@@ -64,7 +64,7 @@ DEEP = [
     tls("421", GREETING, OFFER, b"421 bye\r\n", EOF,
         result=ProbeResult(BUSY, "starttls", 421, "bye"), said="ESQ"),
     tls("250", GREETING, OFFER, b"250 ok\r\n", BYE, said="ESQ",
-        result=ProbeResult(PROTOCOL, "starttls", 250, "ok"), detail="250 is no reply to this"),
+        result=ProbeResult(PROTOCOL, "starttls", 250, "ok"), detail="250 is not valid here"),
     tls("junk", GREETING, OFFER, b"\x16\x03\x01\r\n", said="ES",
         result=ProbeResult(PROTOCOL, "starttls", None, "???"), detail=NO_REPLY),
     tls("closed", GREETING, OFFER, EOF, said="ES",
@@ -85,7 +85,7 @@ DEEP = [
     tls("550 inside", GREETING, OFFER, GO, SECURED, b"550 no\r\n", BYE,
         result=ProbeResult(REJECTED, "ehlo", 550, "no"), said="ESEQ"),
     tls("a second greeting", GREETING, OFFER, GO, SECURED, GREETING, BYE, said="ESEQ",
-        result=ProbeResult(PROTOCOL, "ehlo", 220, "mx"), detail="220 is no reply to this"),
+        result=ProbeResult(PROTOCOL, "ehlo", 220, "mx"), detail="220 is not valid here"),
     tls("junk inside", GREETING, OFFER, GO, SECURED, b"what\r\n", BYE, said="ESEQ",
         result=ProbeResult(PROTOCOL, "ehlo", None, "what"), detail=NO_REPLY),
     # --- a recipient
@@ -102,7 +102,7 @@ DEEP = [
     rcpt("421", GREETING, PLAIN, PLAIN, b"421 bye\r\n", BYE,
          result=ProbeResult(BUSY, "rcpt", 421, "bye"), said="EMRQ"),
     rcpt("252", GREETING, PLAIN, PLAIN, b"252 perhaps\r\n", PLAIN, BYE, said="EMRXQ",
-         result=ProbeResult(PROTOCOL, "rcpt", 252, "perhaps"), detail="252 is no reply to this"),
+         result=ProbeResult(PROTOCOL, "rcpt", 252, "perhaps"), detail="252 is not valid here"),
     rcpt("junk", GREETING, PLAIN, PLAIN, b"what\r\n", BYE, said="EMRQ",
          result=ProbeResult(PROTOCOL, "rcpt", None, "what"), detail=NO_REPLY),
     rcpt("closed", GREETING, PLAIN, PLAIN, EOF, said="EMR",
@@ -112,7 +112,7 @@ DEEP = [
     rcpt("5xx to MAIL", GREETING, PLAIN, b"530 TLS first\r\n", BYE,
          result=ProbeResult(REJECTED, "mail", 530, "TLS first"), said="EMQ"),
     rcpt("251 to MAIL", GREETING, PLAIN, b"251 no\r\n", BYE, said="EMQ",
-         result=ProbeResult(PROTOCOL, "mail", 251, "no"), detail="251 is no reply to this"),
+         result=ProbeResult(PROTOCOL, "mail", 251, "no"), detail="251 is not valid here"),
     # --- what follows the verdict does not count
     rcpt("RSET refused", GREETING, PLAIN, PLAIN, PLAIN, b"502 no\r\n", BYE,
          result=ok(250, "mx"), said="EMRXQ"),

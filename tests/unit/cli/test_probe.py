@@ -99,7 +99,7 @@ def test_tls_is_shown(
         "* TLS for mx1.example.com, certificates are verified",
         "* TLSv1.3 with TLS_",
         "* certificate for mx1.example.com",
-        "* good until 2100-01-01 00:00:00 UTC (",
+        "* valid until 2100-01-01 00:00:00 UTC (",
         "starttls ",
         "tls ",
     ):
@@ -118,7 +118,7 @@ def test_a_certificate_that_expired_is_told(
     assert result.exit_code == 1
     assert f"127.0.0.1 port {port} (starttls): tls in tls\n" in result.stdout
     assert "* certificate has expired" in result.stdout
-    assert "good until 2021-01-01 00:00:00 UTC (-" in result.stdout
+    assert "valid until 2021-01-01 00:00:00 UTC (-" in result.stdout
 
 
 def test_a_recipient_is_asked_about(rrdns: Rrdns, config_path: Path) -> None:

@@ -93,7 +93,7 @@ def test_what_was_meant_is_told(text: str, messages: list[str]) -> None:
 )
 def test_an_spf_record_has_words_that_receivers_know(text: str, odd: str | None) -> None:
     record = f"zones: {{a.test: {{records: {{x: {{type: TXT, value: '{text}'}}}}}}}}"
-    said = f"receivers refuse this SPF record: {odd!r} is no valid term"
+    said = f"receivers refuse this SPF record: {odd!r} is not a valid term"
     assert told(record) == ([] if odd is None else [said])
 
 

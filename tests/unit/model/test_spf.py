@@ -91,7 +91,7 @@ def test_a_term_without_another_sign_may_let_everybody_pass(words, passes):
 def test_a_word_that_is_no_term_spoils_the_record(word):
     # Also where it stands after the end.
     for record in (f"v=spf1 {word} -all", f"v=spf1 -all {word}"):
-        assert read_spf(record, SHOP).mistake == f"{word!r} is no valid term"
+        assert read_spf(record, SHOP).mistake == f"{word!r} is not a valid term"
 
 
 @pytest.mark.parametrize("word", ["ip6:2001:db8::/32", "include:%{d}", "a:%{i}.one.test", "mx//64"])

@@ -72,7 +72,7 @@ async def test_each_name_is_compared_with_its_own_records() -> None:
     assert result.tlsa == ((NAME, (mine,)), (OTHER, (other,)))
     assert asked == [NAME, OTHER]
     assert [line.text for line in transcript[-2:]] == [
-        f"the certificate fits the TLSA records of {name}" for name in (NAME, OTHER)
+        f"the certificate matches the TLSA records of {name}" for name in (NAME, OTHER)
     ]
 
 
@@ -86,7 +86,7 @@ async def test_a_mismatch_of_one_name_is_a_failure_where_a_match_is_required(dan
     if dane is Dane.WARN:
         assert outcome(result) == (Reason.OK, None, 250, "inside")
     else:
-        reported = f"the certificate fits no TLSA record of {OTHER}"
+        reported = f"the certificate matches no TLSA record of {OTHER}"
         assert outcome(result) == (Reason.TLS, "tls", None, reported)
 
 

@@ -73,7 +73,7 @@ async def test_the_session_of_a_good_peer() -> None:
     assert transcript[9] == f"* TLS for {NAME}, certificates are not verified"
     assert transcript[10] == f"* TLSv1.3 with {result.tls.cipher}"
     assert transcript[11] == f"* certificate for {NAME}"
-    expires = "* good until 2100-01-01 00:00:00 UTC ("
+    expires = "* valid until 2100-01-01 00:00:00 UTC ("
     assert transcript[12].startswith(expires)
     assert transcript[13:] == [
         "> EHLO probe.test",
@@ -100,7 +100,7 @@ async def test_an_expired_certificate_is_reported_whether_it_counts_or_not(verif
     assert result.tls.earliest_expiry == EXPIRED.timestamp()
     assert result.tls.names == (NAME, "mx2.example.com")
     assert ("* certificate has expired" in transcript) is verify
-    assert [line for line in transcript if "good until 2021-01-01 00:00:00 UTC (-" in line]
+    assert [line for line in transcript if "valid until 2021-01-01 00:00:00 UTC (-" in line]
 
 
 @pytest.mark.parametrize("verify", [False, True])

@@ -11,9 +11,12 @@ from rrdns.process.programs import how_ended, why_not_started
 @pytest.mark.parametrize(
     ("script", "why"),
     [
-        (b"echo\n", "its first line has to name what runs it, such as #!/bin/sh"),
-        (b"#!/bin/sh\r\n", "its lines end as on Windows: save it with the line ends of Unix"),
-        (b"#!/nowhere/sh\n", "what its first line names is not there"),
+        (b"echo\n", "its first line must name an interpreter, such as #!/bin/sh"),
+        (
+            b"#!/bin/sh\r\n",
+            "it has Windows line endings (CRLF): save it with Unix line endings (LF)",
+        ),
+        (b"#!/nowhere/sh\n", "the interpreter in its first line does not exist"),
         (None, "No such file or directory"),
     ],
 )

@@ -21,4 +21,4 @@ def test_a_block_that_hangs_ends_the_process() -> None:
         [sys.executable, "-c", HANGS], capture_output=True, text=True, timeout=60, check=False
     )
     assert done.returncode == 0
-    assert done.stderr == "event=stop_forced: something hangs, and is left behind\n"
+    assert done.stderr == "event=stop_forced: exiting without waiting for a hung task\n"

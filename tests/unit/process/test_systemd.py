@@ -52,7 +52,7 @@ def test_a_socket_that_is_gone_is_a_warning(
     monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "gone"))
     with caplog.at_level(logging.WARNING), closing(SystemdNotifier()) as notifier:
         notifier.tell("READY=1")
-    assert "systemd could not be told 'READY=1': No such file" in caplog.text
+    assert "cannot send systemd the notification 'READY=1': No such file" in caplog.text
 
 
 def test_it_needs_no_descriptor_to_tell(

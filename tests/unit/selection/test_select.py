@@ -146,13 +146,13 @@ def test_a_host_without_members_answers_nothing() -> None:
             "u p",
             "",
             count(1),
-            ["healthy", "new, without a verdict yet, stays out until its first check has a result"],
+            ["healthy", "new, not checked yet, stays out until its first check has a result"],
         ),
         (
             "d p",
             "",
             count(1),
-            ["down", "new, without a verdict yet, returned because no other is healthy"],
+            ["down", "new, not checked yet, returned because no other is healthy"],
         ),
         ("u 2u", "", count(1), ["healthy", "healthy, kept in reserve: a lower tier has enough"]),
         (

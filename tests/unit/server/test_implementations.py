@@ -44,7 +44,7 @@ def test_without_the_extension_auto_is_python_and_the_log_says_why(
 ) -> None:
     with caplog.at_level(logging.INFO):
         assert isinstance(choose("auto"), PythonKind)
-    assert "executor=python: the compiled extension is not there (No module" in caplog.text
+    assert "executor=python: the C extension is not available (No module" in caplog.text
     assert available() == "python"
 
 
@@ -52,8 +52,8 @@ def test_without_the_extension_native_is_an_error_that_says_what_to_do(not_built
     with pytest.raises(StartError) as refused:
         choose("native")
     line = str(refused.value)
-    assert line.startswith("server.executor is native, but the compiled extension is not there")
-    assert "install rrdns where a C compiler and Python's headers are, or set it to auto" in line
+    assert line.startswith("server.executor is native, but the C extension is not available")
+    assert "install rrdns where a C compiler and Python's headers exist, or set it to auto" in line
     assert "\n" not in line
 
 

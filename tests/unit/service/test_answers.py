@@ -134,7 +134,7 @@ async def test_a_secondary_may_have_many_connections(stage: Stage) -> None:
 def test_an_executor_that_is_not_there_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kinds, "_EXTENSIONS", ("rrdns.executor.missing",))
     text = CONFIGURATION.replace("server: {", "server: {executor: native, ")
-    with pytest.raises(StartError, match="the compiled extension is not there"):
+    with pytest.raises(StartError, match="the C extension is not available"):
         Answers(Publisher(configure(text)), lambda: None)
 
 

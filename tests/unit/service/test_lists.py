@@ -161,7 +161,7 @@ async def test_a_move_from_a_file_to_a_database_loses_nobody(stage: Stage, sql: 
 async def test_changes_without_a_place_for_them(stage: Stage) -> None:
     _write(stage)
     async with stage.running() as service:
-        with pytest.raises(NoListError, match="the configuration takes no domains from here"):
+        with pytest.raises(NoListError, match="adding domains by API or CLI is not enabled"):
             await service.domains.add(["one.test"], None)
         parked = "  parked: {nameservers: [ns1.example.com.], mx: none}\n"
         _write(stage, "{api: true}")

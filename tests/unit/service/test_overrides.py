@@ -112,7 +112,7 @@ async def test_an_override_is_answered_although_nothing_can_be_published(
     monkeypatch.setattr(overrides_module, "_PUBLISH_SECONDS", 0.01)
     async with owning(tmp_path) as stage:
         done = await stage.owner.override(DOWN)
-    assert "the answers do not follow it yet" in " ".join(done.warnings)
+    assert "not yet applied to DNS responses" in " ".join(done.warnings)
     assert not done.not_kept
 
 

@@ -90,6 +90,6 @@ async def test_a_part_that_fails_keeps_no_configuration_from_the_others(
             stage.write("127.0.4.1", domains="new.test")
             assert not (await service.reload()).errors
             assert from_text("new.test") in service.publisher.table.snapshot.domains
-            assert "NodeChecks goes by an older configuration" in " ".join(service.troubles())
+            assert "NodeChecks still uses an older configuration" in " ".join(service.troubles())
         await service.reload()
         assert not service.troubles()

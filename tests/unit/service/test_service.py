@@ -177,4 +177,4 @@ async def test_the_default_state_directory_may_be_missing(
     monkeypatch.setattr("rrdns.store.state_directory.DEFAULT_STATE_DIRECTORY", directory)
     async with stage.running(state_directory=directory):
         assert rcode(await stage.ask()) == 0
-    assert "nothing will be kept for a restart" in caplog.text
+    assert "no state will be saved across restarts" in caplog.text

@@ -70,7 +70,7 @@ def test_a_directory_that_is_not_there_is_told_and_may_come(
     assert open_directory(str(tmp_path / "file")) == tmp_path / "file"
     one, other = caplog.messages
     assert f"cannot write to server.state_directory {absent}: No such file" in one
-    assert one.endswith("or set it to null to keep nothing")
+    assert one.endswith("or set it to null to save no state")
     assert "Not a directory" in other
 
 
@@ -81,7 +81,7 @@ def test_without_the_default_one_the_server_does(
     assert open_directory(DEFAULT_STATE_DIRECTORY) is None
     (record,) = caplog.records
     assert record.levelno == logging.WARNING
-    assert "nothing will be kept for a restart" in record.getMessage()
+    assert "no state will be saved across restarts" in record.getMessage()
 
 
 @pytest.mark.parametrize("number", [errno.ENOSPC, errno.EROFS, errno.EDQUOT, errno.EIO])

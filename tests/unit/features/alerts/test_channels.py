@@ -76,7 +76,7 @@ async def test_a_command_line_may_be_one_text(tmp_path: Path) -> None:
         await Command([command]).send(MESSAGE)
         assert said.read_text() == words
     program.write_text("cat > /dev/null\n")
-    with pytest.raises(HookError, match="tell me: its first line has to name what runs it"):
+    with pytest.raises(HookError, match="tell me: its first line must name an interpreter"):
         await Command([str(program)]).send(MESSAGE)
     with pytest.raises(HookError, match="cannot run it's gone: No such file"):
         await Command(["it's gone"]).send(MESSAGE)

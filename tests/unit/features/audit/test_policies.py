@@ -80,11 +80,11 @@ def test_a_policy_that_allows_one_of_ours_stops_no_mail_either():
 
 def test_receivers_take_no_spf_that_is_broken() -> None:
     include = from_text("_spf.example.com.")
-    broken = SpfRecord("v=spf1 al", frozenset(), mistake="'al' is no valid term")
+    broken = SpfRecord("v=spf1 al", frozenset(), mistake="'al' is not a valid term")
     for spf, wanted, end in (
-        (broken, None, "'al' is no valid term."),
-        (broken, include, "'al' is no valid term. Add before `all`: include:_spf.example.com"),
-        (replace(broken, names=frozenset({include})), include, "'al' is no valid term."),
+        (broken, None, "'al' is not a valid term."),
+        (broken, include, "'al' is not a valid term. Add before `all`: include:_spf.example.com"),
+        (replace(broken, names=frozenset({include})), include, "'al' is not a valid term."),
     ):
         (finding,) = judge(DOMAIN, EXPECTED, replace(GOOD, spf=spf), wanted)
         assert finding.code is Code.SPF_BROKEN

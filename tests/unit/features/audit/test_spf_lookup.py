@@ -63,9 +63,9 @@ async def test_a_record_without_an_end_is_left_after_eleven_questions():
 @pytest.mark.parametrize(
     ("spf", "mistake"),
     [
-        ("v=spf1;mx;-all", "it has to begin with v=spf1 and a blank"),
-        ("v=spf1 mx -al", "'-al' is no valid term"),
-        ("v=spf1 include:wrong.test -all", "in the record of wrong.test, 'al' is no valid term"),
+        ("v=spf1;mx;-all", "it must begin with v=spf1 and a space"),
+        ("v=spf1 mx -al", "'-al' is not a valid term"),
+        ("v=spf1 include:wrong.test -all", "in the record of wrong.test, 'al' is not a valid term"),
         ("v=spf1 include:gone.test -all", "'include:gone.test' leads to no SPF records"),
         ("v=spf1 redirect=two.test", "'redirect=two.test' leads to 2 SPF records"),
         ("v=spf1 include:away.test a mx a:gone.test mx:gone.test -all", ""),

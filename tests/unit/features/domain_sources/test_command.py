@@ -45,7 +45,7 @@ async def test_a_failure_is_told(run: tuple[str, ...], trouble: Trouble, said: s
 async def test_a_script_that_cannot_be_started(tmp_path: Path) -> None:
     (tmp_path / "list").write_text("echo one.test\n")
     (tmp_path / "list").chmod(0o755)
-    with pytest.raises(FetchError, match="its first line has to name what runs it"):
+    with pytest.raises(FetchError, match="its first line must name an interpreter"):
         await _fetch(str(tmp_path / "list"))
 
 
