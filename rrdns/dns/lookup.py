@@ -78,8 +78,9 @@ _RCODES = {
 class Outcome:
     """The result of a lookup.
 
-    `answer` is the CNAME chain and the records at its end. `zone` is the apex of the last name,
-    None outside our zones. `host` is the host whose rotation was used, if any.
+    - `answer` is the CNAME chain and the records at its end.
+    - `zone` is the apex of the last name in the chain, or None if it is outside our zones.
+    - `host` is the host whose rotation was used, if any.
     """
 
     kind: Kind
@@ -170,7 +171,8 @@ def _in_zone(snapshot: Snapshot, place: Place, name: Name, rrtype: int, rotation
     if found is None:
         soa = negative_soa(place)
         if rrtype in (A, AAAA) and (empty_host := contents.hosts.get(owner)) is not None:
-            # A health check can end this absence, so it must expire as soon as addresses would.
+            # An address may return with the next health check, so this negative answer must not be
+            # cached for longer than the addresses would be.
             soa = replace(soa, ttl_seconds=min(soa.ttl_seconds, empty_host.ttl_of(rrtype)))
         return Step(place, Outcome(Kind.NODATA, place.apex, authority=(soa,)), owner)
     rrset, host = found

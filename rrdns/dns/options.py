@@ -51,10 +51,14 @@ def reply_options(
 ) -> bytes:
     """Return the options for a reply, in the order of their codes.
 
-    `expire_seconds` is how long a secondary may answer for the zone, if it asks (RFC 7314). NSID is
-    added if the client asked for it and it is configured (RFC 5001), a cookie if the query
-    had one (RFC 9018), keepalive if the client asked for it over TCP (RFC 7828), and an extended
-    error if there is one (RFC 8914). Options of an unknown EDNS version are ignored.
+    The reply has these options, unless the query's EDNS version is unknown:
+
+    - NSID, if the client asked for it and it is configured (RFC 5001).
+    - EXPIRE, if the client asked for it (RFC 7314). `expire_seconds` is how long a secondary may
+      serve the zone.
+    - A cookie, if the query had one (RFC 9018).
+    - Keepalive, if the client asked for it over TCP (RFC 7828).
+    - An extended error, if there is one (RFC 8914).
     """
     if edns.version:
         return b""

@@ -59,9 +59,11 @@ class Edns:
 class Query:
     """The readable parts of a query, and the error in it if there is one.
 
-    `question` is the question section as received, with the name's letter case; it is empty if
-    there is none or it cannot be read. `name` is lowercase. `error` is an RCODE or None. `tsig_at`
-    is the offset of the TSIG record, 0 if there is none in its place.
+    - `question` is the question section as received, with the name's letter case. It is empty if it
+      is missing or unreadable.
+    - `name` is the lowercase QNAME.
+    - `error` is an RCODE, or None.
+    - `tsig_at` is the offset of the TSIG record, or 0 if there is none in the correct position.
     """
 
     ident: int
@@ -77,12 +79,14 @@ class Query:
 
 
 def scan(packet: bytes) -> Query | None:
-    """Read a packet; None if it gets no reply: under 12 bytes, or a response (QR=1).
+    """Parse a packet; return None if it must get no reply: under 12 bytes, or QR=1.
 
-    Checks the question, the framing of every record, the OPT (RFC 6891, section 6.1.1: one, with
-    the root as owner, in the additional section) and the TSIG (RFC 8945, section 5.1: one, the last
-    record). The first error counts, in the order that docs/conformance.md gives. Reading continues
-    after it, so that the reply can repeat the question and have an OPT.
+    This checks the question and the framing of every record. There may be one OPT, in the
+    additional section and with the root as owner (RFC 6891, section 6.1.1). There may be one TSIG,
+    as the last record (RFC 8945, section 5.1).
+
+    The first error counts, in the order that docs/conformance.md gives. Parsing continues after an
+    error, so that the reply can repeat the question and include an OPT.
     """
     if len(packet) < HEADER_OCTETS or packet[2] & 0x80:
         return None
@@ -90,7 +94,8 @@ def scan(packet: bytes) -> Query | None:
     opcode = flags >> 11 & 15
     recursion_desired = opcode == OPCODE_QUERY and bool(flags & FLAG_RD)
     if qdcount > 1:
-        # RFC 9619: a query has at most one question. The reply still has an OPT if the query had.
+        # RFC 9619: a query has at most one question. The reply still gets an OPT if the query had
+        # one.
         after = _skip_questions(packet, qdcount)
         edns = None if after is None else _scan_records(packet, after, counts)[0]
         return Query(ident, opcode, recursion_desired, edns=edns, error=FORMERR)

@@ -30,7 +30,7 @@ _WIRE_NAMES: Final = {algorithm: from_text(algorithm) for algorithm in TSIG_HASH
 _MAC_OCTETS: Final = {"hmac-sha256": 32, "hmac-sha384": 48, "hmac-sha512": 64}
 _LEAST_MAC_OCTETS = 10
 _CLASS_ANY = 255
-# The most messages in a row without a signature in an answer (RFC 8945, section 5.3.1).
+# A response may have at most this many unsigned messages in a row (RFC 8945, section 5.3.1).
 _MAX_UNSIGNED = 99
 
 
@@ -198,7 +198,7 @@ class Checked:
 
 
 def check(message: bytes, at: int, keys: Mapping[Name, TsigKey], unix_now: int) -> Checked | None:
-    """Check a request whose TSIG begins at `at` (RFC 8945, section 5.2); None is FORMERR."""
+    """Verify a request whose TSIG begins at `at` (RFC 8945, section 5.2); None means FORMERR."""
     found = _detach(message, at)
     if found is None:
         return None

@@ -184,7 +184,7 @@ class PythonExecutor:
     def _beside_names(
         self, packet: bytes, slot: int, plan: Plan, name: Name, end: int
     ) -> bytes | None:
-        """Answer by the enclosing apex a name without a node: wildcard, NXDOMAIN, REFUSED etc."""
+        """Answer a name that has no node, using its enclosing apex: wildcard, NXDOMAIN, REFUSED."""
         type_and_class = packet[end - 4 : end]
         if type_and_class[2:] != _IN or type_and_class[:2] in _SPECIAL:
             return None
@@ -204,7 +204,7 @@ class PythonExecutor:
     def _shared(
         self, packet: bytes, slot: int, plan: Plan, entry: Entry, body: bytes | None, end: int
     ) -> bytes | None:
-        """Build a reply from an entry that serves several QTYPEs; count it by the query's."""
+        """Build a reply from an entry that serves several QTYPEs; count it as the query's type."""
         if body is None:
             return None
         opt = self._opt(plan, entry)

@@ -1,9 +1,11 @@
 """Response rate limiting: the last step before a UDP reply is sent, for hits and misses.
 
-As BIND's `rate-limit`: each client prefix and kind of reply has an account. It gets credit every
-second, at most for one second, and each reply costs one. A reply is limited if its account is below
-zero. Memory is constant: there is a fixed number of places for accounts, and on a collision the new
-account replaces the old one.
+It works like BIND's `rate-limit`. Each combination of client prefix and kind of reply has an
+account. The account earns credit every second, and can hold at most one second's worth. Each reply
+costs one credit, and is limited if the account is below zero.
+
+Memory use is constant: accounts live in a fixed-size hash table, and on a collision the new account
+replaces the old one.
 """
 
 import ipaddress
@@ -58,12 +60,15 @@ class Accounts:
 
 
 class RateLimiter:
-    """Limits the replies of one UDP loop; `counts` counts the limited replies by action.
+    """Rate-limits the replies of one UDP loop.
 
-    Each account may send `per_second` replies a second, and each client prefix `all_per_second` in
-    total (0: no limit). Every `slip`-th limited reply is sent truncated (0: none). `is_known` takes
-    a query and the client's packed address, and returns whether the client has a valid cookie; such
-    clients are never limited. `table` is the active answer table.
+    - `per_second` is how many replies each account may send in a second.
+    - `all_per_second` is the total for each client prefix; 0 means no limit.
+    - `slip`: every `slip`-th limited reply is sent truncated; with 0, all are dropped.
+    - `is_known` takes a query and the client's packed address, and returns whether the client has a
+      valid cookie. Such clients are never limited.
+    - `table` is the active answer table.
+    - `counts` counts the limited replies by action.
     """
 
     def __init__(

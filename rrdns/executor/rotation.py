@@ -19,11 +19,15 @@ from rrdns.table.table import Rotor
 def continuation(old: Rotor, new: Rotor, led: Mapping[bytes, int] = {}) -> tuple[int, ...]:
     """Map each position of a host's old rotation to the step at which the new one resumes.
 
-    Index the result with the old turn modulo the result's length. The new rotor resumes after the
-    old one's mark, its position in the policy's sequence of all the host's addresses. So a flapping
-    node does not disturb the order of the other addresses, even if it flaps at every query. If no
-    address remains (another tier, a fallback), the rotation resumes with the address that was
-    listed first least often for its share; `led` has those counts.
+    Index the result with the old turn modulo the result's length.
+
+    A mark is a position in the policy's sequence of all the host's addresses. The new rotor resumes
+    after the old rotor's mark. So a flapping node does not disturb the order of the other
+    addresses, even if it flaps at every query.
+
+    None of the old addresses may remain, as after a switch to another tier or a fallback. The
+    rotation then resumes with the address that was listed first least often relative to its share.
+    `led` has the number of times that each address was listed first.
     """
     if old.leads == new.leads:
         return tuple(range(len(old.leads) or 1))

@@ -27,8 +27,9 @@ from rrdns.model.targets import (
 # A failed transaction is retried after this time, so a filter that restarts faster stays in
 # rotation.
 _CONFIRM_SECONDS: Final = 2.0
-# These failures need no second probe, because no network glitch causes them: an agent confirms its
-# own findings, a stall has lasted for a whole timeout, and an accepted sample is proof.
+# These failures need no second probe, because no network glitch can cause them. An agent confirms
+# its own findings. A stall has already lasted for a whole timeout. An accepted test message proves
+# that the filter failed.
 _CONFIRMED_REASONS: Final = frozenset(
     {Reason.AGENT_DOWN, Reason.AGENT_DRAIN, Reason.STALLS, Reason.UNFILTERED}
 )
@@ -44,7 +45,7 @@ _UNCHECKED: Final = CheckState()
 
 
 class Failure(NamedTuple):
-    """A check that is down; `result` is None for a fast check's verdict from before a restart."""
+    """A check that is down. `result` is None if a fast check's verdict was restored from disk."""
 
     check: CheckKind
     result: ProbeResult | None
@@ -174,7 +175,7 @@ def next_slow_seconds(state: TargetState, kind: CheckKind, settings: ProbeSettin
 
 
 def noticing_seconds(settings: ProbeSettings) -> float:
-    """Return the longest time by which two servers may differ in detecting a state change."""
+    """Return the maximum time between two servers detecting the same state change."""
     seconds = [0.0 if settings.check is Check.NONE else lapse_seconds(settings)]
     for check in (settings.transaction, settings.agent, settings.command):
         if check is not None:

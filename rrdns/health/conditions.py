@@ -82,7 +82,7 @@ class ConditionTracker:
         has_failed: bool,
     ) -> Flaps:
         if any(map(_is_drain, combined.failures(state))):
-            # Reboots during maintenance are no flapping.
+            # Reboots during maintenance do not count as flapping.
             return STEADY
         seen = Observation(state.verdict is Verdict.DOWN, has_failed, state.failures > 0)
         return damping.observe(self.flaps.get(key, STEADY), seen, now, settings)
@@ -118,7 +118,7 @@ def _is_drain(failure: combined.Failure) -> bool:
 
 
 def _faults(state: TargetState) -> list[combined.Failure]:
-    """Return the checks that are down; a drain is no fault."""
+    """Return the checks that are down, except for an agent's drain, which is not a fault."""
     return [each for each in combined.failures(state) if not _is_drain(each)]
 
 

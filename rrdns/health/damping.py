@@ -17,8 +17,8 @@ _MOST_DOUBLINGS: Final = 3
 _SOON_HOLDS: Final = 10
 # Isolated failures are counted over a window of this many check intervals.
 _WINDOW_INTERVALS: Final = 25
-# The flapping alert fires when a target goes down this often within this time. A longer outage
-# clears the record.
+# The flapping alert fires when a target goes down this many times within the window below. An
+# outage that lasts longer than the window clears the record.
 _ALERT_FALLS: Final = 3
 _ALERT_SECONDS: Final = 300.0
 
@@ -26,10 +26,15 @@ _ALERT_SECONDS: Final = 300.0
 class Flaps(NamedTuple):
     """The recent failures of one target.
 
-    `down_since` is set while it is down, `is_failing` while its last check failed. `falls` are the
-    times at which it went down, `lapses` the times at which checks began to fail while it was up.
-    `returned_at` is when it last came up or a hold (a period of damping) ended. `holds` counts
-    consecutive holds, and `held_until` is the end of the current one if no further check fails.
+    A hold is a period of flap damping.
+
+    - `down_since` is when the target went down; None while it is up.
+    - `is_failing` is true if its last check failed.
+    - `falls` are the times at which it went down.
+    - `lapses` are the times at which checks began to fail while it was up.
+    - `returned_at` is when it last came up, or when its last hold ended.
+    - `holds` counts consecutive holds.
+    - `held_until` is when the current hold ends if no further check fails.
     """
 
     down_since: float | None = None
@@ -49,7 +54,8 @@ class Flaps(NamedTuple):
 class Observation(NamedTuple):
     """A target's health check results since the previous observation.
 
-    `has_failed`: some check failed in the meantime. `is_failing`: the last one did.
+    - `has_failed` is true if any of these checks failed.
+    - `is_failing` is true if the last check failed.
     """
 
     is_down: bool

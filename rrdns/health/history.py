@@ -37,7 +37,7 @@ class Place(NamedTuple):
 
 
 class Subject(NamedTuple):
-    """An event's type, and the address or the host that it concerns; neither for NOT_RUNNING."""
+    """An event's type, and the address or host that it concerns (NOT_RUNNING has neither)."""
 
     kind: Kind
     place: Place | None = None
@@ -49,11 +49,14 @@ SERVER_STOPPED = Subject(Kind.NOT_RUNNING)
 
 
 class Event(NamedTuple):
-    """A period in which something was wrong. `end` is None while it lasts.
+    """A period in which something was wrong.
 
-    `is_interrupted`: the server stopped at `end`, so the real end is unknown. An event that was
-    merged from several has their number in `occurrences`, the time between them in `pause_seconds`,
-    and the reason of the longest.
+    - `end` is None while the event is ongoing.
+    - `is_interrupted` means that the server stopped at `end`, so the real end is unknown.
+    - `occurrences` is the number of events that were merged into this one.
+    - `pause_seconds` is the total time between the merged events.
+
+    A merged event has the reason of its longest part.
     """
 
     subject: Subject
@@ -65,7 +68,7 @@ class Event(NamedTuple):
     pause_seconds: float = 0.0
 
     def until(self, now: float) -> float:
-        """Return the end, or `now` if the event lasts; never a time before the start."""
+        """Return the event's end, or `now` if it is ongoing; never a time before its start."""
         return max(self.start, now if self.end is None else self.end)
 
     def duration_seconds(self, now: float) -> float:
@@ -93,7 +96,7 @@ class History:
     complete_since: float | None = None
 
     def between(self, since: float, now: float) -> list[Event]:
-        """Return the events that lasted until `since` or longer, oldest first."""
+        """Return the events that are ongoing or ended at or after `since`, oldest first."""
         since = max(since, now - RETENTION_SECONDS)
         recent = (event for event in self.events if event.until(now) >= since)
         return sorted(recent, key=lambda event: event.start)

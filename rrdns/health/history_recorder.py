@@ -25,7 +25,8 @@ from rrdns.model.shards import differing
 from rrdns.model.snapshot import HostAnswer, HostKey, Snapshot
 from rrdns.model.targets import Health, TargetKey, Verdict
 
-# Limits on events that have ended. The number of those that last is limited by the configuration.
+# Limits on the number of finished events. Ongoing events are bounded by the size of the
+# configuration.
 MAX_EVENTS = 5000
 MAX_EVENTS_PER_SUBJECT = 100
 _MAX_REASON_CHARACTERS = 200
@@ -42,7 +43,7 @@ class _Problem(NamedTuple):
 
 
 class HistoryRecorder:
-    """Opens an event when a snapshot shows a problem, and ends it when none shows it any longer.
+    """Opens an event when a problem appears in a snapshot, and ends it when the problem is gone.
 
     `describe_failure` returns the reason why a target is down.
     """

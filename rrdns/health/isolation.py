@@ -21,7 +21,9 @@ _CALM_SECONDS = 3.0
 class Light(Enum):
     """The stage of recovery from a possible network outage.
 
-    DARK: all targets are down. DAWN: a check has passed again. DAY: all verdicts are confirmed.
+    - DARK: all targets are down.
+    - DAWN: a health check has passed again.
+    - DAY: all verdicts are confirmed.
     """
 
     DARK = auto()

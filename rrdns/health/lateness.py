@@ -24,7 +24,7 @@ class Pulse:
         return self._due
 
     def beat(self, now: float) -> float:
-        """Record a beat; return the seconds it was late, 0 if that is not over LATE_SECONDS."""
+        """Record a heartbeat; return its delay in seconds, or 0 if within LATE_SECONDS."""
         late = now - self._due
         self._due = now + BEAT_SECONDS
         if late <= LATE_SECONDS:
@@ -35,8 +35,8 @@ class Pulse:
     def is_late(self, now: float) -> bool:
         """Return whether the loop may be handling delayed events now.
 
-        Either the next beat is late, or one was a moment ago: after a stall the loop needs a few
-        turns to handle everything that waited for it.
+        This is true if the next heartbeat is overdue, or if a very recent one was. After a stall,
+        the loop needs a few iterations to work off its backlog.
         """
         return now - self._due > LATE_SECONDS or now - self._late_until <= LATE_SECONDS
 

@@ -18,9 +18,10 @@ _BUSY_SECONDS: Final = 300.0
 class Load(NamedTuple):
     """The 421 replies of one target.
 
-    `is_refusing`: the last check got a 421. `passed_at` is the time of the last passing check, or
-    of the first 421 if the target was up until then. `recovered_at` is when a passing check last
-    followed a 421.
+    - `is_refusing` is true if the last check got a 421.
+    - `passed_at` is the time of the last passing check. If the target was up until its first 421,
+      it is the time of that 421.
+    - `recovered_at` is when a passing check last followed a 421.
     """
 
     is_refusing: bool = False

@@ -8,8 +8,8 @@ from typing import Final
 
 from rrdns.model.targets import ProbeResult, Reason
 
-# Backoff stops at this interval, so that a dead node is still detected. A configured interval of
-# more than half of it is doubled once.
+# Backoff stops at this interval, so that a dead node is still detected. If the configured interval
+# is more than half of this value, it is doubled only once.
 _LONGEST_INTERVAL_SECONDS: Final = 15.0
 _RECOVERY_SECONDS: Final = 300.0
 

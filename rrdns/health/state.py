@@ -39,9 +39,9 @@ _RATE_LIMIT_SECONDS = 90.0
 
 @dataclass(frozen=True, slots=True)
 class Fit:
-    """Consecutive matches or mismatches of a target's certificate with one host's name and TLSA.
+    """Counts consecutive certificate matches or mismatches for one host (name and TLSA records).
 
-    `is_out`: the target is removed from this host's DNS answers.
+    `is_out` means that the target is removed from this host's DNS answers.
     """
 
     matches: int = 0
@@ -71,15 +71,20 @@ class CheckState:
 class TargetState:
     """The state of one target.
 
-    `verdict` combines all checks. `slow` has the transaction, agent and command checks, and `fast`
-    is the fast check's own verdict if it differs. `refused_samples` are the test messages that the
-    target has ever refused. The counts and results here are the fast check's.
+    - `verdict` combines all checks.
+    - `since` is when the verdict last changed.
+    - `slow` has the states of the transaction, agent and command checks.
+    - `fast` is the fast check's own verdict if that differs from `verdict`.
+    - `refused_samples` are the test messages that the target has ever refused.
+    - `added_by_reload` is true from the reload that added the target until its first verdict.
+    - `fits` has the certificate matches by host, where `verify` or `dane: require` applies.
 
-    `since` is when the verdict last changed. `successes` and `failures` count consecutive results
-    (one of them is 0). `last` and `last_at` are the latest result and its time, including local
-    errors. `renewed_at` is the time of the latest result that counted; None before the first and
-    after the verdict expired. `added_by_reload` is set until the first verdict. `fits` has the
-    certificate matches by host, where `verify` or `dane: require` applies.
+    These fields describe the fast check only:
+
+    - `successes` and `failures` count consecutive results. One of them is always 0.
+    - `last` is the latest result, even if it is a local error. `last_at` is its time.
+    - `renewed_at` is the time of the latest result that counted. It is None before the first
+      result, and after the verdict has expired.
     """
 
     verdict: Verdict
@@ -233,8 +238,8 @@ def lapse_seconds(settings: ProbeSettings) -> float:
 def next_interval_seconds(state: TargetState, settings: ProbeSettings) -> float:
     """Return the time from this probe's start to the next one's, before jitter.
 
-    It is the fast interval while a change is being confirmed: results contradict the verdict, or
-    fail while there is none.
+    The fast interval applies while a change is being confirmed. That is the case when recent
+    results contradict the verdict, or when probes fail and there is no verdict yet.
     """
     confirming = state.successes if state.fast_verdict is Verdict.DOWN else state.failures
     confirming += sum(fit.matches if fit.is_out else fit.mismatches for fit in state.fits.values())

@@ -35,11 +35,12 @@ Passed = dict[bool, float]
 class Watched:
     """A target, the nodes that use it (as log text), and its state.
 
-    `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
-    `holds_seconds` is how long a verdict is valid without a new result. `failed_by` are the failure
-    reasons seen so far. `void_since` is since when results have been discarded because of event
-    loop stalls, `refused_since` since when the local firewall has rejected the probes.
-    `passed_probe_started` is the start time of the latest passing probe.
+    - `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
+    - `holds_seconds` is how long a verdict is valid without a new result.
+    - `failed_by` are the failure reasons seen so far.
+    - `void_since` is when event loop stalls began to cause results to be discarded.
+    - `refused_since` is when the local firewall began to reject the probes.
+    - `passed_probe_started` is the start time of the latest passing probe.
     """
 
     target: Target
@@ -65,7 +66,7 @@ class Watched:
         return self.used_by.partition("/")[0] or self.target.address
 
     def retarget(self, target: Target, now: float) -> None:
-        """Take new settings and keep the state."""
+        """Switch to new target settings, and keep the state."""
         self.target = target
         self.state = configured(self.state, target.settings, now)
         self.holds_seconds = lapse_seconds(target.settings)
@@ -79,7 +80,7 @@ class Watched:
         return None if state is self.state else state
 
     def is_overdue(self, probing_seconds: float) -> bool:
-        """Return whether a probe takes so much longer than the last that a second should start.
+        """Return whether a probe is so much slower than the last one that a second should start.
 
         If the node hangs, the second probe confirms the timeout without another full wait.
         """
@@ -135,7 +136,7 @@ class Watched:
         return self.void_since is not None and now - self.void_since > _SOON_BLIND_SECONDS
 
     def is_stuck(self, now: float) -> bool:
-        """Return whether no probe reported anything for longer than a verdict holds."""
+        """Return whether there has been no probe result for longer than a verdict is valid."""
         overdue_seconds = now - self.quiet_since - self.holds_seconds
         if self.state.slowdown is not None:
             interval = self.target.settings.interval_seconds

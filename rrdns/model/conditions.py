@@ -11,8 +11,9 @@ from rrdns.model.targets import TargetKey
 class Response(IntEnum):
     """How a target responds to sending mail servers, ordered from best to worst.
 
-    DEFERS costs a sender a second, REJECTS may bounce its mail or leave it stuck, and SILENT (no
-    connection, or no reply) can never accept any.
+    - DEFERS: a temporary failure, which costs a sender a second.
+    - REJECTS: the sender's mail may bounce or get stuck.
+    - SILENT: no connection or no reply, so the target can never accept mail.
     """
 
     ACCEPTS = 0
@@ -22,14 +23,14 @@ class Response(IntEnum):
 
 
 class Condition(NamedTuple):
-    """The circumstances of one target. The defaults are those of a target without any.
+    """Details of one target's recent health checks. The defaults describe a normal target.
 
-    `response`: how it fails while it is down.
-    `is_unchecked`: it has no verdict, because this machine cannot send its checks.
-    `is_draining`: its agent asks for a drain.
-    `is_full`: its last failure was a 421, and it passed a check in the last minute.
-    `was_busy`: it recovered from a 421 in the last minutes, which is a sign of load.
-    `is_damped`: flap damping wants it out of the answers.
+    - `response` is how the target fails while it is down.
+    - `is_unchecked`: it has no verdict, because this machine cannot send its health checks.
+    - `is_draining`: its agent asks for a drain.
+    - `is_full`: its last failure was a 421, and it passed a check in the last minute.
+    - `was_busy`: it recovered from a 421 in the last minutes, which is a sign of load.
+    - `is_damped`: flap damping asks for its removal from DNS.
     """
 
     response: Response = Response.SILENT

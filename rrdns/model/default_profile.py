@@ -1,4 +1,4 @@
-"""The profile of a domain that names none, such as a line of `audit.file`."""
+"""Chooses the profile for a domain that is listed without one, as in `audit.file`."""
 
 from collections.abc import Mapping
 
@@ -12,7 +12,8 @@ _NULL_MX = (b"\0\0" + ROOT,)
 def default_candidates(profiles: Mapping[str, Profile]) -> list[str]:
     """Return ``default`` if it exists, else the profiles that accept mail, else all.
 
-    If there are several, only the order of the file decides, and tools that write YAML sort keys.
+    With several candidates the default is fragile: it depends on their order in the file, which
+    changes when a tool that writes YAML sorts the keys.
     """
     if "default" in profiles:
         return ["default"]

@@ -63,10 +63,11 @@ class MinHealthy:
 class Host:
     """A name whose A and AAAA records are the addresses of its healthy members.
 
-    `rank` is the host's index in the configuration; it makes hosts start their rotations at
-    different addresses. `ipv6_ttl_seconds` overrides the TTL for AAAA records. `fallback` is the
-    absolute name of the host to use if too few members are healthy. `tlsa` has the RDATA of the
-    host's TLSA records.
+    - `rank` is the host's index in the configuration. It makes hosts start their rotations at
+      different addresses.
+    - `ipv6_ttl_seconds` overrides the TTL for AAAA records.
+    - `fallback` is the absolute name of the host to use if too few members are healthy.
+    - `tlsa` has the RDATA of the host's TLSA records.
     """
 
     name: Name
@@ -108,9 +109,9 @@ def tlsa_text(rdata: bytes) -> str:
 class Choice:
     """One member of a host, whether the host answers with it, and the reason in words.
 
-    `health` is the effective state, in which an `override` is already considered. `is_full`: the
-    address is down with 421, but counts as usable because its host is under load. `is_held_out`: it
-    is up, but flap damping removed it.
+    - `health` is the effective state, after any `override` is applied.
+    - `is_full`: the address is down with 421, but counts as usable because its host is under load.
+    - `is_held_out`: the address is up, but flap damping has removed it.
     """
 
     member: Member
@@ -126,10 +127,12 @@ class Choice:
 class Selection:
     """Which addresses of one family a host answers with, and why.
 
-    `failopen`: too few addresses are healthy, so failing ones are returned, too. `degraded`: none
-    of the host's own targets in this family is healthy. `stand_ins` are the members of the host's
-    fallback, if too few of its own are healthy. With `one_at_a_time` each answer has a single one
-    of the selected addresses. Without a selected address the answer is NODATA.
+    If no address is selected, the answer is NODATA.
+
+    - `failopen`: too few addresses are healthy, so failing ones are returned too.
+    - `degraded`: none of the host's own targets in this family is healthy.
+    - `stand_ins` are the members of the host's fallback, if too few of its own are healthy.
+    - `one_at_a_time`: each answer contains only one of the selected addresses.
     """
 
     host: Host

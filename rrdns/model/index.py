@@ -18,11 +18,13 @@ from rrdns.model.zones import Zone
 class Index:
     """Lookup tables that are derived from one `Config`.
 
-    `targets` has every target that some host uses, once. `hosts_by_name` is keyed by absolute name.
-    `hosts_by_target` gives the hosts that a target's health affects: hosts with the target as a
-    member, and hosts that use one of these as fallback. `hosts_by_node` does the same for a node's
-    overrides, by node and role. `used_by` gives a target's users as comma-separated ``NODE/ROLE``
-    text. `ancestors` has the names that exist only because an apex is below them.
+    - `targets` lists each target that any host uses, without duplicates.
+    - `hosts_by_name` is keyed by absolute name.
+    - `hosts_by_target` gives the hosts that a target's health affects: the hosts with the target as
+      a member, and the hosts that use one of those as their fallback.
+    - `hosts_by_node` gives the hosts that an override affects, by node and role.
+    - `used_by` gives the nodes that use a target, as comma-separated ``NODE/ROLE`` text.
+    - `ancestors` has the names that exist only because an apex is below them.
     """
 
     targets: tuple[Target, ...]

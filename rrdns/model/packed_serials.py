@@ -2,7 +2,7 @@
 
 from rrdns.model.packed_zones import HEAD, IS_PARTIAL, IS_SERIAL_GIVEN, soa_end
 
-# At the end of a SOA, the serial is the first one of its five numbers.
+# A SOA ends in five 4-byte numbers, of which the serial is the first.
 _NUMBERS_OCTETS = 20
 
 

@@ -61,7 +61,7 @@ def pack(contents: Contents, whole: Whole) -> bytes:
         offsets.append(offset)
         sets: list[RRset] = list(rrsets.get(owner, {}).values())
         if not owner:
-            # An RNAME in the zone is written without the apex.
+            # An RNAME inside the zone is stored without the apex.
             sets.insert(0, RRset(SOA, soa.ttl_seconds, (soa.rdata(b""),)))
         is_cut = owner in contents.cuts or owner in contents.redirections
         if is_cut:

@@ -28,7 +28,7 @@ _LOOPBACK = (ipaddress.IPv4Network("127.0.0.0/8"), ipaddress.IPv6Network("::1/12
 
 
 class Endpoint(NamedTuple):
-    """An address and port to listen on; `default` if the operator did not write it."""
+    """An address and port to listen on; `default` is true if it was not configured explicitly."""
 
     address: str
     port: int
@@ -153,11 +153,13 @@ class SourceSettings:
 class Config:
     """A resolved configuration: everything that determines the answers, except health states.
 
-    `probe_defaults` are the settings of `health`, which nodes and hosts may override. `signed`
-    holds the zones (apexes) and profiles (names) with `dnssec: true`. `transfers` is None if there
-    are neither secondaries nor TSIG keys. `intake` describes the zones that we transfer from
-    primaries. `other_servers` are the peers that also serve our zones, from that key and from
-    `peers.servers`; the list may include this server. `peer_secret` signs requests to them.
+    - `probe_defaults` are the settings of `health`, which nodes and hosts may override.
+    - `signed` holds the zones (apexes) and profiles (names) with `dnssec: true`.
+    - `transfers` is None if there are neither secondaries nor TSIG keys.
+    - `intake` describes the zones that we transfer from primaries.
+    - `other_servers` are the peers that also serve our zones, from the keys `other_servers` and
+      `peers.servers`. The list may include this server.
+    - `peer_secret` signs requests to the peers.
     """
 
     path: str

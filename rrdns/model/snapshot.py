@@ -47,24 +47,36 @@ def _no_end(_: Name) -> int | None:
 class Snapshot:
     """One immutable state of everything that determines the answers.
 
-    `answers` has an entry for each host (by absolute name) and each of A and AAAA. They were
-    selected from `healths`, `conditions`, `overrides` and `unfit`. `healthy_hosts` names up to two
-    hosts with a healthy address, which is enough for any host to find one besides itself.
-    `apex_ancestors` are the names between an apex and the next apex above it.
+    Hosts:
 
-    `identity` and `version` are returned in class CH and as NSID, unless they are None. The first
-    cookie secret (16 bytes) signs and all of them verify; without secrets, cookies are ignored.
-    `tells_states` allows loopback clients to query the states of the nodes.
+    - `answers` has an A and an AAAA entry for each host, by absolute name.
+    - `healths`, `conditions`, `overrides` and `unfit` are the inputs that selected those answers.
+    - `healthy_hosts` names up to two hosts with a healthy address. Two are enough for any host to
+      find a healthy host other than itself.
 
-    `signed` has an entry for each signed zone (by apex) and each signed profile (by name). A domain
-    whose NSEC chain differs from its profile's has its own entry. `withheld` holds the signed zones
-    and profiles whose key is missing: they return SERVFAIL, because an unsigned answer would be
-    bogus. `presignatures` holds the precomputed signatures of filtered domains; a domain without
-    them is signed on demand.
+    Protocol:
 
-    `transfers` and `listing` (the catalog) are None without secondaries. `journals` holds the last
-    changes of whole zones. `feeds` names the primaries that may send NOTIFY. `left_seconds` returns
-    the time until a zone from a primary expires, or None for any other zone.
+    - `apex_ancestors` are the names between an apex and the next apex above it.
+    - `identity` and `version` are returned in class CH and as NSID, unless they are None.
+    - `cookie_secrets` have 16 bytes each. The first signs cookies, and all of them verify cookies.
+      If there are none, cookies are ignored.
+    - `tells_states` allows loopback clients to query the states of the nodes.
+
+    DNSSEC:
+
+    - `signed` has an entry for each signed zone (by apex) and each signed profile (by name). A
+      domain whose NSEC chain differs from its profile's has its own entry.
+    - `withheld` holds the signed zones and profiles whose key is missing. They return SERVFAIL,
+      because an unsigned answer would be bogus.
+    - `presignatures` holds the precomputed signatures of filtered domains. A domain that has none
+      is signed on demand.
+
+    Zone transfers:
+
+    - `transfers` and `listing` (the catalog) are None if there are no secondaries.
+    - `journals` holds the last changes of whole zones.
+    - `feeds` names the primaries that may send NOTIFY.
+    - `left_seconds` returns the time until a zone from a primary expires; None for other zones.
     """
 
     zones: Mapping[Name, Zone]

@@ -6,13 +6,14 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """One source of domains; `profile` is the default profile of its domains.
+    """One source of domains.
 
-    `name` appears in logs, metrics and web pages, so it contains no secret. `origin` has the
-    settings specific to the kind of source. `former_names` are the names that earlier releases
-    used, which may contain a secret. `digest` hashes the settings that define the list, such as its
-    SQL query. It is needed because lists from the same place have numbered names, which shift when
-    one list is removed.
+    - `profile` is the default profile of its domains.
+    - `name` appears in logs, metrics and web pages, so it contains no secret.
+    - `origin` has the settings specific to the kind of source.
+    - `former_names` are the names that earlier releases used, which may contain a secret.
+    - `digest` hashes the settings that define the list, such as its SQL query. The name is not
+      enough: lists from the same place have numbered names, which shift when one list is removed.
     """
 
     name: str
@@ -26,11 +27,14 @@ class Source:
 class SourceState:
     """The refresh state of one domain source.
 
-    `good_at` is the Unix time at which the list was last known to be current. It is None for lists
-    that are current until a change is reported (configuration, file, API). `trouble` says why the
-    last list was rejected, `held_back` why it awaits an operator's approval. `odd` counts skipped
-    invalid names, and `first_odd` explains the first. `failures` counts failed refreshes by reason.
-    `zones` counts whole zones by state; it is empty for plain lists.
+    - `good_at` is the Unix time at which the list was last known to be current. It is None for
+      lists that are current until a change is reported (configuration, file, API).
+    - `trouble` says why the last list was rejected.
+    - `held_back` says why the last list awaits an operator's approval.
+    - `odd` counts the invalid names that were skipped.
+    - `first_odd` describes the first invalid name.
+    - `failures` counts failed refreshes by reason.
+    - `zones` counts whole zones by state. It is empty for plain lists.
     """
 
     domains: int = 0

@@ -4,11 +4,14 @@ from typing import Literal, NamedTuple
 
 
 class StateFileProblem(NamedTuple):
-    """A problem with one file; `file` is relative to the state directory if it is in there.
+    """A problem with one file.
 
-    `unreadable`: the file cannot be read or parsed, and stays in place. `set_aside`: a damaged file
-    was renamed, and rrdns rebuilds its content. `unwritable`: the last write failed. `message`
-    gives the cause and the remedy.
+    `file` is relative to the state directory if the file is inside it. `message` gives the cause
+    and the remedy. The kinds of problem are:
+
+    - `unreadable`: the file cannot be read or parsed, and stays in place.
+    - `set_aside`: a damaged file was renamed, and rrdns rebuilds its content.
+    - `unwritable`: the last write failed.
     """
 
     file: str

@@ -173,13 +173,15 @@ class TlsaRecords(NamedTuple):
 
 @dataclass(frozen=True)
 class Target:
-    """One address that is probed, shared by all hosts that use it; `address` in canonical text.
+    """One address that is probed, shared by all hosts that use it.
 
-    `server_name` is the host name by which senders know the address, without the final dot, or
-    None. The probe sends it as SNI and verifies certificates against it. `check_address` is probed
-    instead of `address`, for example behind a NAT. `tlsa` has the TLSA records to compare
-    certificates with, for each host that returns the address. `other_names` are the further host
-    names that `verify` covers, each with its own connection.
+    - `address` is in canonical text form.
+    - `server_name` is the host name by which senders know the address, without the final dot, or
+      None. The probe sends it as SNI and verifies certificates against it.
+    - `check_address` is probed instead of `address`, for example behind a NAT.
+    - `tlsa` has the TLSA records to compare certificates with, for each host that returns the
+      address.
+    - `other_names` are the further host names that `verify` covers. Each gets its own connection.
     """
 
     address: str
@@ -263,9 +265,10 @@ class Caution(StrEnum):
 class TlsSession:
     """A target's TLS session: the protocol's version and the cipher, by OpenSSL's names.
 
-    `names` are the names in the target's own certificate. `earliest_expiry` is the earliest expiry
-    on its verified path, in unix seconds; None if unknown. `lifetime_seconds` is the total validity
-    period of the certificate that expires then.
+    - `names` are the names in the target's own certificate.
+    - `earliest_expiry` is when the first certificate on the verified path expires, in Unix seconds;
+      None if unknown.
+    - `lifetime_seconds` is the total validity period of that certificate.
     """
 
     version: str | None
@@ -279,11 +282,13 @@ class TlsSession:
 class ProbeResult:
     """The result of one probe: the phase that failed, and the seconds of each phase it reached.
 
-    `code` and `text` are the code and first line of the last reply, or `text` is a TLS error; None
-    if there was neither. `tls` is set if the peer sent certificates. `tlsa` lists each host whose
-    TLSA records were compared, with the records that matched. `verified` lists each host name that
-    `verify` covers, and whether its certificate is valid (None: not determined). `refused` and
-    `accepted` are the samples of a transaction check.
+    - `code` is the code of the last reply, or None.
+    - `text` is the first line of the last reply, or a TLS error; None if there was neither.
+    - `tls` is set if the peer sent certificates.
+    - `tlsa` lists each host whose TLSA records were compared, with the records that matched.
+    - `verified` lists each host name that `verify` covers, and whether its certificate is valid
+      (None if that was not determined).
+    - `refused` and `accepted` are the test messages of a transaction check, by outcome.
     """
 
     reason: Reason
@@ -342,10 +347,11 @@ class Verdict(StrEnum):
 class Health(StrEnum):
     """The effective state of a target, as selection sees it.
 
-    PENDING: added by a reload and without a verdict yet; not returned in DNS while its host has
-    another healthy address of that family. UNKNOWN counts as healthy. UNFIT applies to one host
-    only: the target's certificate is not valid for that host's name, or matches none of its TLSA
-    records.
+    - PENDING: a reload added the target, and it has no verdict yet. It is not returned in DNS while
+      its host has another healthy address of that family.
+    - UNKNOWN: the target has no verdict, and counts as healthy.
+    - UNFIT: the target's certificate is not valid for one host's name, or matches none of that
+      host's TLSA records. This state applies to that host only.
     """
 
     UP = "up"

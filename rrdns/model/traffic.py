@@ -8,10 +8,17 @@ from dataclasses import dataclass, field
 class TrafficCounts:
     """Totals since the start, for metrics; every key is from a bounded set.
 
-    The keys are (proto, family, type) for requests, (proto, rcode) for responses, the reason for
-    dropped, (host name, address) as text for leads, the action for rate_limited, and (kind, result)
-    for transfers. `outside` counts replies other than REFUSED, without those to the checks of
-    peers and of the delegation.
+    The keys are:
+
+    - `requests`: (proto, family, type)
+    - `responses`: (proto, rcode)
+    - `dropped`: the reason
+    - `leads`: (host name, address), as text
+    - `rate_limited`: the action
+    - `transfers`: (kind, result)
+
+    `outside` counts replies other than REFUSED. It excludes replies to peer comparisons and to
+    delegation checks.
     """
 
     requests: Mapping[tuple[str, str, str], int]

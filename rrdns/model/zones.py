@@ -31,9 +31,10 @@ class RRset:
 class Soa:
     """A start of authority (RFC 1035, section 3.3.13).
 
-    With `rname_in_zone`, `rname` is a prefix to which the apex is appended, so that all domains of
-    a profile can share one SOA. `is_serial_given` means that an operator configured the serial as a
-    lower bound. `lower_bound` keeps that bound after the serial has advanced (see `serials`).
+    - `rname_in_zone` means that `rname` is a prefix to which the apex is appended, so that all
+      domains of a profile can share one SOA.
+    - `is_serial_given` means that an operator configured the serial as a lower bound.
+    - `lower_bound` keeps that bound after the serial has advanced (see `serials`).
     """
 
     mname: Name
@@ -67,7 +68,7 @@ class Soa:
 
 
 class Described(Mapping[Prefix, Mapping[int, RRset]]):
-    """A mapping of RRsets by owner that supplies the name sets `Contents` would have to compute."""
+    """A mapping of RRsets by owner that has precomputed name sets for `Contents` to use."""
 
     __slots__ = ()
 
@@ -96,10 +97,11 @@ class Described(Mapping[Prefix, Mapping[int, RRset]]):
 class Contents:
     """The records of a zone or profile, by owner names relative to the apex.
 
-    `rrsets` has the NS of the apex and all static records, but not the SOA. `hosts` has the names
-    with health-checked addresses. No owner has both a host and a static A, AAAA or CNAME.
-    `is_partial` means that some of the zone's records are unavailable, so a missing record must not
-    be reported as nonexistent.
+    - `rrsets` has the NS records of the apex and all static records, but not the SOA.
+    - `hosts` has the names with health-checked addresses. A host's name never has a static A, AAAA
+      or CNAME record.
+    - `is_partial` means that some of the zone's records are unavailable, so a missing record must
+      not be reported as nonexistent.
     """
 
     soa: Soa
@@ -144,9 +146,9 @@ class Contents:
 class Whole:
     """Describes how a whole zone was merged from the customer's zone file and a profile.
 
-    `file` is the file's name for messages. `covered` has the file's RRsets that the profile
-    overrides, by owner and type; an RRset there is empty if the profile has the same records. For
-    the SOA it has only the primary server's name.
+    - `file` is the zone file's name, for messages.
+    - `covered` has the file's RRsets that the profile overrides, by owner and type. An RRset is
+      empty if the profile has the same records. Of the SOA, only the primary server's name is kept.
     """
 
     profile: str

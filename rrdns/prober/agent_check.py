@@ -72,8 +72,9 @@ async def ask_agent(
 def parse_reply(reply: bytes) -> AgentReport:
     """Return the report in the first line of an agent's reply.
 
-    As in HAProxy, a line has two states, up or down and ready or drain, and the last word for each
-    counts. Either can take the node out; `drain` wins, because an operator has asked for it.
+    As in HAProxy, a node has two independent states: up or down, and ready or drain. For each
+    state, the last word in the line counts. Both `down` and `drain` take the node out of rotation.
+    If both apply, the result is `drain`, because an operator has asked for it.
     """
     line = _LINE_END.split(reply, 1)[0].decode("utf-8", "replace").replace("\t", " ").strip()
     head, _, comment = line.partition("#")

@@ -33,7 +33,7 @@ _LOOK_SECONDS = 1.0
 # The checker is restarted after this many watchdog ticks without a report. Count ticks instead of
 # elapsed time, because this process may have been suspended.
 _SILENT_LOOKS = 6
-# A new checker gets longer for its first report, because the machine may be overloaded.
+# A new checker gets more time for its first report, because the machine may be overloaded.
 _STARTING_LOOKS = 60
 _AGAIN_SECONDS = 1.0
 
@@ -44,12 +44,15 @@ Observer = Callable[[Mapping[TargetKey, TargetState], Iterable[tuple[TargetKey, 
 class Checks:
     """Runs health checks in the checker process, and keeps the state of each target.
 
-    `spawn` starts the first checker. `on_states` is called with each batch of new states, and then
-    `on_change` if an effective state changed. `failures` and `voided` (discarded results) count
-    from startup. `blind` is set while every check fails with a local error. Use from one event loop
-    only.
+    Use from one event loop only.
 
-    `on_late` is called in a thread if a state changes while that event loop hangs.
+    - `spawn` starts the first checker process.
+    - `on_states` is called with each batch of new states.
+    - `on_change` is called after `on_states` if an effective state changed.
+    - `on_late` is called in a thread if a state changes while the event loop hangs.
+    - `failures` counts failed checks since startup.
+    - `voided` counts discarded results since startup.
+    - `blind` is set while every check fails with a local error.
     """
 
     def __init__(self, spawn: Callable[[], CheckerProcess], on_change: Callable[[], None]) -> None:
@@ -155,7 +158,7 @@ class Checks:
         self._unfit = _unfit(self.states)
 
     async def first_round(self, limit_seconds: float) -> None:
-        """Return when every target has a verdict, or when the limit passed."""
+        """Wait until every target has a verdict, or for `limit_seconds` at most."""
         with suppress(TimeoutError):
             async with asyncio.timeout(limit_seconds):
                 while any(map(_is_undecided, self.states.values())):

@@ -30,9 +30,12 @@ T = TypeVar("T")
 class Link:
     """A connection to a target; its owner calls `open` once, awaits `ended`, and calls `close`.
 
-    `on_connected` is called once. `on_data` is called with the received bytes, or b"" at EOF.
-    `ended` raises TimeoutError at the deadline, OSError for a network error (ECOMM if the packets
-    never left this machine), or any exception of a callback. Use from one event loop only.
+    Use from one event loop only.
+
+    - `on_connected` is called once, when the connection is established.
+    - `on_data` is called with the received bytes, or with b"" at EOF.
+    - `ended` raises TimeoutError at the deadline, and OSError for a network error. The errno is
+      ECOMM if the packets never left this machine. It also raises any exception from a callback.
     """
 
     def __init__(
@@ -100,7 +103,7 @@ class Link:
 
     @property
     def own_end(self) -> End:
-        """Our own address, without a zone index, and port."""
+        """The local address (without an IPv6 zone index) and port of the connection."""
         assert self._socket is not None  # noqa: S101 - asked for only while connected
         address, port = self._socket.getsockname()[:2]
         return End(str(address).partition("%")[0], port)

@@ -1,7 +1,8 @@
-"""A health check of every host name of an address: `verify` (RFC 8461) and TLSA (RFC 7672).
+"""Checks an address's certificate for each host name: `verify` (RFC 8461), TLSA (RFC 7672).
 
 A node may choose its certificate by SNI. So each name gets its own connection, as it does from a
-sender. The connections run one after the other, because nodes limit those of one client.
+sender. The connections run one after the other, because nodes limit concurrent connections from one
+client.
 """
 
 import asyncio
@@ -17,7 +18,8 @@ from rrdns.health.state import lapse_seconds
 from rrdns.model.targets import Dane, ProbeResult, Reason, Target, TlsaRecords
 from rrdns.prober.probe import TranscriptLine, probe
 
-# The time for all further connections together, on top of the time that the first one took.
+# All further connections together may take this many check intervals, plus the time that the first
+# connection took.
 _SPARE_INTERVALS: Final = 2
 # Limits the load on a node with many names. Each check then verifies a random sample of them.
 MAX_OTHER_NAMES: Final = 8
@@ -117,7 +119,7 @@ async def _connect(target: Target, host: str, helo: str | None) -> _Connection:
 
 
 def _verify_names(target: Target, connections: Mapping[str, _Connection]) -> ProbeResult:
-    """Return one result for all connections, of which at least one has passed."""
+    """Combine the results of all connections into one; at least one of them must have passed."""
     passed = [each.result for each in connections.values() if each.is_valid]
     if not target.settings.verify:
         return passed[0]

@@ -31,9 +31,10 @@ _SlowStates = dict[TargetKey, Mapping[CheckKind, CheckState]]
 class Watch:
     """The server's request: check exactly these targets from now on.
 
-    `used_by` names the nodes that use each target, for the log. `states` are the known states, from
-    which a new checker continues. `user` is the account to switch to, or None to keep the current
-    one. `level` is the log level.
+    - `used_by` names the nodes that use each target, for the log.
+    - `states` are the known target states, from which a new checker continues.
+    - `user` is the account to switch to, or None to keep the current one.
+    - `level` is the log level.
     """
 
     targets: tuple[Target, ...]
@@ -67,8 +68,10 @@ class Line:
 class Report:
     """The changes since the checker's previous report; sent twice a second, even if empty.
 
-    `states` has the changed states. `failures` and `voided` (discarded results) are increments.
-    `troubles` describes problems that prevent health checks from producing results.
+    - `states` has the target states that changed.
+    - `failures` counts the failed checks since the previous report.
+    - `voided` counts the discarded results since the previous report.
+    - `troubles` describes problems that prevent health checks from producing results.
     """
 
     states: Mapping[TargetKey, TargetState]

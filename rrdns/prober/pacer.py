@@ -1,4 +1,4 @@
-"""The pacer: starts the probe of each target at its time, with a limit on simultaneous ones.
+"""The pacer: starts each target's probe on schedule, and limits simultaneous probes.
 
 It knows nothing about verdicts. Only a running probe has an asyncio task. A waiting target is just
 an entry in the schedule, so thousands of targets are cheap.
@@ -23,9 +23,9 @@ _CLOSING_SECONDS: Final = 0.01
 class Run:
     """A running probe, and how long it was queued before it started.
 
-    `given_up` is set once the probe is cancelled, so that its result is ignored. Until
-    `excused_until`, a stall of the event loop may be why it fails. `may_overlap` holds until it has
-    a result or a second probe runs beside it.
+    - `given_up` is set once the probe is cancelled, so that its result is ignored.
+    - `excused_until` is the time until which a failure may be due to an event loop stall.
+    - `may_overlap` is true until the probe has a result or a second probe starts alongside it.
     """
 
     key: TargetKey
@@ -38,13 +38,14 @@ class Run:
 
 
 class Pacer:
-    """Runs `work` for every target that is due, at most `concurrency` of them.
+    """Runs `work` for every target that is due, at most `concurrency` runs at a time.
 
-    A target has one run at a time, unless `overlap` starts a second one.
+    A target has one run at a time, unless `overlap` starts a second one. Use from one event loop
+    only.
 
-    `on_end` is called when a run ended, with what it raised, None for nothing: it plans the next
-    one. It is not called for a run that was given up. To be used from one event loop, whose clock
-    `clock` is.
+    - `on_end` is called when a run has ended, and must schedule the next run. It gets the exception
+      that the run raised, or None. It is not called for a cancelled run.
+    - `clock` is the clock of the event loop.
     """
 
     def __init__(

@@ -1,6 +1,6 @@
 """One probe of one target over the network: connect, talk, judge, close.
 
-A deadline runs on every phase and every buffer is bounded; how the probe ended is a `ProbeResult`,
+Every phase has a deadline, and every buffer is bounded. The outcome is always a `ProbeResult`,
 never an exception. The SMTP logic is in `rrdns.smtp.dialogue`.
 """
 
@@ -69,13 +69,14 @@ async def probe(
 ) -> ProbeResult:
     """Probe `target` once and return the result, with the duration of each phase.
 
-    `helo` is the EHLO name if the target's settings have none; with None, an address literal is
-    sent (RFC 5321, section 4.1.3). `on_verdict` gets the result as soon as it is certain, before
-    QUIT. The dialogue is appended to `transcript`, and the peer's certificates (DER, leaf first) to
-    `certificates`. `new_dialogue` gets the EHLO name, and returns a dialogue to use instead of the
-    default one.
-
     Raises nothing but CancelledError. `settings.check` must not be `none`.
+
+    - `helo` is the EHLO name to use if the target's settings have none. If it is None too, an
+      address literal is sent (RFC 5321, section 4.1.3).
+    - `on_verdict` gets the result as soon as it is certain, before QUIT.
+    - `transcript` is a list to which the SMTP dialogue is appended.
+    - `certificates` is a list to which the peer's certificates are appended (DER, leaf first).
+    - `new_dialogue` gets the EHLO name, and returns a dialogue to use instead of the default one.
     """
     talk = _Probe(target, helo, on_verdict, transcript, new_dialogue)
     result = await talk.run()

@@ -23,11 +23,12 @@ _PATIENT_LOOKS = 3
 
 
 class Reports:
-    """Receives the checker's reports, across its restarts. Use from one event loop only.
+    """Receives the checker's reports, across checker restarts. Use from one event loop only.
 
-    `take` is called on that loop with each report, and `on_lost` when the checker closes the
-    channel. While the loop hangs, reports queue up in `waiting`, and `on_late` is called in a
-    thread.
+    - `take` is called on the event loop with each report.
+    - `on_lost` is called on the event loop when the checker closes the channel.
+    - `waiting` queues the reports that arrive while the event loop hangs.
+    - `on_late` is called in a thread when that happens.
     """
 
     def __init__(

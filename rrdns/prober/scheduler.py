@@ -56,13 +56,17 @@ OnState = Callable[[TargetKey, TargetState], object]
 class Scheduler:
     """Probes targets, keeps their states, and calls `on_change` when an effective state changes.
 
-    `on_change` is called before the change is logged. `on_news` is called with a state that cluster
-    peers need: one that changes a vote, or a first failure.
+    Use from one event loop only.
 
-    Use from one event loop only. `concurrency` limits simultaneous probes; `clock` is the loop's
-    monotonic clock, in seconds. `stuck` lists the targets that were due but have had no result for
-    longer than a verdict is valid. `blind` counts the targets whose results have been discarded for
-    several seconds because the loop is overloaded.
+    - `on_change` is called before the change is logged.
+    - `on_news` is called with a state that cluster peers need: one that changes a vote, or a first
+      failure.
+    - `concurrency` limits the number of simultaneous probes.
+    - `clock` is the event loop's monotonic clock, in seconds.
+    - `stuck` lists the targets that were due but have had no result for longer than a verdict is
+      valid.
+    - `blind` counts the targets whose results have been discarded for several seconds because the
+      event loop is overloaded.
     """
 
     def __init__(
@@ -221,7 +225,7 @@ class Scheduler:
         helo = watched.target.settings.helo or self._host_name.text
         result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
         if counted is not None and watched.state.last is counted:
-            # The same result, now with the seconds of QUIT.
+            # Store the same result again, now including the duration of QUIT.
             watched.state = replace(
                 watched.state, last=counted.measured(result.seconds, counted.tls)
             )
@@ -412,7 +416,7 @@ class Scheduler:
 
 
 def _log_tlsa(watched: Watched, result: ProbeResult) -> None:
-    """Log when a certificate begins or ceases to match; with `dane: warn` no state shows that."""
+    """Log when a certificate starts or stops matching TLSA; `dane: warn` changes no state."""
     hosts = tuple(host for host, matching in result.tlsa if not matching)
     if hosts != watched.tlsa_mismatches:
         watched.tlsa_mismatches = hosts

@@ -32,7 +32,7 @@ from rrdns.prober.slow_probes import probe_agent, probe_command, probe_transacti
 logger = logging.getLogger("rrdns.health")
 
 MAX_COMMANDS: Final = 16
-# The next probe starts between these fractions of the interval, leaving time for a slow reply.
+# The next probe starts between these fractions of the interval, which leaves time for a slow reply.
 _EARLIEST: Final = 0.85
 _LATEST: Final = 0.95
 # The minimum time between transactions to a node whose fast check is flapping.
@@ -47,8 +47,11 @@ _SLOW_TEXT: Final = "the other nodes are as slow: check the DNS block lists and 
 class SlowChecks:
     """Runs the slow checks of the targets in `watched`, and passes each outcome to `on_outcome`.
 
-    `is_late` returns whether the event loop may have caused a timeout in a run. `own_name` returns
-    the default for EHLO. To be used from one event loop, whose clock is `clock`.
+    Use from one event loop only.
+
+    - `is_late` returns whether an event loop stall may have caused a run to time out.
+    - `own_name` returns the default EHLO name.
+    - `clock` is the clock of the event loop.
     """
 
     def __init__(

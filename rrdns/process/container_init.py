@@ -12,7 +12,7 @@ _FORWARDED = frozenset({
     signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2,
 })  # fmt: skip
 _AWAITED = _FORWARDED | {signal.SIGCHLD}
-# The terminal sends its signals with this code, and to the server as well.
+# Signals from the terminal have this si_code. The server receives those directly as well.
 _SI_KERNEL = 0x80
 
 

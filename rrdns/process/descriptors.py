@@ -22,10 +22,10 @@ class Capacity(NamedTuple):
 
 
 def share(connections: int, probes: int, loops: int = 0) -> Capacity:
-    """Raise the soft limit on open files for these numbers, as far as the hard limit allows.
+    """Raise the soft open-file limit to fit the connections and probes, up to the hard limit.
 
-    If the hard limit is too low, log a warning and reduce both numbers. Each keeps its own share,
-    so that a flood of connections cannot prevent probes.
+    If the hard limit is too low, log a warning and reduce both numbers. Connections and probes keep
+    separate shares, so that a flood of connections cannot prevent probes.
     """
     others = _OTHERS + _OF_A_LOOP * loops
     wanted = connections + probes + others

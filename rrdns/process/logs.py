@@ -37,7 +37,7 @@ def set_up(level: str, form: str, stream: TextIO | None = None) -> None:
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(level.upper())
-    # Leave out asyncio's lines about its selector, and watchfiles' about each event in a directory.
+    # Suppress asyncio's lines about its selector, and watchfiles' lines about every file event.
     for name in ("asyncio", "watchfiles"):
         logging.getLogger(name).setLevel(logging.WARNING)
 

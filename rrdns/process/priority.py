@@ -16,9 +16,9 @@ _LONGEST_NANOSECONDS = 100_000_000
 def be_prompt() -> bool:
     """Give the calling thread the shortest time slices; return whether the kernel agreed.
 
-    From Linux 6.12 on, a thread with shorter slices than the running one need not wait for the end
-    of that one's slice, which takes milliseconds. Older kernels agree and change nothing.
-    The share of a core stays the same, so this needs no privilege.
+    Since Linux 6.12, a waking thread preempts a running thread that has longer slices. Otherwise it
+    would wait for the running slice to end, which takes milliseconds. Older kernels accept the call
+    and ignore it. The thread's CPU share stays the same, so this needs no privilege.
     """
     return _set_slice(_SHORTEST_NANOSECONDS)
 

@@ -30,10 +30,13 @@ _libc = ctypes.CDLL(None, use_errno=True)
 def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) -> None:
     """Become the user `name` with its groups and without capabilities, permanently.
 
-    `directories` are those that the server writes to: missing ones are created and given to the
-    user, existing ones are left unchanged. `readable` are files that a reload will need; a warning
-    is logged for each that the user cannot read. Call this before other threads rely on being root.
-    Raises StartError with a message that includes the remedy.
+    Call this before other threads rely on being root. Raises StartError with a message that
+    includes the remedy.
+
+    - `directories` are the directories that the server writes to. Missing ones are created and
+      given to the user. Existing ones are left unchanged.
+    - `readable` are the files that a reload will need. A warning is logged for each file that the
+      user cannot read.
     """
     user = _find(name)
     if os.getuid() != 0:

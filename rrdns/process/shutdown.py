@@ -11,7 +11,7 @@ _log = logging.getLogger("rrdns")
 
 @contextmanager
 def ending_in_time(seconds: float) -> Iterator[Callable[[], None]]:
-    """Yield a function that ends the process after `seconds`, unless the block ends before.
+    """Yield a function that exits the process after `seconds`, unless the block ends first.
 
     The exit code is 0. Any thread may call the function; only the first call counts.
     """

@@ -8,9 +8,9 @@ _log = logging.getLogger("rrdns.server")
 
 
 class SystemdNotifier:
-    """Sends states to the socket that systemd names in NOTIFY_SOCKET, if it does.
+    """Sends state notifications to the socket in NOTIFY_SOCKET, if that variable is set.
 
-    WATCHDOG=1 may be sent at any time; systemd ignores it where no watchdog is set.
+    WATCHDOG=1 may be sent at any time; systemd ignores it if no watchdog is configured.
     """
 
     def __init__(self) -> None:

@@ -17,9 +17,10 @@ NO_OVERRIDES: Overrides = MappingProxyType({})
 class Standing(Enum):
     """How selection treats an address, given its health state and any override.
 
-    UNVERIFIED has no verdict and counts as healthy. PENDING was added by a reload and has no
-    verdict yet. FULL fails with 421 while its host is under load. DRAINED was taken out by an
-    operator or by its agent.
+    - UNVERIFIED: the address has no verdict, and counts as healthy.
+    - PENDING: a reload added the address, and it has no verdict yet.
+    - FULL: the address replies 421 while its host is under load.
+    - DRAINED: an operator or the node's agent took the address out of rotation.
     """
 
     HEALTHY = auto()
@@ -55,7 +56,7 @@ class Candidate(NamedTuple):
 
     @property
     def node(self) -> str:
-        """The machine behind the address; each of a host's own addresses counts as one."""
+        """The node that has this address. An address listed directly on a host is its own node."""
         member = self.member
         return member.target.address if member.role == OWN_ADDRESS else member.node
 
@@ -114,12 +115,14 @@ def _is_full(one: Candidate) -> bool:
 
 
 def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> set[str]:
-    """Return the flapping nodes that damping may remove: a third of all, or one of two.
+    """Return the flapping nodes that flap damping may remove from DNS.
 
-    A flapping node keeps its place in that quota while it is down. Otherwise a second node would be
-    removed and restored each time the first one flaps. Overloaded nodes are exempt: under load the
-    host needs every node that works at times, and 421 replies from two nodes indicate load rather
-    than a fault.
+    The quota is a third of all nodes, or one node if there are two. A flapping node keeps its place
+    in the quota while it is down. Otherwise a second node would be removed and restored each time
+    the first one flaps.
+
+    Overloaded nodes are exempt. Under load the host needs every node that works at times, and 421
+    replies from two nodes indicate load rather than a fault.
     """
     busy = {each.node for each in candidates if each.condition.was_busy}
     needed = amid_load | (busy if len(busy) > 1 else set())

@@ -60,13 +60,15 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class OverrideResult:
-    """The result of a request.
+    """The result of an override request.
 
-    `not_kept` is the reason if the overrides are not on disk and a restart would lose them.
-    `warnings` has one line for each host that the request left with too few healthy addresses.
-    `not_shared` is the reason if the cluster does not have the change yet. `unlike` lists the peers
-    whose answers differ. If no peers are compared, `name_servers` lists the servers on which the
-    operator has to repeat the request.
+    - `not_kept` is the reason why the overrides could not be saved, so that a restart would lose
+      them.
+    - `warnings` has one line for each host that the request left with too few healthy addresses.
+    - `not_shared` is the reason why the cluster does not have the change yet.
+    - `unlike` lists the peers whose answers differ from ours.
+    - `name_servers` lists the servers on which the operator has to repeat the request. It is set
+      only if no peers are compared.
     """
 
     changes: tuple[Change, ...]

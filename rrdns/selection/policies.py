@@ -42,12 +42,14 @@ def round_robin(
 ) -> Orders:
     """Return the list rotated by one for each order, with at most `max_answers` addresses each.
 
-    `ring` has the distinct addresses of a host; only those in `selected` are returned. Each is
-    listed first once per round. If `max_answers` truncates the orders, each address still appears
-    equally often, and an order is spread evenly over the ring, because neighbours may share a rack.
-    The first order begins at index `start` (modulo the count), so that hosts with the same nodes
-    can start at different ones. With more than 256 addresses each step skips some, so that a round
-    has at most 256 orders.
+    Each address is listed first once per round. With more than 256 addresses, each step skips some
+    addresses, so that a round has at most 256 orders.
+
+    - `ring` has the distinct addresses of a host. Only those in `selected` are returned.
+    - `max_answers` may truncate the orders. Each address then still appears equally often, and each
+      order is spread evenly over the ring, because neighbours may share a rack.
+    - `start` is the index (modulo the number of addresses) at which the first order begins. It lets
+      hosts with the same nodes start at different nodes.
     """
     places = [place for place, address in enumerate(ring) if address in selected]
     count = len(places)

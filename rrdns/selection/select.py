@@ -36,11 +36,12 @@ _HEALTH_TEXT = {
 
 
 class _Pool(NamedTuple):
-    """The candidates of one host in one family.
+    """The candidates of one host in one address family.
 
-    `usable` are those that count as healthy. `enough` is the result of steps 1 and 2 of `select`:
-    the candidates to return, or empty if too few are usable. `held_out` are healthy, but removed by
-    flap damping.
+    - `usable` are the candidates that count as healthy.
+    - `enough` are the candidates to return according to steps 1 and 2 of `select`. It is empty if
+      too few are usable.
+    - `held_out` are healthy candidates that flap damping has removed.
     """
 
     candidates: Sequence[Candidate] = ()
@@ -72,16 +73,23 @@ def select(
     *,
     has_alternative: bool = False,
 ) -> Mapping[Family, Selection]:
-    """Return a host's selection in both families; a target that `healths` lacks is unknown.
+    """Return a host's selection for both address families.
 
-    `fallback` is the host that `host.fallback` names. `has_alternative` says that another host has
-    a healthy address, which senders must be able to reach.
+    A target that is missing from `healths` counts as unknown. `fallback` is the host that
+    `host.fallback` names. `has_alternative` means that another host has a healthy address, which
+    senders must be able to reach.
 
-    With need = min(number of addresses, `min_healthy`), the selection is: (1) the healthy addresses
-    of the lowest-numbered tier that has some and reaches the need; (2) else the healthy ones of all
-    tiers, if they reach it; (3) else the fallback's selection by steps 1 and 2, in families that
-    the host itself has; (4) else the host fails open. A host with IPv4 addresses always returns
-    some, and so does a host that has IPv6 addresses only.
+    The required number of healthy addresses is `min_healthy`, or the number of addresses if that is
+    lower. The first step that applies gives the selection:
+
+    - Step 1: the healthy addresses of the lowest-numbered tier that has the required number (and at
+      least one).
+    - Step 2: the healthy addresses of all tiers, if together they reach the required number.
+    - Step 3: the fallback's selection by steps 1 and 2, in the families that the host itself has.
+    - Step 4: the host fails open.
+
+    A host with IPv4 addresses always returns at least one of them. A host with only IPv6 addresses
+    always returns at least one of those.
     """
     uses_weights = host.policy == Policy.PROPORTIONAL
     own = _pools(host, healths, overrides, conditions, uses_weights=uses_weights)
@@ -187,7 +195,8 @@ def _answer(
     failing = pool.of(Standing.FAILED)
     usable = enough or pool.usable
     if not usable and not failing:
-        # All own addresses are drained. They are the last resort, after those of the fallback.
+        # All of the host's own addresses are drained. They are the last resort, after the
+        # fallback's addresses.
         usable, failing = spare[family].usable, spare[family].of(Standing.FAILED)
         if not usable and not failing:
             failing = pool.of(Standing.DRAINED)

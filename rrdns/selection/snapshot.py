@@ -39,14 +39,16 @@ def make_snapshot(
     unfit: Unfit = NOTHING_UNFIT,
     conditions: Conditions = NO_CONDITIONS,
 ) -> Snapshot:
-    """Return the snapshot of a configuration; a target that `healths` lacks is unknown.
+    """Return the snapshot of a configuration.
 
-    `made_up_secret` (16 bytes) signs cookies if the configuration has no secrets. `overrides` is
-    keyed by (node, role), with the role None for a whole node. `seed` determines the orders of
-    hosts with the policy random. `previous` is a snapshot with the same seed; a host's answers are
-    reused from it if the host, its targets and its fallback are unchanged. `index` is the
-    configuration's index, if the caller already has it. `unfit` maps each target to the hosts for
-    which its certificate is invalid.
+    - `healths` has the targets' states. A target that is missing from it counts as unknown.
+    - `made_up_secret` (16 bytes) signs cookies if the configuration has no secrets.
+    - `overrides` is keyed by (node, role). The role None stands for the whole node.
+    - `seed` determines the address orders of hosts with the policy `random`.
+    - `previous` is an earlier snapshot with the same seed. A host's answers are reused from it if
+      the host, its targets and its fallback are unchanged.
+    - `index` is the configuration's index, if the caller already has it.
+    - `unfit` maps each target to the hosts for which its certificate is invalid.
     """
     index = index_of(config) if index is None else index
     before = _answers({} if previous is None else previous.answers)

@@ -39,7 +39,7 @@ class ConnectionLimiter:
         self._all_left.set()
 
     def admit(self, connection: LimitedConnection, address: str) -> bool:
-        """Add a connection, evicting the idlest if full; False if its client is over limit."""
+        """Add a connection, evicting the idlest if full; False if its client has too many."""
         client = client_of(address)
         limits = self.limits
         if self._clients[client] >= limits.tcp_connections_per_client and not self._is_exempt(
@@ -71,7 +71,7 @@ class ConnectionLimiter:
             del self._clients[client]
 
     def shed(self, count: int) -> None:
-        """Close `count` connections, the longest idle ones first."""
+        """Close `count` connections, starting with those idle the longest."""
         for connection in list(self.open)[:count]:
             self.cuts["tcp_limit"] += 1
             connection.abort()

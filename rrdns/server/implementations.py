@@ -68,7 +68,7 @@ class PythonKind:
 
 
 class NativeKind:
-    """The compiled extension: loops that run side by side on all cores."""
+    """The C extension's implementation, whose loops run in parallel on all cores."""
 
     name = "native"
 
@@ -101,7 +101,7 @@ class NativeKind:
         return native_limits(limits)
 
     def tcp(self, limits: Limits, table: Any, stagger: int, threads: int) -> TcpServer:
-        """Return a server for TCP that is not started, with compiled loops in `threads` threads."""
+        """Create a TCP server, not yet started, that runs compiled loops in `threads` threads."""
         from rrdns.server.native_tcp import NativeTcpServer
 
         return NativeTcpServer(limits, table, stagger, threads)

@@ -39,7 +39,7 @@ class Executor(Protocol):
         """Return the reply to a packet, None for a miss."""
 
     def turn(self, host: Name, rrtype: int) -> int:
-        """Return the step of a host's rotation, and advance it."""
+        """Return the current step of a host's rotation, and advance the rotation."""
 
     def answered(self) -> Mapping[tuple[str, int, int], int]:
         """Return the number of hits by (type label, RCODE, slot)."""
@@ -62,7 +62,7 @@ class Loop(Protocol):
 
     @property
     def progress(self) -> int:
-        """A number that grows at least once a second while the loop lives."""
+        """A liveness counter that increases at least once a second while the loop is running."""
 
     @property
     def dropped(self) -> Mapping[str, int]:
@@ -70,19 +70,19 @@ class Loop(Protocol):
 
     @property
     def limited(self) -> Mapping[str, int]:
-        """The number of limited replies, by action."""
+        """The number of rate-limited replies, by action."""
 
     def start(self) -> None:
-        """Begin to answer."""
+        """Start answering queries."""
 
     def publish(self, table: Any) -> None:
-        """Answer from `table`, from the next receive on."""
+        """Answer from `table`, starting with the next batch of queries."""
 
     def set_limits(self, limits: Any) -> None:
-        """Use these limits on the rate of responses from now on."""
+        """Apply new response rate limits."""
 
     def ask_to_stop(self) -> None:
         """Ask the loop to end, without waiting for it."""
 
     def stop(self) -> None:
-        """Answer what has arrived, and return when the loop has ended."""
+        """Answer the queries already received, and return when the loop has ended."""

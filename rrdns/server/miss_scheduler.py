@@ -4,9 +4,11 @@ A miss takes as long as a hundred hits. Misses are answered in slices of 0.5 ms,
 loop work in between. If a UDP loop waits for a core more than 5% of the time, the budget shrinks.
 So a flood of misses hardly delays hits, and on an idle machine most misses are answered.
 
-Two kinds of misses are not charged to the budget. One is requests from secondaries, which outsiders
-cannot send and which must learn of dead nodes even from a busy server. The other is the first
-signed query for a domain, whose signatures have to be computed anyway.
+Two kinds of misses are not charged to the budget:
+
+- Requests from secondaries. Outsiders cannot send them, and secondaries must learn of dead nodes
+  even from a busy server.
+- The first DNSSEC query for a domain, because its signatures have to be computed anyway.
 """
 
 import asyncio

@@ -38,23 +38,32 @@ _COMPLAINT_SECONDS = 60.0
 class Misses:
     """Builds and counts replies to queries that miss the table; a bad packet never raises.
 
-    `count` is the number of misses and `truncated` that of the replies sent with TC. `answered`
-    counts replies by (type label, RCODE, slot), `dropped` unanswered packets by reason, and
-    `transferred` secondaries' requests by (kind, result).
+    Counters:
 
-    `on_transfer` gets each transfer's report and the client's packed address. `on_notify` gets a
-    NOTIFY's zone, its sender, and the reason if it is ignored. `is_busy` returns whether a client
-    has reached the limit on transfers.
+    - `count` is the number of misses.
+    - `truncated` is the number of replies sent with TC.
+    - `answered` counts replies by (type label, RCODE, slot).
+    - `dropped` counts unanswered packets by reason.
+    - `transferred` counts requests from secondaries by (kind, result).
 
-    `is_signed` is true if the last reply was signed with TSIG. `is_owed` is also true if that reply
-    was a permitted transfer or has new DNSSEC signatures that are cached.
+    Callbacks:
+
+    - `on_transfer` gets each transfer's report and the client's packed address.
+    - `on_notify` gets a NOTIFY's zone, its sender, and the reason if it is ignored.
+    - `is_busy` returns whether a client has reached the limit on transfers.
+
+    About the last reply:
+
+    - `is_signed` is true if it was signed with TSIG.
+    - `is_owed` is true if it is exempt from the CPU budget: it was signed with TSIG, was a
+      permitted transfer, or has new DNSSEC signatures that are cached.
     """
 
     def __init__(self, snapshot: Snapshot, rotation: Rotation) -> None:
         self.snapshot = snapshot
         self.count = 0
         self.truncated = 0
-        # Replies other than REFUSED, without those to the checks of rrdns servers.
+        # Counts replies other than REFUSED, excluding replies to checks by rrdns servers.
         self.outside = 0
         self.answered: Counter[tuple[str, int, int]] = Counter()
         self.dropped: Counter[str] = Counter()
@@ -210,7 +219,7 @@ class Misses:
 
     def complain(self, packet: bytes) -> None:
         """Log the current exception, which this packet caused."""
-        # A packet that triggers a bug can be sent a million times, so there is one report a minute.
+        # A packet that triggers a bug can be sent a million times, so log at most once a minute.
         now = time.monotonic()
         if now - self._complained_at >= _COMPLAINT_SECONDS:
             self._complained_at = now

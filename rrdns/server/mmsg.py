@@ -84,10 +84,13 @@ def post_later(
 class Batch:
     """Buffers for several datagrams, with methods to receive and send them in one system call.
 
-    The UDP loop accesses the buffers directly, because a call per datagram is too slow. Datagram
-    `index` begins at `data[index * DATAGRAM_OCTETS]`, and its header at `words[index *
-    HEADER_WORDS]`. Its length to send is `lengths[2 * index + 1]`, and its client's packed address
-    is `names[clients[index]]`.
+    The UDP loop accesses the buffers directly, because a call per datagram is too slow. For the
+    datagram with the number `index`:
+
+    - Its data begins at `data[index * DATAGRAM_OCTETS]`.
+    - Its header begins at `words[index * HEADER_WORDS]`.
+    - The length to send is `lengths[2 * index + 1]`.
+    - The client's packed address is `names[clients[index]]`.
     """
 
     def __init__(self, size: int, family: Family, *, wildcard: bool) -> None:

@@ -41,13 +41,13 @@ class NativeTcpServer(TcpServer):
 
     @property
     def dropped(self) -> Counter[str]:
-        """The number of connections that were cut, and of packets without a reply, by reason."""
+        """The number of aborted connections and unanswered packets, by reason."""
         # A copy, because the event loop continues to count.
         return Counter(super().dropped) + Counter(self._core.dropped)
 
     @property
     def progress(self) -> int | None:
-        """A number that grows at least once a second while the loops live."""
+        """A liveness counter that increases at least once a second while the loops are running."""
         return self._core.progress
 
     def set_limits(self, limits: Limits) -> None:
@@ -60,7 +60,7 @@ class NativeTcpServer(TcpServer):
         )
 
     async def start(self, listeners: Sequence[tuple[socket.socket, int]]) -> None:
-        """Begin to accept on bound, listening sockets, each with the slot of its family."""
+        """Start accepting on listening sockets, each paired with its (transport, family) slot."""
         await super().start(())
         for listener, slot in listeners:
             listener.setblocking(False)
@@ -70,9 +70,9 @@ class NativeTcpServer(TcpServer):
             thread.start()
 
     async def close(self) -> None:
-        """Stop accepting; answer what has arrived, and close once those replies are written.
+        """Stop accepting, answer the queries already received, and close after the replies.
 
-        A client that does not read its replies is cut after a second.
+        A client that does not read its replies is disconnected after a second.
         """
         self._core.end_reading()
         deadline = time.monotonic() + CLOSE_SECONDS
@@ -126,7 +126,7 @@ class NativeTcpServer(TcpServer):
             loop.call_later(_ACCEPT_AGAIN_SECONDS, self._core.accept_again)
 
     def answer_miss(self) -> bool:
-        """Answer the miss that waits longest; return whether there was one."""
+        """Answer the oldest miss; return whether there was one."""
         found = self._core.miss()
         if found is None:
             return False

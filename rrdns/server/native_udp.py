@@ -75,11 +75,11 @@ class NativeUdpLoop:
         self._thread = LoopThread(f"udp-{udp.getsockname()[0]}", self._core.run)
 
     def start(self) -> None:
-        """Begin to answer."""
+        """Start answering queries."""
         self._thread.start()
 
     def publish(self, table: NativeTable) -> None:
-        """Answer from `table`, from the next receive on."""
+        """Answer from `table`, starting with the next batch of queries."""
         self.executor.offer(table)
         self._take_up()
         self.misses.adopt(table.table)
@@ -94,7 +94,7 @@ class NativeUdpLoop:
         self._core.stop()
 
     def stop(self) -> None:
-        """Answer what has arrived, and return when the loop has ended."""
+        """Answer the queries already received, and return when the loop has ended."""
         self.ask_to_stop()
         self._thread.end()
         deadline = time.monotonic() + _DRAIN_SECONDS
@@ -156,7 +156,7 @@ class NativeUdpLoop:
 
     @property
     def progress(self) -> int:
-        """A number that grows at least once a second while the loop lives."""
+        """A liveness counter that increases at least once a second while the loop is running."""
         return self._core.progress
 
     @property
@@ -174,5 +174,5 @@ class NativeUdpLoop:
 
     @property
     def limited(self) -> Mapping[str, int]:
-        """The number of limited replies, by action."""
+        """The number of rate-limited replies, by action."""
         return self.executor.limited()

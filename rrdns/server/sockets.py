@@ -39,9 +39,10 @@ _ABSENT_FAMILY = {errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL}
 
 @dataclass(frozen=True, slots=True)
 class Bound:
-    """The sockets of one endpoint; `wildcard`: bound to all addresses of the family.
+    """The sockets of one endpoint.
 
-    `held`: systemd keeps them open, also after this server has ended.
+    - `wildcard` means that they are bound to all addresses of the family.
+    - `held` means that systemd keeps them open, even after this server has exited.
     """
 
     endpoint: Endpoint

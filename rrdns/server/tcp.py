@@ -1,8 +1,8 @@
-"""DNS over TCP (RFC 7766): length-prefixed messages, pipelined, with bounds on everything.
+"""DNS over TCP (RFC 7766): pipelined, length-prefixed messages, with bounded resource use.
 
-All connections share one receive buffer. A connection keeps the queries of one receive, at most one
-incomplete message, and replies that its client has not read yet. If there are too many of these, it
-neither answers nor reads until the client has read some.
+All connections share one receive buffer. Each connection stores the queries from one receive call,
+at most one incomplete message, and the replies that its client has not read yet. If too many
+replies are unread, the connection stops reading and answering until the client catches up.
 """
 
 import asyncio
@@ -79,7 +79,7 @@ class TcpServer:
 
     @property
     def dropped(self) -> Counter[str]:
-        """The number of connections that were cut, and of packets without a reply, by reason."""
+        """The number of aborted connections and unanswered packets, by reason."""
         return self.limiter.cuts
 
     @property
@@ -104,9 +104,9 @@ class TcpServer:
         self._sweeper = asyncio.create_task(self._sweep(), name="tcp-sweep")
 
     async def close(self) -> None:
-        """Stop accepting; answer what has arrived, and close once those replies are written.
+        """Stop accepting, answer the queries already received, and close after the replies.
 
-        A client that does not read its replies is cut after a second.
+        A client that does not read its replies is disconnected after a second.
         """
         for server in self._servers:
             server.close()
@@ -128,7 +128,7 @@ class TcpServer:
         self.misses.adopt(self.executor.table)
 
     def take_over(self, connection: socket.socket, slot: int, begun: Begun) -> None:
-        """Serve a connection that was accepted elsewhere, from the middle of a transfer on."""
+        """Take over a connection that was accepted elsewhere and is in the middle of a transfer."""
         loop = asyncio.get_running_loop()
         task = loop.create_task(
             loop.connect_accepted_socket(lambda: _Connection(self, slot, begun), connection)

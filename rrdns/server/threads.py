@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from rrdns.process.priority import be_prompt
 
-# The kernel's counts for a thread: its time on a core, and its time waiting.
+# The kernel's scheduler statistics for a thread: its CPU time, and its time waiting for a core.
 _SCHEDULE = "/proc/self/task/{}/schedstat"
 
 

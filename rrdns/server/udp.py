@@ -60,10 +60,12 @@ class _Waiting(NamedTuple):
 class UdpLoop:
     """Serves one UDP socket in a thread of its own, independent of the rest of the process.
 
-    Answers from the newest table given to `publish`, with its own executor and rotation state.
-    `progress` grows at least once a second while the loop is alive. `dropped` counts unanswered
-    packets by reason, and `limited` counts rate-limited replies by action. If systemd holds the
-    socket, `stop` leaves unread queries to the next server.
+    It answers from the newest table given to `publish`, with its own executor and rotation state.
+    If systemd holds the socket, `stop` leaves unread queries to the next server.
+
+    - `progress` increases at least once a second while the loop is running.
+    - `dropped` counts unanswered packets by reason.
+    - `limited` counts rate-limited replies by action.
     """
 
     def __init__(
@@ -100,15 +102,15 @@ class UdpLoop:
         )
 
     def start(self) -> None:
-        """Begin to answer."""
+        """Start answering queries."""
         self._thread.start()
 
     def publish(self, table: Table) -> None:
-        """Answer from `table`, from the next receive on."""
+        """Answer from `table`, starting with the next batch of queries."""
         self._table = table
 
     def set_limits(self, limits: Limits) -> None:
-        """Use these limits on the rate of responses from now on."""
+        """Apply new response rate limits."""
         self._limiter: RateLimiter | None = None
         if limits.responses_per_second:
             self._limiter = RateLimiter(
@@ -128,12 +130,12 @@ class UdpLoop:
             # systemd keeps the socket open: leave unread queries to the next server.
             return
         # shutdown() wakes a blocked receive, although Linux returns an error for an unconnected
-        # socket. Should it not, the receive timeout ends the wait.
+        # socket. If it does not, the receive timeout ends the wait.
         with contextlib.suppress(OSError):
             self._socket.shutdown(socket.SHUT_RD)
 
     def stop(self) -> None:
-        """Answer what has arrived, and return when the loop has ended."""
+        """Answer the queries already received, and return when the loop has ended."""
         self.ask_to_stop()
         if self._thread.is_alive():
             self._thread.join()

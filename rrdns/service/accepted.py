@@ -18,10 +18,11 @@ from rrdns.store.accepted import AcceptedFile
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 
-# Average rate limits for copying, which keep it below a tenth of a CPU core.
+# Limits on the average copy rate, so that copying uses less than a tenth of a CPU core.
 _FILES_PER_SECOND = 500
 _OCTETS_PER_SECOND = 5_000_000
-# How long startup waits for the old archive to be verified. The first write waits until it is.
+# Startup waits at most this long for the old archive to be verified. The first write always waits
+# for the verification to finish.
 _VERIFY_SECONDS = 0.5
 
 
@@ -47,7 +48,8 @@ class AcceptedConfiguration(Component):
         if (file := self._state_directory.file(AcceptedFile)) is not None:
             verified = asyncio.wrap_future(start_thread(file.verify))
             await asyncio.wait([verified], timeout=_VERIFY_SECONDS)
-            # A reload updates its list of files only after activation, so wait for it to end.
+            # A reload updates its list of files only after it has activated the configuration, so
+            # the saver must wait for the reload to finish.
             take = partial(self._take, file)
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)

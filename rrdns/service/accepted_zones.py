@@ -32,7 +32,8 @@ def with_kept_zones(loaded: Loaded) -> Loaded:
         reader = _KeptZones(accepted, shown)
         before = load(path, tolerant=True, recall=kept_list, reader=reader, known=known)
     except RrdnsError:
-        # Unexpected, as the same configuration has just loaded. Go on without the copies.
+        # This is unexpected, because the same configuration has just loaded. Continue without the
+        # saved copies.
         return loaded
     return replace(loaded, config=with_last_good(loaded.config, before.config, broken))
 
@@ -69,7 +70,7 @@ class _KeptZones(KeptFiles):
         self._shown = shown
 
     def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
-        """Return the copy of a file if there is one."""
+        """Return the saved copy of a file if there is one; otherwise read the file from disk."""
         is_kept = str(Path(path).absolute()) in self._accepted.files
         return super().read(path) if is_kept else Reader.read(self, path)
 

@@ -1,4 +1,4 @@
-"""Answers DNS, with a loop for each UDP socket and a TCP server."""
+"""The component that answers DNS queries: one loop for each UDP socket, and a TCP server."""
 
 import asyncio
 import contextlib
@@ -32,9 +32,11 @@ _CHECK_SECONDS = 2.0  # twice the receive timeout of an idle UDP loop
 class Answers(Component):
     """Runs the UDP loops and the TCP server, which answer queries from the published table.
 
-    `executor` is "native" or "python". The loops are checked every two seconds: `on_progress` is
-    called if all made progress, and `healthy` becomes false after two failed checks in a row.
-    Raises StartError if the configured executor is not available.
+    `executor` is "native" or "python". Raises StartError if the configured executor is not
+    available.
+
+    A watchdog checks the loops every two seconds, and calls `on_progress` if all of them made
+    progress. `healthy` becomes false after two failed checks in a row.
     """
 
     def __init__(self, publisher: Publisher, on_progress: Callable[[], None]) -> None:
@@ -48,7 +50,7 @@ class Answers(Component):
         self.executor = self._kind.name
         self.binding = Sockets(publisher, self._kind.workers(config.server.udp_workers))
         self._table = self._kind.prepare(publisher.table)
-        # Each executor starts its rotations at another address.
+        # Each executor starts its rotations at a different address.
         stagger = len(config.server.listen) * self.binding.udp_sockets
         threads = self.binding.udp_sockets
         self._tcp = self._kind.tcp(config.limits, self._table, stagger, threads)
@@ -142,7 +144,7 @@ class Answers(Component):
         self._loop_thread.call(self._tcp.publish, self._table)
 
     def tell_transfers(self, listener: Callable[["Report", bytes], None]) -> None:
-        """Register a callback for each zone transfer's report and the client's packed address."""
+        """Register a callback that gets each zone transfer's report and packed client address."""
         self._tcp.misses.on_transfer = listener
 
     def tell_notifies(self, listener: Callable[[Name, bytes, str | None], None]) -> None:
@@ -165,11 +167,11 @@ class Answers(Component):
             loop.misses.on_update = listener
 
     def tell_peer_requests(self, handler: PeerHandler | None) -> None:
-        """Have `handler` answer the signed requests of peers, over TCP and in another thread."""
+        """Register the handler for peers' signed TCP requests; it is called from another thread."""
         self._tcp.misses.on_peer_request = handler
 
     def shed(self, count: int) -> None:
-        """Close this many connections over TCP, the longest idle ones first."""
+        """Close the given number of TCP connections, starting with those idle the longest."""
         self._loop_thread.call(self._tcp.shed, count)
 
     def troubles(self) -> Iterable[str]:

@@ -24,9 +24,10 @@ _SAVE_SECONDS = 15.0
 class NodeChecks(Component):
     """Runs health checks on the active configuration's targets, and publishes changed verdicts.
 
-    `open_file` returns the file for saving verdicts, or None to save nothing. Setting `stopping`
-    ends the first round early. `concurrency` limits the number of simultaneous checks. `spawn`
-    starts the process that runs them.
+    - `open_file` returns the file in which verdicts are saved, or None if they are not saved.
+    - `stopping` is an event that ends the first round of health checks early.
+    - `concurrency` limits the number of simultaneous health checks.
+    - `spawn` starts the checker process.
     """
 
     def __init__(
@@ -66,7 +67,7 @@ class NodeChecks(Component):
         self._watch(added_by_reload=True)
 
     def troubles(self) -> Iterable[str]:
-        """Yield the errors that prevent health checks from running. A down node is not one."""
+        """Yield the errors that prevent health checks from running; down nodes are not listed."""
         yield from self.checks.troubles()
         if blind := self.checks.blind:
             since = time.time() - (time.monotonic() - blind.since)

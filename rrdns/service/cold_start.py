@@ -66,8 +66,8 @@ def load_or_recall(path: str) -> Loaded:
 def lost_since_accepted(path: str, loaded: Loaded) -> tuple[Loaded | None, list[Problem]]:
     """Return the last accepted configuration, and errors if `loaded` has lost too much of it.
 
-    Returns (None, []) without loading it unless the saved counts suggest that too many zones or
-    domains are gone.
+    The saved zone and domain counts are compared first. If they show no excessive loss, the result
+    is (None, []), and the saved configuration is not loaded.
     """
     sources, state = loaded.config.sources, loaded.config.server.state_directory
     if state is None or not sources.keep:

@@ -14,27 +14,27 @@ if TYPE_CHECKING:
 
 
 class Component(Protocol):
-    """One component of a running server. No other code changes its state.
+    """One component of a running server. Only the component itself changes its state.
 
-    A subclass defines only the methods that it needs. Except for `routes`, they are called on the
-    main event loop and must not block it. The methods from `status` on are called only for the
-    components of features.
+    A subclass defines only the methods that it needs. All methods except `routes` are called on the
+    main event loop and must not block it. `status` and the methods below it are called only for
+    components that belong to a feature.
     """
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - for subclasses
-        """Begin to work, and put the cleanup on `stack`: components stop in reverse order.
+        """Start, and register the cleanup on `stack`, so that components stop in reverse order.
 
-        The active configuration is the publisher's. If a reload turns a feature on, its component
-        starts under the old configuration, and then adopts the new one. Raises StartError if the
-        server must not run without this component.
+        Read the active configuration from the publisher. If a reload enables a feature, its
+        component starts under the old configuration, and then adopts the new one. Raises StartError
+        if the server must not run without this component.
         """
         return
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - for subclasses
         """Switch to a new configuration, before its table is published.
 
-        This can be called before `start`. A reload that removes a feature's key does not stop the
-        feature's component, which has to go idle here.
+        This can be called before `start`. A component is not stopped when a reload removes its
+        feature from the configuration, so it must become idle in this method.
         """
         return
 
@@ -62,8 +62,9 @@ class Component(Protocol):
     ) -> Mapping[tuple[str, str], "Handler"]:
         """Return HTTP handlers by method and path; called for each request.
 
-        With `control` they are for the control socket, and run on the main event loop. Otherwise
-        they are for the read-only port, and run in its thread, where `view` is safe to call.
+        If `control` is true, the handlers serve the control socket and run on the main event loop.
+        Otherwise they serve the read-only HTTP port and run in the HTTP thread, where `view` is
+        safe to call.
         """
         return {}
 

@@ -43,7 +43,7 @@ class TargetConditions(Component):
     def observe(
         self, states: Mapping[TargetKey, TargetState], failures: Iterable[tuple[TargetKey, Reason]]
     ) -> bool:
-        """Take new states and failed checks into account; return whether conditions changed."""
+        """Process new target states and failed checks; return whether any condition changed."""
         before = self.tracker.conditions
         failed = {key for key, reason in failures if reason in FLAP_REASONS}
         self.tracker.observe(states, failed, self._settings, time.monotonic())
@@ -53,7 +53,8 @@ class TargetConditions(Component):
     def _on_publish(self, _before: Table, _after: Table) -> None:
         before = self.tracker.conditions
         self._release_overridden()
-        # An override already decides these answers, so the next publish is early enough.
+        # An override already decides the answers for these targets, so the change can wait for the
+        # next publish.
         self._note_changes(before)
 
     def _release_overridden(self) -> None:

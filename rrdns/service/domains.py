@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
 
-# The most warnings shown for one zone; thousands of its records may have been skipped.
+# At most this many warnings are shown for one zone, which may have thousands of skipped records.
 _TOLD = 20
 # The source of domains whose whole zone comes from a file.
 ZONE_FILES = "zone_files"
@@ -124,15 +124,16 @@ class Domains:
     async def add(self, names: Sequence[str], profile: str | None) -> ListChange:
         """Add domains with a profile, and return once the change is saved and served.
 
-        `profile` defaults to the only profile, or else to the one in the configuration's `api`
-        item. Raises UnfitChangeError, NoListError, or NotKeptError.
+        If the request names no profile and only one exists, that profile is used. Otherwise the
+        default is the profile of the `api` item in `domains`. Raises UnfitChangeError, NoListError,
+        or NotKeptError.
         """
         self._check_item()
         config = self._publisher.config
         if profile is None and len(config.profiles) == 1:
             profile = next(iter(config.profiles))
         if profile is None:
-            # API clients that name no profile must keep working when a second one is added.
+            # API clients that name no profile must keep working when a second profile is added.
             items = (each.profile for each in config.sources.others if each.name == API)
             profile = next(items, "default")
         if profile not in config.profiles:

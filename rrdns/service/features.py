@@ -1,4 +1,4 @@
-"""Creates and starts the features that a configuration uses, by the table `FEATURES`."""
+"""Creates and starts the features that a configuration uses, as listed in `FEATURES`."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
@@ -29,10 +29,10 @@ _BY_PACKAGE = {feature.package: feature for feature in FEATURES}
 
 @dataclass(frozen=True)
 class Context:
-    """The core's components, as a feature's `create(context)` gets them.
+    """The core components that are passed to a feature's `create(context)` function.
 
-    `view` returns the server's present state, and must be called on the main event loop. `resumed`
-    has the states that `resume_features` read, by package.
+    - `view` returns the server's current state. It must be called on the main event loop.
+    - `resumed` maps each feature's package name to the state that `resume_features` read for it.
     """
 
     publisher: Publisher
@@ -53,8 +53,9 @@ class Context:
 def resume_features(config: Config) -> tuple[Config, dict[str, Any]]:
     """Let features add their saved zones to the first configuration, before any component exists.
 
-    A feature that has such zones defines `resumed(config)`, which returns the completed
-    configuration and the state that it read. These states are returned by package.
+    A feature with saved zones defines `resumed(config)`. That function returns the completed
+    configuration and the state that it read from disk. The states are returned in a mapping keyed
+    by the feature's package name.
     """
     states = {}
     for feature in FEATURES:
@@ -66,7 +67,7 @@ def resume_features(config: Config) -> tuple[Config, dict[str, Any]]:
 class FeatureGroup(Component):
     """The features that start at one point of the server's start order.
 
-    A feature that is added later starts later, but still stops at the group's point in the order.
+    A feature that a reload adds starts at that time. At shutdown it still stops with its group.
     """
 
     def __init__(self) -> None:
@@ -99,7 +100,8 @@ class FeatureGroup(Component):
 class RunningFeatures:
     """The features that a server has loaded so far; a feature is never unloaded.
 
-    The group `early` starts before the first health checks and answers, `late` after them.
+    The group `early` starts before the first health checks and before DNS is served. The group
+    `late` starts afterwards.
     """
 
     def __init__(self) -> None:
@@ -125,7 +127,7 @@ class RunningFeatures:
         return self._loaded.get(package)
 
     def create(self, package: str) -> Any:
-        """Return a feature's component; a missing one is created, and starts with its group."""
+        """Return a feature's component, creating it if necessary; it starts with its group."""
         if package not in self._loaded:
             feature = _BY_PACKAGE[package]
             create = getattr(feature.module(feature.entry), "create", None)
@@ -139,7 +141,7 @@ class RunningFeatures:
         await self._load([feature for feature in FEATURES if feature.is_used(config)])
 
     async def require(self, package: str) -> Any:
-        """Return a feature's component for a command that works without the feature's key."""
+        """Return a feature's component, for a command that works even if it is not configured."""
         await self._load([_BY_PACKAGE[package]])
         return self._loaded[package]
 

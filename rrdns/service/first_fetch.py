@@ -14,8 +14,8 @@ from rrdns.service.component import Component
 if TYPE_CHECKING:
     from rrdns.features.domain_sources.polling import ListSource
 
-# The wait ends with the time limit of the first round of health checks, which runs concurrently. On
-# a busy machine it still lasts at least _LEAST_SECONDS after that round.
+# The wait has the same time limit as the first round of health checks, which runs concurrently. On
+# a busy machine, the wait lasts at least _LEAST_SECONDS beyond the end of that round.
 _SECONDS = 5.0
 _LEAST_SECONDS = 1.0
 
@@ -23,9 +23,10 @@ _LEAST_SECONDS = 1.0
 class FirstLists(Component):
     """Waits for the first fetch of new `sources`, after the health checks and before serving.
 
-    `may_take` is set once fetched lists may be activated, because the components that they affect
-    have started. `were_complete` becomes true once every source has had a list, saved or fetched;
-    until then, customers' domains are missing.
+    - `may_take` is set once fetched lists may be activated, which is when the components that they
+      affect have started.
+    - `were_complete` becomes true once every source has had a saved or fetched list. Until then,
+      some customers' domains are missing.
     """
 
     def __init__(self, sources: Mapping[str, "ListSource"]) -> None:

@@ -57,7 +57,7 @@ class RecordedHistory(Component):
     def _state_to_save(self) -> tuple[History, float]:
         now = time.time()
         self.recorder.expire(now)
-        # A start that fails before its first publish has observed nothing.
+        # If startup failed before the first publish, nothing was observed.
         return self.recorder.history(), self.recorder.stopped_at or now
 
 

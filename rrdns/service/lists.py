@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns.sources")
 
-# How long a reload waits for a new source's first list, so as to serve its domains at once.
+# How long a reload waits for a new source's first list, so that its domains are served at once.
 _FIRST_SECONDS = 5.0
 # The interval for retrying failed writes of lists.
 _AGAIN_SECONDS = 5.0
@@ -50,8 +50,9 @@ _NOTE_SECONDS = 60.0
 class _Fitted(NamedTuple):
     """A source's list without the domains that a configuration cannot use.
 
-    `left_out` counts those domains. `late` is the complete list if it has to be saved again. `text`
-    is its saved form, including the domains that are left out.
+    - `left_out` is the number of unusable domains.
+    - `late` is the complete list, and is set only if the list has to be saved again.
+    - `text` is the list as it is saved, including the unusable domains.
     """
 
     domains: DomainMap
@@ -61,12 +62,14 @@ class _Fitted(NamedTuple):
 
 
 class DomainLists(Component):
-    """Owns the domain lists of all sources; `lists` has them by name, in order of precedence.
+    """Owns the domain lists of all sources.
 
-    `held_files` maps each domain file whose new content is held back to the reason; its last good
-    list stays active. Features append functions to `completions` to add zones and records that do
-    not come from files to each loaded configuration. `files` returns the on-disk store for lists,
-    or None.
+    - `lists` maps each source's name to its list, in order of precedence.
+    - `held_files` maps each domain file whose new content is held back to the reason. The last good
+      list of such a file stays active.
+    - `completions` are functions that features register. They add zones and records that do not
+      come from files to each loaded configuration.
+    - `files` returns the on-disk store for lists, or None.
     """
 
     def __init__(
@@ -88,7 +91,7 @@ class DomainLists(Component):
         self.first = FirstLists(self._following)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Activate the saved lists and start fetching new ones; `self.first` waits for those."""
+        """Activate the saved lists and start fetching new ones; `self.first` awaits the fetches."""
         self.kept_lists = KeptLists(self._make_files(), self._reread_api)
         stack.push_async_callback(self._close)
         for work in (self._note_good, self._keep_again):
@@ -243,14 +246,14 @@ class DomainLists(Component):
         return former_lists({**await self.kept_lists.digests(sources), **before}, sources)
 
     async def _list_for(self, source: Source, config: Config, former: str | None) -> _Fitted:
-        """Return a source's existing list, stored under the name `former`, or fetch its first."""
+        """Return a source's existing list, stored under the name `former`; fetch it if missing."""
         taken = _taken(config)
         known = text = None
         is_late = former != source.name
         if former is not None:
             known = self.lists.get(former)
-            # Only the API's list needs its file to recover left-out domains: other sources are
-            # fetched again after a reload.
+            # Only the API's list must be read from its file to recover domains that were left out.
+            # The other sources are fetched again after a reload.
             if known is None or (source.name == API and self.left_out):
                 text = await self.kept_lists.text(former, config)
         if text is not None:

@@ -47,9 +47,11 @@ from rrdns.store.saver import Saver
 
 _log = logging.getLogger("rrdns.overrides")
 
-# How often the wall clock is compared with the deadlines, and the smallest step that counts.
+# The interval for comparing the wall clock with the deadlines. A difference of less than this does
+# not count as a clock step.
 _CLOCK_SECONDS = 2.0
-# How long a request waits for a hung disk; the override is already active by then.
+# How long a request waits for the overrides to be saved if the disk hangs. The override is already
+# active during the wait.
 _SAVE_SECONDS = 5.0
 # How long a request waits for its publish, which takes milliseconds and is retried every second.
 _PUBLISH_SECONDS = 5.0
@@ -167,7 +169,7 @@ class OperatorOverrides(Component):
         return OverrideResult(changes, not_kept, warnings, not_shared)
 
     def follow(self, place: Place, override: Override | None, member: str) -> None:
-        """Apply an override that cluster member `member` has set, or lifted if it is None."""
+        """Apply an override from the cluster member `member`; None means that it was lifted."""
         self._changed_places.add(place)
         after = {each: held for each, held in self.current.items() if each != place}
         if override is not None:
@@ -243,7 +245,7 @@ class OperatorOverrides(Component):
             self._follow_clock()
 
     def _follow_clock(self) -> None:
-        """Move the times of overrides after a step of the wall clock, so that a restart agrees."""
+        """Shift the overrides' times after a wall clock step, so they are right after a restart."""
         offset = time.time() - asyncio.get_running_loop().time()
         moved = {}
         for place, deadline in self._deadlines.items():

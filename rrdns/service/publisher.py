@@ -55,10 +55,13 @@ class Outlet(Protocol):
 class Inputs:
     """The callbacks through which the publisher gets the state that determines answers.
 
-    `healths`, `conditions`, `unfit` and `overrides` are called for every snapshot. `settle` assigns
-    serials to a new configuration, in a thread, and `number` to each snapshot before it is served;
-    both also get the snapshot being served. `sign` signs a new configuration in a thread, and may
-    raise to refuse it. `signed` only adds existing signatures to a snapshot.
+    - `healths`, `conditions`, `unfit` and `overrides` are called for every snapshot.
+    - `settle` assigns serials to a new configuration. It runs in a thread.
+    - `number` assigns serials to each snapshot before it is served.
+    - `sign` signs a new configuration in a thread. It may raise to refuse the configuration.
+    - `signed` adds existing signatures to a snapshot, and computes no new ones.
+
+    The last argument of `settle` and of `number` is the snapshot that is currently served.
     """
 
     healths: Callable[[], Mapping[TargetKey, Health]] = dict
@@ -74,9 +77,11 @@ class Inputs:
 class Publisher:
     """Owns the state that determines answers, and publishes a new table after each change.
 
-    `config`, `index` and `table` are the active ones. `seconds` is how long the last publish took.
-    A component that affects answers provides one of the `inputs`, and calls `note_change`. `adopt`
-    passes a new configuration to all components.
+    - `config`, `index` and `table` are the active configuration, its index and its table.
+    - `seconds` is how long the last publish took.
+    - `inputs` are the callbacks of the components that affect answers. Such a component calls
+      `note_change` when its state changes.
+    - `adopt` passes a new configuration to all components.
 
     If an input raises, its last value is used and it is retried every second, so health changes
     still reach the answers. Except for `stand_in`, use this class on one event loop only.
@@ -166,9 +171,11 @@ class Publisher:
     async def revise(self, make: Callable[[Config], Config], *, is_quick: bool = False) -> None:
         """Replace the active configuration with `make(config)`, and publish the result.
 
-        `make` runs in a thread, one call at a time; if it raises, nothing changes. All components
-        adopt the new configuration before it is served. `is_quick` skips the thread, for changes
-        that take less time than starting one and affect no signed records.
+        `make` runs in a thread, one call at a time. If it raises, nothing changes. All components
+        adopt the new configuration before it is served.
+
+        With `is_quick`, `make` is called directly. Use that only for changes that are faster than
+        starting a thread and that affect no signed records.
         """
         async with self._revising:
             if is_quick:
@@ -299,7 +306,8 @@ class Publisher:
             self._outlet.publish(table)
         self.table = table
         if _SERIALS not in self._failing:
-            # While numbering fails, keep the old baseline, so that it catches up on all changes.
+            # While assigning serials fails, keep the old snapshot as the baseline, so that the next
+            # successful attempt covers all changes.
             self._numbered = table.snapshot
         self.seconds = time.perf_counter() - started
         for listener in self._listeners:

@@ -1,4 +1,4 @@
-"""Reloads, requested by a signal, a command or a changed file; one at a time."""
+"""Runs configuration reloads one at a time, on a signal, a command or a changed file."""
 
 import asyncio
 import logging
@@ -34,7 +34,8 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns")
 
-# From this many zone files on, a reload publishes changed profiles before it checks the files.
+# With at least this many zone files, a reload publishes changed profiles before it checks the zone
+# files.
 MANY_FILES = 1000
 _LEVELS = {
     Severity.ERROR: logging.ERROR,
@@ -53,13 +54,16 @@ EVERYTHING = _Everything()
 
 
 class Reloads(Component):
-    """Reloads the configuration; `state` is the outcome of the last load.
+    """Reloads the configuration.
 
-    `files` has the stamps of the active configuration's files, and `counts` its numbers of zones
-    and domains. `known` caches parse results for the next reload, without the zones. `zone_files`
-    and `broken_zones` have the status of the zone files. `tell` notifies systemd. `load_features`
-    is awaited with each loaded configuration before it becomes active. DNSSEC sets `key_troubles`,
-    which returns the reasons why zones are not signed.
+    - `state` is the outcome of the last load.
+    - `files` has the stamps of the active configuration's files.
+    - `counts` has the active configuration's numbers of zones and domains.
+    - `known` caches parse results, except zones, for the next reload.
+    - `zone_files` and `broken_zones` have the status of the zone files.
+    - `tell` sends a notification to systemd.
+    - `load_features` is awaited with each loaded configuration before it becomes active.
+    - `key_troubles` returns the reasons why zones are not signed. The DNSSEC feature sets it.
     """
 
     def __init__(
@@ -95,7 +99,7 @@ class Reloads(Component):
         self._watcher = Watcher(lambda: self.files, self._reload_watched)
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Unblock SIGHUP, which delivers one sent during startup, and start watching files."""
+        """Unblock SIGHUP and start watching files; a SIGHUP sent during startup arrives now."""
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGHUP])
         self.adopt(self._publisher.config)
         stack.callback(self._watcher.set_watching, False)

@@ -23,11 +23,14 @@ _log = logging.getLogger("rrdns.sources")
 
 
 class KeptLists:
-    """Saves domain lists if `sources.keep` is set; `files` is None without a state directory.
+    """Saves domain lists if `sources.keep` is set.
 
-    The API's list is always saved, because it exists nowhere else. `keep_again` retries failed
-    writes and rewrites lost files. `reread` is called when the API's file was repaired or replaced
-    by another program, or removed while it was unreadable.
+    The API's list is always saved, because it exists nowhere else.
+
+    - `files` is None if there is no state directory.
+    - `keep_again` retries failed writes and rewrites lost files.
+    - `reread` is called when another program has repaired or replaced the API's file, or has
+      removed it while it was unreadable.
     """
 
     def __init__(

@@ -18,15 +18,17 @@ from rrdns.table.serials.profile_members import members_after
 
 NOBODY: Final[Mapping[str, int]] = {}
 
-# A snapshot, the last serials of removed names, and whether this is the save at shutdown.
+# The data to save: a snapshot, the last serials of removed names, and a flag for the final save at
+# shutdown.
 Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool]
 
 
 class SerialSaves:
     """Writes serials to one file; to be used by one thread at a time.
 
-    `known` summarizes which domains each profile had before the start. `members` pairs a domain map
-    with the same summary for it, and is None until `ZoneSerials` has computed that.
+    - `known` summarizes which domains each profile had before the server started.
+    - `members` is a domain map paired with its summary of the same kind. It is None until
+      `ZoneSerials` has computed the summary.
     """
 
     def __init__(self, file: SerialFile, known: Mapping[str, int] = NOBODY) -> None:
@@ -34,7 +36,7 @@ class SerialSaves:
         self._known = known
         self._file = file
         self._saved: Served | None = None
-        # By zone or profile: its records, and their digest.
+        # Maps each zone or profile to its records and their digest.
         self._digests: dict[str, tuple[object, str]] = {}
 
     def save(self, served: Served) -> None:

@@ -1,4 +1,4 @@
-"""The serials of all zones, which rise with each change, also after restarts and clock changes."""
+"""Assigns SOA serials that increase with each change, even across restarts and clock changes."""
 
 import asyncio
 import time
@@ -46,7 +46,7 @@ def _open_journals(config: Config) -> "ZoneJournals":
 
 
 def resumed(config: Config) -> tuple[Config, Serials]:
-    """Return the configuration with serials that continue the saved ones, and the saved ones."""
+    """Return the configuration with its serials continued from disk, and the saved serials."""
     file, now = _file(config), int(time.time())
     known = Serials() if file is None else file.load()
     served = {from_text(name): entry.serial for name, entry in known.zones.items()}
@@ -59,9 +59,11 @@ def resumed(config: Config) -> tuple[Config, Serials]:
 class ZoneSerials(Component):
     """Assigns the SOA serials of all zones, and saves them for the next start.
 
-    The publisher calls `settled` for each new configuration, in a thread, and `numbered` for each
-    snapshot, on the event loop. `known` has the saved serials that `resumed` returned. The feature
-    `primaries` sets `left_seconds`, which returns the time until a zone expires.
+    The publisher calls `settled` in a thread for each new configuration. It calls `numbered` on the
+    event loop for each snapshot.
+
+    - `known` has the saved serials that `resumed` returned.
+    - `left_seconds` returns the time until a zone expires. The feature `primaries` sets it.
     """
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
@@ -81,13 +83,15 @@ class ZoneSerials(Component):
         # The catalog and removed names of the configuration being prepared; `adopt` activates them.
         self._next: Listing | None = None
         self._next_gone = self._gone
-        # By name: the newest serials that secondaries have, where those are ahead of ours.
+        # Maps a zone's name to the newest serial that a secondary has, if that is ahead of ours.
         self._held: dict[Name, int] = {}
-        # By profile: a serial that the next one must exceed, as its keys or domains have changed.
+        # Maps a profile whose keys or domains have changed to the serial that its next serial must
+        # exceed.
         self._stale: dict[str, int] = {}
         # The entries of `_held` and `_stale` that the configuration being prepared accounts for.
         self._heeded: tuple[dict[Name, int], dict[str, int]] = {}, {}
-        # By zone: a serial to exceed, because a secondary got it from another server's version.
+        # Maps a zone to a serial that ours must exceed, because a secondary got that serial with
+        # another server's version of the zone.
         self._outdone: dict[Name, int] = {}
         self._renumbering: asyncio.Task[None] | None = None
         self._saver: Saver[Served] | None = None
@@ -138,7 +142,8 @@ class ZoneSerials(Component):
         moved = maybe_moved(known.members, now, lost)
         before = newest(lost.values())
         if before is not None and before != self._gone.get(ROOT):
-            # The removed domains' names are unknown, so any domain added later must exceed this.
+            # The removed domains' names are unknown, so any domain that is added later must get a
+            # higher serial than this.
             self._gone = self._next_gone = {**self._gone, ROOT: before}
             if self._saver is not None:
                 self._saver.note_change()
@@ -196,7 +201,7 @@ class ZoneSerials(Component):
             self._start_journals()
 
     def numbered(self, snapshot: Snapshot, served: Snapshot) -> Snapshot:
-        """Return a snapshot under serials that are newer where hosts changed their addresses."""
+        """Return the snapshot with new serials for the zones whose hosts changed addresses."""
         if snapshot.transfers is None:
             return snapshot
         now = int(time.time())
@@ -232,14 +237,14 @@ class ZoneSerials(Component):
         return snapshot
 
     def note_held(self, name: Name, serial: int) -> bool:
-        """Record a secondary's serial for a zone; return whether it would ignore our next one.
+        """Record a secondary's serial for a zone; return whether it would ignore our next serial.
 
-        A serial equal to ours belongs to another server's version of the zone, so ours is raised at
-        once.
+        If the serial equals ours, it belongs to another server's version of the zone, so our serial
+        is raised at once.
 
-        A newer serial than ours may come from a server with newer data. But a serial ahead of the
-        clock indicates a fault: a wrong clock, a restored backup or lost state. The next
-        configuration gets a serial above it.
+        A serial newer than ours may come from a server with newer data. But a serial ahead of the
+        clock indicates a fault: a wrong clock, a restored backup or lost state. In that case the
+        next configuration gets a higher serial.
         """
         snapshot = self._publisher.table.snapshot
         own = own_zones(snapshot.zones).get(name)

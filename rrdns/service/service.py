@@ -1,6 +1,7 @@
 """The composition root: builds the core's components, and starts them in order.
 
-Optional features are not listed here. `features.py` creates them by the table in `rrdns.features`.
+Optional features are not listed here. `features.py` creates them from the table in
+`rrdns.features`.
 """
 
 import asyncio
@@ -80,8 +81,8 @@ async def serve(
     sys.setswitchinterval(_SWITCH_SECONDS)
     give_back_large_blocks()
     with ending_in_time(_STOP_SECONDS) as end_soon, ThreadPoolExecutor() as threads:
-        # Own the executor, so that the wait for threads that hang on a disk or a resolver falls
-        # within the shutdown time limit.
+        # Use our own executor, so that the shutdown time limit also covers the wait for threads
+        # that hang on a disk or a resolver.
         asyncio.get_running_loop().set_default_executor(threads)
         service = Service(loaded, SystemdNotifier() if notify else None, spawn, end_soon)
         # Keep no reference here, so that a reload can free the old configuration.
@@ -97,7 +98,7 @@ async def serve(
 class Service:
     """One running server: its components, and the backend of the HTTP pages and commands.
 
-    `on_stop` is called in another thread at a signal that ends the server.
+    `on_stop` is called in another thread when a signal to stop the server arrives.
     """
 
     def __init__(
@@ -307,7 +308,7 @@ class Service:
         return None if dnssec is None else dnssec.rollovers
 
     def troubles(self) -> tuple[str, ...]:
-        """Return the server's own faults, which make `/healthz` fail. A down node is not one."""
+        """Return the server's own faults, which make `/healthz` fail; down nodes are not listed."""
         found = [trouble for each in self._components() for trouble in each.troubles()]
         found += [
             f"{name} still uses an older configuration: see the log" for name in self._unadopted
@@ -316,7 +317,7 @@ class Service:
 
     @property
     def ready(self) -> bool:
-        """Whether answers are served, with the domains of all lists."""
+        """Whether DNS is being served and every domain list has been loaded."""
         return self.is_answering and self.domain_lists.first.were_complete
 
     def state_files(self) -> tuple[StateFileProblem, ...]:

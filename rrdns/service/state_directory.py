@@ -18,7 +18,7 @@ File = TypeVar("File")
 
 
 class StateDirectory(Component):
-    """Owns the state directory; `directory` is None before the start, and if nothing is kept."""
+    """Owns the state directory; `directory` is None before startup, or if no state is saved."""
 
     def __init__(self, publisher: Publisher) -> None:
         self.directory: Path | None = None
@@ -65,7 +65,7 @@ class StateDirectory(Component):
         return (*problems, StateFileProblem(".", "unwritable", message))
 
     def file(self, kind: Callable[[Path], File]) -> File | None:
-        """Return an object of class `kind` for a file of the directory, None if nothing is kept."""
+        """Return a `kind` object for a file in the state directory; None if no state is saved."""
         return None if self.directory is None else kind(self.directory)
 
 

@@ -14,7 +14,7 @@ from rrdns.store.guard import Guard, guards_in
 _log = logging.getLogger("rrdns.store")
 
 _INTERVAL_SECONDS = 2.0
-# A hung disk must not delay the start or the end of the server for longer.
+# The longest that a hung disk may delay the startup or shutdown of the server.
 _PATIENCE_SECONDS = 1.0
 
 
@@ -28,7 +28,7 @@ class StateWatcher(Component):
         self._state_directory = state_directory
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Inspect the files now, at intervals, and once more at the end."""
+        """Inspect the state files now, then periodically, and once more at shutdown."""
         directory = self._state_directory.directory
         if directory is not None:
             await self._inspect_briefly(directory)

@@ -50,9 +50,11 @@ async def _run_here(work: Coroutine[Any, Any, T]) -> T:
 class Listener:
     """An HTTP listener that binds at once, but loads the web application only when needed.
 
-    The import would take a tenth of the startup time, and DNS does not need it. `socket` is None
-    while binding fails, such as for a busy port; `bind` is then retried. `run_there` runs a
-    coroutine on the event loop that serves this listener.
+    Importing the application would take a tenth of the startup time, and DNS does not need it.
+
+    - `socket` is None while binding fails, for example because the port is in use.
+    - `bind` is retried until it succeeds.
+    - `run_there` runs a coroutine on the event loop that serves this listener.
     """
 
     def __init__(

@@ -12,9 +12,9 @@ from rrdns.web.view import View
 
 T = TypeVar("T")
 
-# A page waits this long for a main event loop that is stuck.
+# An HTTP request waits at most this long for a stuck main event loop.
 _SECONDS = 10.0
-# Shorter than one second, the lowest timeout expected of a client that asks for `/healthz`.
+# Less than one second, which is the shortest timeout that a `/healthz` client is likely to use.
 _HEALTH_SECONDS = 0.8
 
 

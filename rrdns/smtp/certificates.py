@@ -21,8 +21,8 @@ MAX_NAMES: Final = 20
 class Chain(NamedTuple):
     """The names in a chain's first certificate, and which of all its certificates expires first.
 
-    At most MAX_NAMES names. The expiry is in unix seconds, the lifetime is that of the certificate.
-    Both are None if no certificate could be read.
+    The list of names is limited to MAX_NAMES. The expiry (Unix seconds) and the lifetime are those
+    of the certificate that expires first. Both are None if no certificate could be read.
     """
 
     names: tuple[str, ...]

@@ -1,10 +1,11 @@
 """The SMTP dialogue of a probe, without I/O: bytes in, events out.
 
 This package has no socket, no clock and no logging. The caller passes received bytes to
-`Dialogue.receive` (or `receive_eof`) and acts on the returned events in order. It is also
-responsible for deadlines, by `Dialogue.phase`, and for the TLS handshake. No input raises an
-exception: bytes that are not SMTP end the dialogue with the reason `protocol`. `rrdns.smtp.steps`
-has the table of replies and next steps.
+`Dialogue.receive` (or `receive_eof`) and acts on the returned events in order. The caller also
+enforces the deadline of each `Dialogue.phase`, and performs the TLS handshake.
+
+No input raises an exception: bytes that are not SMTP end the dialogue with the reason `protocol`.
+`rrdns.smtp.steps` has the table of replies and next steps.
 """
 
 import re
@@ -59,9 +60,9 @@ class Secured:
 
 @dataclass(frozen=True, slots=True)
 class Judged:
-    """The final result of the dialogue, without times.
+    """The final result of the dialogue, without timings.
 
-    `detail` describes the error in words; it is empty if the peer's reply does that.
+    `detail` describes the error. It is empty if the peer's reply already explains the error.
     """
 
     result: ProbeResult

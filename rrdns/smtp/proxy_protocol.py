@@ -1,6 +1,6 @@
-"""The header that a node behind a load balancer waits for before it greets.
+"""HAProxy's PROXY protocol header, versions 1 and 2.
 
-HAProxy's PROXY protocol, versions 1 and 2.
+A node behind a load balancer waits for this header before it sends its SMTP greeting.
 """
 
 from typing import Final, NamedTuple

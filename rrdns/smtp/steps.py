@@ -61,8 +61,8 @@ COMMANDS: Final = {
 }
 LEAVING: Final = frozenset({Step.RSET, Step.QUIT})
 
-# The effect of a reply, by its whole code or its first digit: the next step, or the end of the
-# dialogue with a reason. A reply without a row is invalid at this step: `protocol`.
+# Maps a step and a reply (its full code or first digit) to the next step, or to the reason that
+# ends the dialogue. A reply that has no row is invalid, and gives the reason `protocol`.
 Table = Mapping[tuple[Step, int], "Step | Reason"]
 _BANNER: Final[Table] = {
     (Step.GREETING, 220): Reason.OK,

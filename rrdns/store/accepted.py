@@ -87,13 +87,13 @@ class AcceptedFile:
     ) -> None:
         """Replace the archive with copies of the files in `paths`. Blocks; raises OSError.
 
-        `still` is called after copying. If it returns False, the files have changed since they were
-        accepted, and the old archive stays. `counts` goes into a separate small file that is quick
-        to read at startup.
-
-        `lists` maps the path of a domain list to the name of its copy in `ListFiles`; only that
-        name is archived. For the paths in `broken`, the previous copies are kept, because their
-        zones are still served from that content.
+        - `still` is called after copying. If it returns False, the files have changed since they
+          were accepted, and the old archive is kept.
+        - `counts` is saved in a separate small file, which is quick to read at startup.
+        - `lists` maps the path of a domain list to the name of its copy in `ListFiles`. Only that
+          name is archived.
+        - `broken` are the paths of broken zone files. Their previous copies are kept, because their
+          zones are still served from those copies.
         """
         import zipfile
 
@@ -131,7 +131,7 @@ class AcceptedFile:
                 temporary.unlink(missing_ok=True)
 
     def verify(self) -> None:
-        """Report the files if they are unreadable; most starts have no other need to read them."""
+        """Report the archive files if they are unreadable; a normal start does not read them."""
         restored(self.counts_path, _counts)
         guard(self.path).load(self._verify_archive)
 

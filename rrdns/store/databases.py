@@ -39,7 +39,7 @@ def transaction(path: Path, tables: Sequence[str], version: int) -> Iterator["sq
             pass
 
     with guard(path).writing(verify):
-        # A new database gets its name when it is complete, so a crash leaves no empty one.
+        # Build a new database under a temporary name, so that a crash does not leave an empty one.
         target = path if path.exists() else path.with_suffix(".tmp")
         if target != path:
             target.unlink(missing_ok=True)

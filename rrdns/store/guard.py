@@ -39,9 +39,12 @@ class _Stamp(NamedTuple):
 class Guard:
     """Tracks whether one state file is intact. Its methods block, and any thread may call them.
 
-    The owner of the file sets the callbacks, which the state watcher calls on the event loop:
-    `rewrite` must save the whole state again, and `reread` must `load` an irreplaceable file again
-    after another program has changed or removed it. `write_error` is why the last write failed.
+    `write_error` is the reason why the last write failed. The owner of the file sets two callbacks,
+    which the state watcher calls on the event loop:
+
+    - `rewrite` must save the whole state again.
+    - `reread` must call `load` again. It is called when another program has changed or removed a
+      file that cannot be rebuilt.
     """
 
     def __init__(self, path: Path) -> None:
@@ -58,7 +61,8 @@ class Guard:
         self._at_stake: str | None = None
         # The file's inode, size and ctime when this process last read or wrote it.
         self._stamp: _Stamp | None = None
-        # The file's stamp when it failed to parse, and the error. Saves parsing it again.
+        # The file's stamp when it failed to parse, and the error. This avoids parsing the same
+        # damaged file again.
         self._damage: tuple[_Stamp | None, Exception] | None = None
         self._needs_rewrite = self._needs_reread = False
         self._damaged_copies: dict[Path, str] = {}

@@ -45,7 +45,8 @@ class ListFiles:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory / _DIRECTORY
-        # The files that can take an append: they have a check line, and no torn last line.
+        # The files that may be appended to: they have a check line, and their last line is
+        # complete.
         self._checks: dict[str, _Check] = {}
 
     def guard(self, source: str) -> Guard:
@@ -53,9 +54,9 @@ class ListFiles:
         return guard(self._path(source))
 
     def read(self, source: str) -> bytes | None:
-        """Return the content of a source's file; None if it is missing, or reported as unreadable.
+        """Return the content of a source's file; None if it is missing or unreadable.
 
-        Only the list of the API cannot be fetched again.
+        An unreadable file is reported. The API's list is the only one that cannot be fetched again.
         """
         at_stake = "the domains of the API (some may not be served)" if source == API else None
         return self.guard(source).load(lambda: self._read(source), at_stake=at_stake)
@@ -76,7 +77,7 @@ class ListFiles:
             return b""
 
     def can_append(self, source: str) -> bool:
-        """Return whether the file, as last read or written, can take an append."""
+        """Return whether the file may be appended to, judging by the last read or write."""
         return source in self._checks
 
     def beginnings(self) -> dict[str, bytes]:

@@ -42,7 +42,8 @@ class OverrideFile:
     def load(self) -> dict[Place, Override]:
         """Return the overrides in the file, including expired ones.
 
-        If the file is unreadable, there are none, and `save` raises until a later load succeeds.
+        If the file is unreadable, no overrides are returned, and `save` raises until a later load
+        succeeds.
         """
         overrides = guard(self.path).load(
             lambda: read_json(self.path, _overrides),

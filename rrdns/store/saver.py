@@ -30,11 +30,12 @@ def log_trouble(path: Path, trouble: str | None) -> None:
 class Saver(Generic[T]):
     """Saves the value that `take` returns after each change; to be used on one event loop.
 
-    `write` runs in a thread, because a disk may hang. If it raises, it is retried, and `log` is
-    called for the first failure and for the recovery. Writes are at least `pause_seconds` apart.
-    With `regular_seconds`, the file is also written at that interval when nothing has changed.
-
-    `saved` is the last value written, and `trouble` is the current write error, if any.
+    - `write` runs in a thread, because a disk may hang. It is retried if it raises.
+    - `log` is called for the first failed write, and again when a write succeeds.
+    - `pause_seconds` is the minimum time between writes.
+    - `regular_seconds`, if given, is the interval for writes when nothing has changed.
+    - `saved` is the last value written.
+    - `trouble` is the current write error, if any.
     """
 
     def __init__(

@@ -1,7 +1,8 @@
 """Persists the last SOA serial of each zone, so that serials keep increasing after a restart.
 
 Changes are appended to a log next to the file, so one changed zone among a hundred thousand costs
-one line. The log names the version of the file that it extends, and is ignored for any other.
+one line. The log names the version of the file that it extends. It is ignored if the file has a
+different version.
 """
 
 import json
@@ -20,7 +21,8 @@ from rrdns.table.serials.numbering import Numbered
 
 # The file is rewritten once the log is larger than both the file and this size.
 _SHORT_LOG_BYTES = 1 << 16
-# The longest that writing the file is assumed to take. A later ctime means that it was restored.
+# Writing the file is assumed to take at most this long. If its ctime is later than that, the file
+# was restored from a copy.
 _SLOW_SECONDS = 10.0
 
 
@@ -90,9 +92,12 @@ class SerialFile:
     ) -> bool:
         """Append changes to the log; return False if the caller must call `save` instead.
 
-        In `changed`, `zones` and `gone` hold only new or changed entries; its other fields are
-        complete. `removed` has the names to delete from `zones`, and `returned` the names to delete
-        from `gone`. Raises OSError.
+        Raises OSError.
+
+        - `changed.zones` and `changed.gone` hold only the new or changed entries. The other fields
+          of `changed` are complete.
+        - `removed` has the names to delete from the saved `zones`.
+        - `returned` has the names to delete from the saved `gone`.
         """
         if self._version is None:
             return False

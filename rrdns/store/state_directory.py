@@ -18,8 +18,8 @@ def open_directory(directory: str | None) -> Path | None:
     """Return the directory for the state files, or None if no state is kept.
 
     An unusable directory is logged, but the server still starts: existing files can be read, and
-    every later write is attempted. If the default directory is missing, or is empty and not
-    writable, no state is kept.
+    every later write is attempted. No state is kept if the default directory is missing, or if it
+    is both empty and unwritable.
     """
     if directory is None:
         return None
@@ -52,7 +52,7 @@ def write_error(directory: Path) -> OSError | None:
 
 
 def _may_hold_state(directory: Path) -> bool:
-    """Return whether a directory has files, or cannot be listed, as after a restore by root."""
+    """Return whether a directory has files or cannot be listed (as after a restore by root)."""
     try:
         return any(directory.iterdir())
     except OSError as error:

@@ -62,7 +62,7 @@ class VerdictFile:
 
 
 def _probed_at(state: TargetState) -> float | None:
-    """Return the time of the last result that counted, None without one."""
+    """Return the time of the last probe result that counted, or None if there is none."""
     if state.renewed_at is not None:
         return state.renewed_at
     return max((each.last_at or 0.0 for each in state.slow.values() if each.failure), default=None)

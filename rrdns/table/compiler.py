@@ -32,7 +32,8 @@ from rrdns.table.templates import (
 )
 from rrdns.table.variants import answer_counts, bodies_of, turned_entry
 
-# How many of a host's variants are taken from the responder: for a new host, and for a known one.
+# How many of a host's address orders are sampled from the responder: the first number is for a new
+# host, the second for a host that is already in the table.
 _SAMPLES = 3
 _SAMPLES_AGAIN = 1
 # A zone with more names than this is not compiled again for a new serial.

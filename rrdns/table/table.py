@@ -70,11 +70,13 @@ class Template:
 class Entry:
     """One precompiled answer.
 
-    `tally` is the index of the first counter for its QTYPE; see `tally_of` for entries that answer
-    several types. `heads` holds bytes 2 to 11 of the reply. `bodies` holds the bytes after the
-    question, once for each variant, and `rotor` is the number of the counter that selects one, or
-    -1. If `template` or `presigned` is set, it supplies the body, and `bodies` is empty.
-    `answer_counts` holds each body's ANCOUNT if they differ, and overrides the one in `heads`.
+    - `tally` is the index of the first counter for the entry's QTYPE. See `tally_of` for entries
+      that answer several types.
+    - `heads` holds bytes 2 to 11 of the reply.
+    - `bodies` holds the bytes after the question, once for each variant.
+    - `rotor` is the number of the counter that selects a variant, or -1 if there is no rotation.
+    - `template` or `presigned`, if set, supplies the body. `bodies` is then empty.
+    - `answer_counts` holds each body's ANCOUNT if they differ. It overrides the count in `heads`.
     """
 
     tally: int
@@ -118,10 +120,12 @@ class Denial:
 class Branch:
     """The names below an apex.
 
-    `prefixes` are the names that exist. `nodes` holds their nodes for a profile; those of a zone
-    are in `Table.names`. `wildcards` maps a closest encloser to its wildcard's node, or to None for
-    a miss. `cuts` are the delegations and DNAMEs; names below them are misses. Other names get
-    `nxdomain`, or `denial` in a signed zone; if both are None, they are misses too.
+    - `prefixes` are the names that exist.
+    - `nodes` holds the nodes of these names for a profile. A zone's nodes are in `Table.names`.
+    - `wildcards` maps a closest encloser to its wildcard's node, or to None for a miss.
+    - `cuts` are the delegations and DNAMEs. Names below them are misses.
+    - `nxdomain` answers all other names, and `denial` does so in a signed zone. If both are None,
+      those names are misses.
     """
 
     prefixes: Set[Prefix]
@@ -134,12 +138,14 @@ class Branch:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """The precompiled answers of one name: `entries` by QTYPE and QCLASS (4 bytes).
+    """The precompiled answers of one name.
 
-    `nodata` answers ordinary types without an entry; if it is None, they are misses. An apex has a
-    `branch`. `is_above` means that another apex lies below this name, so the name exists and
-    unknown names below it are misses. `signed` replaces this node for queries with the DO bit (RFC
-    4035, section 3.1).
+    - `entries` is keyed by QTYPE and QCLASS (4 bytes).
+    - `nodata` answers ordinary types that have no entry. If it is None, they are misses.
+    - `branch` is set if the name is an apex.
+    - `is_above` means that another apex lies below this name. The name therefore exists, and
+      unknown names below it are misses.
+    - `signed` replaces this node for queries with the DO bit (RFC 4035, section 3.1).
     """
 
     entries: Mapping[bytes, Entry]
@@ -176,10 +182,12 @@ NO_ROTOR = Rotor(b"", 0, (), ())
 class Table:
     """A compiled snapshot. Successive tables share unchanged objects, recognized by identity.
 
-    `names` holds every name of our own zones, and the domains that were added after the blocks of
-    `snapshot.domains` were packed. `profiles` holds the node for a domain's apex, by profile name.
-    `refused` answers all other names. Entries refer to `rotors` by index, and `numbers` maps (host,
-    type) to that index.
+    - `names` holds every name of our own zones, and the domains that were added after the blocks of
+      `snapshot.domains` were packed.
+    - `profiles` maps a profile's name to the node for the apex of its domains.
+    - `refused` answers all other names.
+    - `rotors` are the rotations, to which entries refer by index.
+    - `numbers` maps (host, type) to an index into `rotors`.
     """
 
     generation: int
