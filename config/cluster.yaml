@@ -1,16 +1,16 @@
-# Three name servers that decide together (docs/cluster.md). The file is the same on all of them.
+# Three name servers that vote on node health (docs/cluster.md). The file is the same on all of them.
 #
-# Change every line that is marked with CHANGE, then ask
+# Change every line that is marked with CHANGE, then check the file:
 #   rrdns check-config -c cluster.yaml
 
-# What several servers share. etcd runs on these three machines, or on any others.
+# The servers share votes and overrides through etcd. It can run on these three machines, or on any others.
 cluster:
   etcd:
     endpoints:
-      - http://198.51.100.53:2379              # CHANGE; https with ca: ca.pem over networks of others
+      - http://198.51.100.53:2379              # CHANGE; on untrusted networks, use https with ca: ca.pem
       - http://203.0.113.53:2379               # CHANGE
       - http://192.0.2.53:2379                 # CHANGE
-  quorum: majority                             # an address is out when more than half see it down
+  quorum: majority                             # remove an address when more than half see it down
 
 nodes:
   server1: {primary: 192.0.2.11, secondary: 192.0.2.12}   # CHANGE

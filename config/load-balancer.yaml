@@ -1,5 +1,5 @@
-# A load balancer in front of the servers: mx1, mx2 and mx4 are the balancer, and mx3 is the servers
-# themselves. While the balancer is down, all names answer with the servers.
+# A load balancer in front of the nodes: mx1, mx2 and mx4 return the balancer, and mx3 the nodes
+# themselves. While the balancer is down, all names fail over to the nodes.
 # Change every line that is marked with CHANGE.
 nodes:
   server1: {direct: 192.0.2.11}                # CHANGE
@@ -36,6 +36,6 @@ profiles:
       - 30 mx3.example.com.                    # CHANGE
       - 40 mx4.example.com.                    # CHANGE
 
-# Only domains whose whole zone is delegated to rrdns: their other names do not exist then.
+# List only domains that are themselves delegated to rrdns. They get only the profile's records.
 domains:
   - {profile: default, names: [customer.test]} # CHANGE, or remove domains

@@ -1,4 +1,4 @@
-# A minimal configuration: two filtering servers behind mx1 and mx2, and no filtered domains.
+# A minimal configuration: two mail filter nodes behind mx1 and mx2, and no filtered domains.
 # Change every line that is marked with CHANGE.
 nodes:
   server1: 192.0.2.11                          # CHANGE

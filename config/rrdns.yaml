@@ -1,19 +1,19 @@
-# rrdns: three filtering servers behind mx1 to mx4, and the domains whose mail they filter.
+# rrdns: three mail filter nodes behind mx1 to mx4, and the domains whose mail they filter.
 #
 # Change every line that is marked with CHANGE. Then check the file:
 #   rrdns check-config -c rrdns.yaml
 # docs/configuration.md explains all settings. The other files here have other layouts.
 
-# The filtering servers. Each has a primary address for mx1, and a secondary address for mx2 to mx4.
-# To add a server, add a line here.
+# The mail filter nodes. Each has a primary address for mx1, and a secondary address for mx2 to mx4.
+# To add a node, add a line here.
 nodes:
   server1: {primary: 192.0.2.11, secondary: 192.0.2.12}   # CHANGE
   server2: {primary: 192.0.2.21, secondary: 192.0.2.22}   # CHANGE
   server3: {primary: 192.0.2.31, secondary: 192.0.2.32}   # CHANGE
 
-# rrdns connects to port 25 of every address every 3 seconds and sends EHLO. After two failures in a
-# row the address leaves the answers, and after three successes it returns. Every 30 seconds the
-# transaction check also takes a sender's steps. Setting `health.check` turns that default off.
+# Health checks: rrdns connects to port 25 of each address every 3 seconds and sends EHLO. Two failures
+# in a row remove the address from DNS, and three successes bring it back. Every 30 seconds the
+# transaction check also starts a mail transaction. Setting `health.check` turns that default off.
 #
 # Without further settings, the transaction check stops after MAIL FROM and misses a filter that
 # lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
@@ -36,7 +36,7 @@ zones:
       mx2: {role: secondary}
       mx3: {role: secondary}
       mx4: {role: secondary}
-    # All other records of this zone, in octoDNS's form; names without records do not exist.
+    # All other records of this zone, in octoDNS format. Names not listed here do not exist.
     # records:
     #   "": {type: TXT, value: v=spf1 -all}
     #   www: {type: A, values: [192.0.2.80]}
@@ -51,9 +51,9 @@ profiles:
       - 30 mx3.example.com.                    # CHANGE
       - 40 mx4.example.com.                    # CHANGE
 
-# The filtered domains whose WHOLE zone is delegated to rrdns. They have only the records of the
-# profile: other names, such as www, do not exist then. Do not list a domain whose zone stays
-# elsewhere: its MX records there point to mx1 to mx4.
+# The filtered domains that are THEMSELVES delegated to rrdns. They get only the records of the
+# profile: other names, such as www, no longer exist. Do not list a domain whose zone stays
+# elsewhere: just point its MX records to mx1 to mx4.
 domains:
   - {profile: default, names: [customer.test]} # CHANGE, or remove this line
   - {profile: default, file: domains.txt}      # CHANGE that file: one domain on each line

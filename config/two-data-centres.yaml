@@ -1,5 +1,5 @@
 # Two data centres share the load. mx1 and mx2 have equal preferences, so senders choose one of them at
-# random; mx3 and mx4 likewise. The servers of one data centre form a pool.
+# random; mx3 and mx4 likewise. The nodes of one data centre form a pool.
 # Change every line that is marked with CHANGE.
 nodes:
   berlin1: {primary: 192.0.2.11, secondary: 192.0.2.12, pool: berlin}         # CHANGE
@@ -36,6 +36,6 @@ profiles:
       - 20 mx3.example.com.                    # CHANGE
       - 20 mx4.example.com.                    # CHANGE
 
-# Only domains whose whole zone is delegated to rrdns: their other names do not exist then.
+# List only domains that are themselves delegated to rrdns. They get only the profile's records.
 domains:
   - {profile: default, names: [customer.test]} # CHANGE, or remove domains
