@@ -62,7 +62,7 @@ def passed_sockets(environ: MutableMapping[str, str] = os.environ) -> list[socke
             sockets.append(socket.socket(fileno=descriptor))
         except OSError as error:
             raise StartError(
-                f"descriptor {descriptor}, passed by systemd, is no socket: {error.strerror}"
+                f"descriptor {descriptor}, passed by systemd, is not a socket: {error.strerror}"
             ) from error
     return sockets
 

@@ -73,13 +73,13 @@ def _entry(entry: Mapping[str, Any]) -> tuple[Place, Override]:
 
 def _text(value: Any) -> str:
     if not isinstance(value, str):
-        raise TypeError(f"{value!r} is no text")
+        raise TypeError(f"{value!r} is not a string")
     return value
 
 
 def _time(value: Any) -> float:
     if isinstance(value, bool) or not isinstance(value, int | float):
-        raise TypeError(f"{value!r} is no time")
+        raise TypeError(f"{value!r} is not a time")
     # This comparison is also false for NaN.
     if not 0 <= value < _MAX_TIME:
         raise ValueError(f"{value!r} is not a valid time for an override")

@@ -244,8 +244,8 @@ def test_addresses_that_a_renamed_node_has_answered_again_are_told() -> None:
     )
     held: Overrides = {("server1", None): WHOLE, ("server2", None): WHOLE}
     assert next(released(held, old, new)) == (
-        f"overrides: {address} is answered again, since the override of server1 holds nothing any"
-        " more: rrdns node down renamed"
+        f"overrides: {address} is back in DNS, since the override of server1 no longer matches"
+        " it: rrdns node down renamed"
     )
     assert list(released(held, old, old)) == []
     fine: Overrides = {("server1", None): PRIMARY}
@@ -267,7 +267,7 @@ def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> N
     fine, broken = snapshot({}), snapshot(ALL_DOWN, failopen=True)
     line = (
         "mx1.example.com. ipv4: degraded: none of its own addresses is healthy;"
-        " fail open: too few are healthy, so others are answered too"
+        " fail open: too few are healthy, so others are returned too"
     )
     assert list(troubles(fine, broken, ["server1"])) == [line]
     assert list(troubles(broken, broken, ["server1"])) == []
@@ -276,7 +276,7 @@ def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> N
     # Only one of the two is new.
     degraded = snapshot(ALL_DOWN)
     assert list(troubles(degraded, broken, ["server2"])) == [
-        "mx1.example.com. ipv4: fail open: too few are healthy, so others are answered too"
+        "mx1.example.com. ipv4: fail open: too few are healthy, so others are returned too"
     ]
     assert list(troubles(fine, broken, ["lab"])) == []
     # The node may be one of the fallback's.
