@@ -88,8 +88,8 @@ def select(
     - Step 3: the fallback's selection by steps 1 and 2, in the families that the host itself has.
     - Step 4: the host fails open.
 
-    A host with IPv4 addresses always returns at least one of them. A host with only IPv6 addresses
-    always returns at least one of those.
+    A host with IPv4 addresses always returns at least one A record. A host with only IPv6 addresses
+    always returns at least one AAAA record.
     """
     uses_weights = host.policy == Policy.PROPORTIONAL
     own = _pools(host, healths, overrides, conditions, uses_weights=uses_weights)
