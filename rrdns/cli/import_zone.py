@@ -107,7 +107,7 @@ def _host(zones: Sequence[ImportedZone], host: Name) -> Name:
 
 
 def _read(file: Path, wanted: Name | None) -> tuple[ZoneText, Name | None]:
-    """Parse a zone file; also return the zone name set by --zone or guessed from the file name."""
+    """Parse a zone file, and return it with the zone name from --zone or from the file name."""
     parsed = read_zone_file(file, wanted)
     named = named_after(str(file)) if parsed.nameless else None
     if named is None or len(labels(named)) < _LABELS:
@@ -223,7 +223,7 @@ def _note(text: str) -> None:
 
 
 def _report(lines: Iterable[str]) -> None:
-    """Print lines on stderr; collapse many that differ only in names or numbers into one."""
+    """Print lines on stderr; summarize a series of lines that differ only in names or numbers."""
     alike: dict[str, list[str]] = {}
     for line in lines:
         alike.setdefault(_DETAIL.sub("", line), []).append(line)

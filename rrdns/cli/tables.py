@@ -29,10 +29,11 @@ from rrdns.web.words import (
 
 Document = dict[str, Any]
 
-# The width in a pipe, where nothing may be cut off: wider than any row.
+# The console width when output goes to a pipe. It is wider than any row, so nothing is cut off.
 PIPE_COLUMNS = 400
-# The columns to drop on a narrow terminal, in this order, and the minimum width of the last column.
+# The columns to drop on a narrow terminal, in this order.
 SPARE_COLUMNS = ("FIRST", "SINCE", "LAST RESULT")
+# The minimum width of the last column.
 LAST_CHARACTERS = 12
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
 COLOURS = {"up": "green", "down": "red", "unknown": "yellow"}
@@ -48,7 +49,7 @@ def console() -> Console:
 
 
 def show(screen: Console, tables: RenderableType) -> None:
-    """Print tables; in a pipe, without the spaces at the ends of lines."""
+    """Print tables; strip trailing spaces if the output is not a terminal."""
     if screen.is_terminal:
         screen.print(tables)
         return
@@ -295,7 +296,7 @@ def _host_state(host: Document) -> Text:
 
 
 def _leads(document: Document) -> dict[str, tuple[int, int]]:
-    """Return for each address how often it was listed first, and its hosts' total of answers."""
+    """Map each address to (answers that listed it first, all answers for its hosts)."""
     counts: dict[str, tuple[int, int]] = {}
     for host in document["hosts"]:
         leads = leads_of(host)

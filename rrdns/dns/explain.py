@@ -21,9 +21,10 @@ _POLICIES_WITH_WEIGHTS = (Policy.WEIGHTED, Policy.PROPORTIONAL)
 
 @dataclass(frozen=True, slots=True)
 class AddressReason:
-    """One address of a host or of its `fallback`: whether it is returned in answers, and why.
+    """Whether one address is returned in answers, and why.
 
-    `fallback` is None for the host's own addresses.
+    `fallback` names the fallback host that the address belongs to. It is None for the queried
+    host's own addresses.
     """
 
     node: str
@@ -40,8 +41,8 @@ class AddressReason:
 class HostReason:
     """How the addresses of a host were selected in one address family.
 
-    `by_fallback` means that the fallback's addresses are returned. `max_answers` is the most
-    addresses in one reply.
+    `by_fallback` means that the fallback's addresses are returned. `max_answers` is the maximum
+    number of addresses in one reply.
     """
 
     host: str
@@ -58,10 +59,16 @@ class HostReason:
 class Explanation:
     """The answer to one name and type, and where it comes from.
 
-    `zone` is the apex that answers and `profile` its profile, if any; both are None outside our
-    zones. `kind` is None for a QTYPE that needs no lookup. `answer` and `authority` are records in
-    presentation format. For a whole zone, `file` is its zone file, `replaced` has the original
-    records that the profile overrides, and `is_partial` means that some records are unavailable.
+    - `kind` is the outcome of the lookup. It is None for a QTYPE that needs no lookup.
+    - `zone` is the apex of the zone that answers. It is None for a name outside our zones.
+    - `profile` is the name of that zone's profile, if it has one.
+    - `answer` and `authority` are records in presentation format.
+
+    The last three fields apply only to a hosted zone:
+
+    - `file` is the zone's file.
+    - `replaced` holds the zone's original records that the profile overrides.
+    - `is_partial` means that some of the zone's records are unavailable.
     """
 
     name: str
@@ -132,7 +139,7 @@ _KIND_TEXT = {
 def explain(snapshot: Snapshot, name: Name, rrtype: int) -> Explanation:
     """Return the answer to a query for `name` and `rrtype`, with the reasons.
 
-    A host's addresses are listed as at step 0 of its rotation.
+    A host's addresses are listed in the order that they have at the start of the rotation.
     """
     if rrtype in RCODE_BY_QTYPE:
         rcode = RCODE_MNEMONICS[RCODE_BY_QTYPE[rrtype]]

@@ -46,7 +46,10 @@ async def check_nodes(config: Config) -> list[Result]:
 
 
 async def check_peers(path: str, config: Config, expected: Expected) -> list[Result]:
-    """Check that peers are configured and answer; a running server says whether they agree."""
+    """Check that peers are configured and respond.
+
+    If the local server is running, also report the peers whose answers differ from its own.
+    """
     peers = [each for each in config.other_servers if not is_this_one(each, config.server.listen)]
     if not config.other_servers:
         has_several = any(len(zone.nameservers) > 1 for zone in expected.zones)

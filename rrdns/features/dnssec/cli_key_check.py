@@ -35,7 +35,7 @@ def about_keys(path: str, config: Config) -> Iterator[Problem]:
         return
     key_files, was_signed, now = KeyDirectory(directory), _signed_before(config), int(time.time())
     signed = {owner_of(holder) for holder in config.signed}
-    # Profiles and their whole zones start with a copy of an existing profile key.
+    # A profile or hosted zone without a key can start with a copy of an existing profile key.
     profiles = {owner_of(name) for name in config.profiles}
     for holder in sorted(config.signed, key=memory.holder_text):
         name, is_zone = memory.holder_text(holder), _is_own_zone(config, holder)
@@ -70,7 +70,7 @@ def _signed_before(config: Config) -> frozenset[Holder]:
 
 
 def _unused_domain_keys(path: str, config: Config, key_files: KeyDirectory) -> Iterator[Problem]:
-    """Warn about key files of listed domains: they are unused, since the profile's key signs."""
+    """Warn about a listed domain's own key file, which is unused: its profile's key signs it."""
     files: Mapping[str, KeyFileName] = {}
     with suppress(KeyFileError):
         files = key_files.files()
