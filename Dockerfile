@@ -1,4 +1,4 @@
-# The image holds the server only: mount the configuration and the domain files at /etc/rrdns.
+# The image contains only the server: mount the configuration and the domain files at /etc/rrdns.
 #
 #   docker build -t rrdns .
 #   docker run -d --name rrdns -p 53:53/udp -p 53:53/tcp -p 127.0.0.1:9353:9353 \
@@ -13,12 +13,13 @@
 # together with no-new-privileges.
 
 ARG PYTHON_VERSION=3.13
-# Other bases with a Python of their own; the first needs its headers too, if it has no apt-get.
+# Override these to use other base images that include Python. A BUILD_IMAGE without apt-get must
+# already contain gcc and the header files.
 ARG BUILD_IMAGE=python:${PYTHON_VERSION}-slim
 ARG IMAGE=python:${PYTHON_VERSION}-slim
 
 FROM ${BUILD_IMAGE} AS build
-# The compiler stays in this stage. Any version of Debian's will do.
+# The compiler is only in this build stage. Any Debian version works, so it is not pinned.
 # hadolint ignore=DL3008
 RUN command -v gcc >/dev/null \
  || { apt-get update \
@@ -29,9 +30,9 @@ COPY pyproject.toml setup.py MANIFEST.in README.md LICENSE ./
 COPY requirements ./requirements
 COPY man ./man
 COPY rrdns ./rrdns
-# The compiled executor is part of the image: a build without it fails.
+# Fail the build if the C extensions cannot be compiled.
 ENV RRDNS_NATIVE=require
-# Everything is pinned by requirements/, down to the hashes.
+# requirements/ pins the version and hash of every Python package.
 ENV PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
 RUN python3 -m venv /tools \
  && /tools/bin/pip install --only-binary=:all: --require-hashes -r requirements/build.txt \
@@ -59,10 +60,10 @@ RUN useradd --system --user-group --uid 10053 --no-create-home --home-dir /var/l
  && install -d -o rrdns -g rrdns -m 0750 /var/lib/rrdns
 ENV PATH=/opt/rrdns/bin:$PATH \
     PYTHONUNBUFFERED=1
-# A number, so that an orchestrator can see that it is not root.
+# A numeric user ID lets Kubernetes verify that the container does not run as root.
 USER 10053:10053
 EXPOSE 53/udp 53/tcp 9353/tcp
-# The health of the loops, not of the nodes; 9353 is the default of server.http.
+# Checks that rrdns itself is responsive, not the nodes. 9353 is the default server.http port.
 # Docker and Podman may set http_proxy in a container, and this request must not use it.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=15s --retries=3 \
   CMD ["/opt/rrdns/bin/python", "-c", "import urllib.request as http; http.build_opener(http.ProxyHandler({})).open('http://127.0.0.1:9353/healthz', timeout=4)"]

@@ -72,7 +72,7 @@ test: setup ## run all tests, and require complete branch coverage of the pure m
 test-newest: setup ## run ARGS=tests/unit with the newest libraries that pyproject.toml allows
 	$(call test-with,newest,highest)
 
-test-lowest: setup ## the same with the lowest ones
+test-lowest: setup ## run ARGS=tests/unit with the oldest libraries that pyproject.toml allows
 	$(call test-with,lowest,lowest-direct)
 
 define test-with
@@ -83,45 +83,45 @@ $(BIN)/uv pip install --quiet --python build/$(1)/bin/python --all-extras --grou
 PYTHONPATH=$(CURDIR) build/$(1)/bin/python -m pytest $(or $(ARGS),tests/unit)
 endef
 
-check: setup ## lint, formatting, types, the rules of the house
+check: setup ## check lint, formatting, types and the package structure
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/pytest --quiet tests/tools/test_structure.py
 	@if command -v shellcheck >/dev/null; then shellcheck .ci/run tools/install_test_programs deploy/install-manual deploy/debian/[apt]*; fi
 
-bench: setup ## measure rrdns beside other servers: bench/results.md and a chart
+bench: setup ## benchmark rrdns against other servers; writes bench/results.md and a chart
 	$(BIN)/python -m bench $(BENCH_ARGS)
 
-bench-failover: setup ## let nodes fail and return, and watch rrdns, gdnsd and PowerDNS
+bench-failover: setup ## measure failover and recovery times of rrdns, gdnsd and PowerDNS
 	$(BIN)/python -m bench.failover $(BENCH_ARGS)
 
-cuts: setup ## cut a cluster's links at random, for SECONDS=60, and count wrong answers; as root
+cuts: setup ## partition a cluster at random for SECONDS=60 and count wrong answers; needs root
 	RRDNS_CUTS_SECONDS=$(SECONDS) $(BIN)/pytest --quiet --capture=no tests/e2e/test_cluster.py
 
 fuzz: setup ## look for inputs that break an invariant, for SECONDS=60
 	-$(BIN)/pip $(LOCKED) -r requirements/fuzz.txt
 	PYTHONPATH=.:tests $(BIN)/python -m fuzz $(SECONDS)
 
-fuzz-native: setup ## the compiled executor and its threads under sanitizers, for SECONDS=60 each
+fuzz-native: setup ## fuzz the C extensions and their threads under sanitizers, for SECONDS=60 each
 	PYTHONPATH=.:tests $(BIN)/python -m fuzz.native $(SECONDS)
 	PYTHONPATH=.:tests $(BIN)/python -m fuzz.threads $(SECONDS)
 
-fmt: setup ## format the code and mend what the linter can
+fmt: setup ## format the code and apply the linter's automatic fixes
 	$(BIN)/ruff check --fix-only --quiet .
 	$(BIN)/ruff format .
 
-docs: setup ## write the man pages and the parts of docs/ that come from the code
+docs: setup ## regenerate the man pages and the generated parts of docs/
 	$(BIN)/python -m tools.packages
 	$(BIN)/python -m tools.transitions
 	$(BIN)/python -m tools.alerts
 	$(BIN)/python -m tools.manual
 
-lock: setup ## write what pyproject.toml asks for into requirements/; UPGRADE=1 takes the newest
+lock: setup ## pin the dependencies of pyproject.toml in requirements/; UPGRADE=1 upgrades them
 	@$(BIN)/pip $(LOCKED) -r requirements/lock.txt
 	$(BIN)/python -m tools.lock $(if $(UPGRADE),--upgrade)
 
-dist: setup ## build into dist/ the sdist, and a wheel for each Python from 3.11 to 3.14 that is here
+dist: setup ## build the sdist, and a wheel for each installed Python from 3.11 to 3.14, into dist/
 	$(BIN)/python -m build --no-isolation --sdist
 	for version in 3.11 3.12 3.13 3.14; do \
 	  if python$$version --version >/dev/null 2>&1; then \
@@ -172,5 +172,5 @@ deb: ## build a Debian package of rrdns with all its libraries into dist/
 	  PYTHON="$$(readlink -f /usr/bin/python3)"
 	deploy/debian/pack build/debian dist
 
-try-deb: setup ## build the Debian package on a fresh Debian 12 and 13, and try it there; as root
+try-deb: setup ## build the Debian package on a fresh Debian 12 and 13, and test it there; needs root
 	deploy/debian/try bookworm trixie

@@ -1,11 +1,11 @@
-# Three rrdns over one etcd, to see a cluster at work.
+# A demo cluster: three rrdns servers that share one etcd.
 #
 #   docker compose -f deploy/cluster.yaml up --build
 #   docker compose -f deploy/cluster.yaml exec ns1 rrdns node down server1 --for 10m
 #   docker compose -f deploy/cluster.yaml exec ns2 rrdns status
 #   dig @127.0.0.1 -p 5351 mx1.example.com A +short     (ns1; 5352 and 5353 are ns2 and ns3)
 #
-# One etcd is enough to try it. A cluster that is to survive the loss of a machine has three.
+# One etcd is enough for a trial. To survive the loss of a machine, run three etcd members.
 
 x-rrdns: &rrdns
   build: {context: .., dockerfile: Dockerfile}

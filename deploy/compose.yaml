@@ -1,11 +1,11 @@
-# rrdns with Prometheus, Alertmanager and Grafana, to try it or to start from.
+# rrdns with Prometheus, Alertmanager and Grafana, as a demo or a starting point.
 #
 #   docker compose -f deploy/compose.yaml up --build
 #   dig @127.0.0.1 -p 5353 mx1.example.com A +short
 #   Grafana: http://127.0.0.1:3000 (admin, and GRAFANA_PASSWORD or "admin"), dashboard "rrdns"
 #
-# deploy/rrdns/rrdns.yaml is the configuration: put your nodes into it. Who is told of alerts stands
-# in deploy/alertmanager/alertmanager.yml. For a server of your own, publish port 53 on its addresses
+# Put your nodes into deploy/rrdns/rrdns.yaml, and your alert recipients into
+# deploy/alertmanager/alertmanager.yml. In production, publish port 53 on the server's addresses
 # instead of 5353 on loopback.
 
 services:

@@ -1,13 +1,13 @@
--- The key for rrdns, and a catalog of the customers' zones, for a PowerDNS with a database. All of it can
--- be run again: after each new zone run the last two statements, or make them a trigger. Keys of other
--- secondaries, and zones that PowerDNS takes from elsewhere, stay as they are.
+-- Adds the TSIG key for rrdns and a catalog of the customers' zones to a PowerDNS database.
+-- It is safe to rerun. Run the last two statements after adding a zone, or put them in a trigger.
+-- Keys of other secondaries, and zones that PowerDNS transfers from elsewhere, are not changed.
 
--- CHANGE: the text of panel.key
+-- CHANGE: the contents of panel.key
 INSERT INTO tsigkeys (name, algorithm, secret)
   SELECT 'panel', 'hmac-sha256', 'SECRET'
   WHERE NOT EXISTS (SELECT 1 FROM tsigkeys WHERE name = 'panel');
 
--- CHANGE: also catalog in the configuration of rrdns
+-- CHANGE: must match `catalog` in rrdns.yaml
 INSERT INTO domains (name, type)
   SELECT 'catalog.panel.example', 'PRODUCER'
   WHERE NOT EXISTS (SELECT 1 FROM domains WHERE name = 'catalog.panel.example');

@@ -1,8 +1,8 @@
-# The configuration of the servers in cluster.yaml: as rrdns.yaml, with an etcd to share over.
+# The rrdns configuration for deploy/cluster.yaml: like rrdns.yaml, plus a shared etcd.
 
 server:
   listen: "0.0.0.0:53"
-  http: "0.0.0.0:9353"           # reached by the other containers only: no port of it is published
+  http: "0.0.0.0:9353"           # not published: only the other containers can reach it
 
 nodes:                           # your filtering servers
   server1: {primary: 192.0.2.11, secondary: 192.0.2.12}
