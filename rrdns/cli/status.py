@@ -133,12 +133,12 @@ def reload(path: str, accept: bool, as_json: bool) -> None:
         verdict = {"ok": not errors, "changed": bool(changes), "applied": is_applied}
         print_json(verdict | {"changes": changes, "warnings": warnings, "errors": errors})
     elif is_applied:
-        click.echo("reloaded: the new configuration is in force")
+        click.echo("reloaded: the new configuration is active")
         for line in changes or ["nothing is different"]:
             click.echo(f"  {line}")
     for line in (*warnings, *errors):
         click.echo(line, err=True)
     if not is_applied:
-        click.echo("refused: the old configuration stays in force", err=True)
+        click.echo("refused: the old configuration stays active", err=True)
     if errors:
         sys.exit(EXIT_REFUSED)

@@ -88,7 +88,7 @@ def test_reload_tells_that_it_was_done(rrdns: Rrdns, stub: ControlStub) -> None:
     result = rrdns("reload")
     assert (result.exit_code, result.stderr) == (0, "")
     assert result.stdout.splitlines() == [
-        "reloaded: the new configuration is in force",
+        "reloaded: the new configuration is active",
         *(f"  {line}" for line in changes),
     ]
     stub.replies["POST", "/api/v1/reload"] = (200, {"ok": True, "changes": []})
@@ -100,7 +100,7 @@ def test_reload_prints_the_errors_of_a_refusal(rrdns: Rrdns, stub: ControlStub) 
     stub.replies["POST", "/api/v1/reload"] = (422, {"ok": False, "errors": errors})
     result = rrdns("reload")
     assert (result.exit_code, result.stdout) == (1, "")
-    assert result.stderr.splitlines() == [*errors, "refused: the old configuration stays in force"]
+    assert result.stderr.splitlines() == [*errors, "refused: the old configuration stays active"]
 
 
 @pytest.mark.parametrize("command", ["status", "reload"])
