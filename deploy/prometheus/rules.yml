@@ -184,13 +184,13 @@ groups:
         for: 20s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.host }} ({{ $labels.family }}) answers with addresses that fail"
+          summary: "{{ $labels.host }} ({{ $labels.family }}) is failing open"
           description: >-
-            Too few addresses are healthy, so the host is failing open. While another host is
-            healthy it returns only a few addresses, so that senders move on to that MX. Drained
-            addresses are returned only if nothing else is left. IPv4 fails open even while IPv6 is
-            healthy. Either the nodes are down or {{ $labels.instance }} cannot reach them: `rrdns
-            status` shows the reason for each.
+            Too few addresses are healthy, so the host returns addresses that fail their checks.
+            While another host is healthy it returns only a few addresses, so that senders move on
+            to that MX. Drained addresses are returned only if nothing else is left. IPv4 fails open
+            even while IPv6 is healthy. Either the nodes are down or {{ $labels.instance }} cannot
+            reach them: `rrdns status` shows the reason for each.
           runbook: docs/operations.md#all-nodes-are-down
 
       - alert: RrdnsBlind
@@ -198,10 +198,10 @@ groups:
         for: 20s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} cannot check any filter"
+          summary: "{{ $labels.instance }} cannot check any node"
           description: >-
-            The cause is that machine: its firewall, its routes, its limit of open files. `rrdns
-            status` there names it. A filter that dies now stays in its answers.
+            The cause is local to that server: its firewall, routes or limit of open files. `rrdns
+            status` there shows the error. A node that fails now stays in its DNS answers.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsOverrideForgotten
@@ -212,8 +212,8 @@ groups:
           summary: >-
             {{ $labels.node }}/{{ $labels.role }} has been forced {{ $labels.state }} for a day
           description: >-
-            `rrdns status` tells who said so and why; `rrdns node auto {{ $labels.node }}` lifts it.
-            Next time say --for 2h, and it ends by itself.
+            `rrdns status` shows the override and its reason; `rrdns node auto {{ $labels.node }}`
+            clears it. An override that is set with --for 2h expires automatically.
           runbook: docs/operations.md#drain-a-node
 
       - alert: RrdnsCheckerStale
@@ -223,8 +223,8 @@ groups:
         annotations:
           summary: "{{ $labels.address }} has not been checked for {{ $value | humanizeDuration }}"
           description: >-
-            The verdicts of rrdns on {{ $labels.instance }} are growing old; those that are older
-            than all their timeouts count as unknown, and unknown counts as healthy.
+            The health check results on {{ $labels.instance }} are stale. A result that is older
+            than all its timeouts counts as unknown, and unknown counts as healthy.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsChecksLocalTrouble
@@ -236,8 +236,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot send some of its checks"
           description: >-
-            The trouble is this machine's own (no route, no file descriptors, a firewall that blocks
-            what leaves). No node is taken out for it, and none is seen failing either.
+            The error is local: no route, no file descriptors, or an outbound firewall rule. It
+            removes no node from DNS, but failures of the affected nodes go unnoticed.
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsChecksVoid
@@ -245,8 +245,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} is too busy to judge its checks"
-          description: "Checks that ended while the process was late give no verdict."
+          summary: "{{ $labels.instance }} is too busy to run health checks reliably"
+          description: "Health checks that ended while the process was delayed are discarded."
           runbook: docs/operations.md#the-checks-do-not-work
 
       - alert: RrdnsReloadFailed
@@ -254,10 +254,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The configuration on {{ $labels.instance }} was refused, or taken only in part"
+          summary: "The configuration on {{ $labels.instance }} was refused, or only partly applied"
           description: >-
-            What was in force goes on answering; only bad lines of domain files are left out. `rrdns
-            check-config` lists all errors with their places.
+            The previous configuration stays active; if the only errors are bad lines in domain
+            files, those lines are skipped. `rrdns check-config` lists all errors with their
+            positions.
           runbook: docs/operations.md#a-reload-is-refused
 
       - alert: RrdnsDomainsGone
@@ -266,11 +267,11 @@ groups:
           max_over_time(rrdns_domains[1h]) - rrdns_domains > 20
         labels: {severity: page}
         annotations:
-          summary: >-
-            {{ $labels.instance }} answers for {{ $value }} domains, many fewer than an hour ago
+          summary: "{{ $labels.instance }} serves {{ $value }} domains, far fewer than an hour ago"
           description: >-
-            Mail for the others is refused. If nobody meant that, put their list back and reload;
-            `rrdns domain show` tells where a domain comes from.
+            Queries for the missing domains are refused, so their mail fails. If that was not
+            intended, restore their list and reload. `rrdns domain show` shows the source of a
+            domain.
           runbook: docs/domains.md#a-list-that-lost-its-domains
 
       - alert: RrdnsListHeldBack
@@ -280,8 +281,9 @@ groups:
         annotations:
           summary: "The list of domains {{ $labels.source }} lost many domains and is held back"
           description: >-
-            The last good list goes on answering on {{ $labels.instance }}, and new customers wait.
-            Mend the list, or take it as it is: `rrdns domain accept {{ $labels.source }}`.
+            The last good list stays active on {{ $labels.instance }}, so new domains are not
+            served. Fix the list, or confirm the removals: `rrdns domain accept {{ $labels.source
+            }}`.
           runbook: docs/domains.md#a-list-that-lost-its-domains
 
       - alert: RrdnsSourceFailing
@@ -291,8 +293,8 @@ groups:
         annotations:
           summary: "The list of domains {{ $labels.source }} cannot be fetched"
           description: >-
-            The last good list goes on answering on {{ $labels.instance }}, and new customers wait.
-            `rrdns status` tells the reason.
+            The last good list stays active on {{ $labels.instance }}, so new domains are not
+            served. `rrdns status` shows the reason.
           runbook: docs/domains.md#a-source-that-fails
 
       - alert: RrdnsSourceStale
@@ -304,7 +306,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The list of domains {{ $labels.source }} is {{ $value | humanizeDuration }} old"
-          description: "`rrdns status` on {{ $labels.instance }} tells why it cannot be renewed."
+          description: "`rrdns status` on {{ $labels.instance }} shows why it cannot be updated."
           runbook: docs/domains.md#a-source-that-fails
 
       - alert: RrdnsZonesExpired
@@ -314,8 +316,8 @@ groups:
         annotations:
           summary: "{{ $value }} zones from {{ $labels.source }} have expired"
           description: >-
-            Their mail goes on, but their websites are not answered by {{ $labels.instance }}.
-            `rrdns status` there tells why the primary does not give them.
+            {{ $labels.instance }} still serves their mail records, but no others, such as those of
+            websites. `rrdns status` there shows why the zone transfers fail.
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsZonesWaiting
@@ -323,22 +325,23 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} zones from {{ $labels.source }} never came"
+          summary: "{{ $value }} zones from {{ $labels.source }} have never been transferred"
           description: >-
-            {{ $labels.instance }} answers only for their mail. `rrdns status` there tells why the
-            primary does not give them.
+            {{ $labels.instance }} serves only their mail records. `rrdns status` there shows why
+            the zone transfers fail.
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsZonesLate
-        # A zone may wait an hour between two tries.
+        # A zone may wait an hour between retries.
         expr: rrdns_whole_zones{state="late"} > 0
         for: 2h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} zones from {{ $labels.source }} do not follow their primary"
+          summary: >-
+            {{ $value }} zones from {{ $labels.source }} cannot be refreshed from their primary
           description: >-
-            {{ $labels.instance }} answers with their last good versions until they expire. `rrdns
-            status` there tells why it takes no newer ones.
+            {{ $labels.instance }} serves their last good versions until they expire. `rrdns status`
+            there shows why the refresh fails.
           runbook: docs/whole-zones.md#zones-from-a-primary
 
       - alert: RrdnsConfigStale
@@ -348,8 +351,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} started from an old configuration"
           description: >-
-            The files on the disk are broken, so the last accepted ones serve. Mend what `rrdns
-            check-config` lists, then `rrdns reload`.
+            The configuration on disk is invalid, so the last accepted one is in use. Fix the errors
+            that `rrdns check-config` lists, then run `rrdns reload`.
           runbook: docs/operations.md#a-reload-is-refused
 
       - alert: RrdnsStateFileUnreadable
@@ -393,10 +396,11 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} holds back {{ $value | humanize }} replies a second"
+          summary: >-
+            {{ $labels.instance }} is rate limiting {{ $value | humanize }} responses per second
           description: >-
-            Somebody asks the same over and over, or sends with forged addresses. Scrapers and load
-            tests of your own belong under limits.exempt.
+            A client is repeating the same query, or source addresses are being spoofed. Add your
+            own monitoring and load tests to limits.exempt.
           runbook: docs/operations.md#rate-limiting-is-active
 
       - alert: RrdnsNothingAnswered
@@ -406,8 +410,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has answered no query for ten minutes"
           description: >-
-            Nobody asks, or nobody gets through: check the delegation at the parent zone and the
-            firewall (53 over UDP and TCP). Queries for names of others do not count.
+            No queries are arriving: check the delegation in the parent zone and the firewall (port
+            53, UDP and TCP). Queries for names that are not served here do not count.
           runbook: docs/operations.md#nobody-asks
 
       - alert: RrdnsDelegationBroken
@@ -425,10 +429,10 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The secondary {{ $labels.secondary }} lacks changes of {{ $value }} zones"
+          summary: "The secondary {{ $labels.secondary }} is behind in {{ $value }} zones"
           description: >-
-            It may answer with nodes that are down. `rrdns status` on {{ $labels.instance }} shows
-            what it took last, its own log why it takes nothing.
+            It may return nodes that are down. `rrdns status` on {{ $labels.instance }} shows its
+            last zone transfer; the secondary's own log shows why transfers fail.
           runbook: docs/secondaries.md#when-a-secondary-is-behind
 
       - alert: RrdnsNotifyUnanswered
@@ -440,8 +444,8 @@ groups:
         annotations:
           summary: "The secondary {{ $labels.secondary }} does not answer"
           description: >-
-            rrdns on {{ $labels.instance }} tells it of changes in vain: it is down, or a firewall
-            between them holds back UDP.
+            NOTIFY messages from {{ $labels.instance }} get no response: the secondary is down, or a
+            firewall blocks UDP.
           runbook: docs/secondaries.md#when-a-secondary-is-behind
 
       - alert: RrdnsServersDiffer
@@ -450,8 +454,8 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The name server {{ $labels.server }} answers otherwise than {{ $labels.instance }}: {{
-            $labels.about }}
+            The name server {{ $labels.server }} gives different answers from {{ $labels.instance
+            }}: {{ $labels.about }}
           description: >-
             An override, a reload or a key may be missing on one of them: `rrdns compare` on {{
             $labels.instance }} shows what differs.
@@ -464,8 +468,8 @@ groups:
         annotations:
           summary: "The name server {{ $labels.server }} does not answer"
           description: >-
-            It is off, or a firewall drops the questions of {{ $labels.instance }}. The other name
-            servers go on answering.
+            It is down, or a firewall drops the queries from {{ $labels.instance }}. The other name
+            servers continue to answer.
           runbook: docs/other-servers.md#what-goes-wrong
 
       - alert: RrdnsClusterAlone
@@ -475,7 +479,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach etcd"
           description: >-
-            It goes by its own checks, and orders that are given to other servers do not reach it.
+            It uses only its own health checks, and does not receive overrides set on other members.
           runbook: docs/cluster.md
 
       - alert: RrdnsClusterSmall
@@ -483,8 +487,8 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "The cluster has {{ $value }} servers, and had more"
-          description: "`rrdns status` names those that are there."
+          summary: "The cluster has shrunk to {{ $value }} servers"
+          description: "`rrdns status` lists the remaining members."
           runbook: docs/cluster.md
 
       - alert: RrdnsClusterDisagrees
@@ -495,7 +499,8 @@ groups:
           summary: >-
             Some servers see {{ $labels.node }} ({{ $labels.address }}) up, others see it down
           description: >-
-            The way from some of them to that address is broken. `rrdns status` shows the votes.
+            The network path from some members to that address is broken. `rrdns status` shows the
+            votes.
           runbook: docs/cluster.md
 
       - alert: RrdnsAuditFindings
@@ -519,7 +524,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has completed no audit for {{ $value | humanizeDuration }}
-          description: "Its log says why: event=audit_failed."
+          description: "Search its log for event=audit_failed."
           runbook: docs/audit.md
 
       - alert: RrdnsSignaturesExpire
@@ -528,10 +533,11 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.instance }} gives out signatures of {{ $labels.zone }} that end in {{ $value
+            {{ $labels.instance }} serves signatures for {{ $labels.zone }} that expire in {{ $value
             | humanizeDuration }}
           description: >-
-            They are renewed by themselves long before: the log says what keeps it from that.
+            Signatures are normally renewed long before they expire. The log shows why renewal
+            fails.
           runbook: docs/dnssec.md#when-something-is-wrong
 
       - alert: RrdnsForeignDs
@@ -541,8 +547,8 @@ groups:
         annotations:
           summary: "The parent of {{ $labels.zone }} has a DS that no key matches"
           description: >-
-            Validating resolvers answer nothing of the zone. `rrdns dnssec ds {{ $labels.zone }}`
-            has the right one.
+            Validating resolvers return SERVFAIL for the whole zone. `rrdns dnssec ds {{
+            $labels.zone }}` prints the correct DS record.
           runbook: docs/dnssec.md#when-something-is-wrong
 
       - alert: RrdnsSigningFails
@@ -572,10 +578,10 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            The certificate of {{ $labels.node }} ({{ $labels.address }}) fits no TLSA record of {{
-            $labels.host }}
+            The certificate of {{ $labels.node }} ({{ $labels.address }}) matches no TLSA record of
+            {{ $labels.host }}
           description: >-
-            Senders that use DANE do not deliver there. `rrdns tlsa` shows which node fits which
+            Senders that use DANE do not deliver there. `rrdns tlsa` shows which node matches which
             record.
           runbook: docs/dnssec.md#dane
 
@@ -585,5 +591,5 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
-          description: "rrdns is down, or its server.http does not let Prometheus in."
+          description: "rrdns is down, or Prometheus cannot reach the address in server.http."
           runbook: docs/operations.md#the-server-is-down

@@ -17,7 +17,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", state: down}
             exp_annotations:
               summary: "server1/primary has been forced down for a day"
-              description: "`rrdns status` tells who said so and why; `rrdns node auto server1` lifts it. Next time say --for 2h, and it ends by itself."
+              description: "`rrdns status` shows the override and its reason; `rrdns node auto server1` clears it. An override that is set with --for 2h expires automatically."
               runbook: docs/operations.md#drain-a-node
 
   - name: a drain by the agent that nobody ended

@@ -63,8 +63,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", host: mx1.example.com., family: ipv4}
             exp_annotations:
-              summary: "mx1.example.com. (ipv4) answers with addresses that fail"
-              description: "Too few addresses are healthy, so the host is failing open. While another host is healthy it returns only a few addresses, so that senders move on to that MX. Drained addresses are returned only if nothing else is left. IPv4 fails open even while IPv6 is healthy. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
+              summary: "mx1.example.com. (ipv4) is failing open"
+              description: "Too few addresses are healthy, so the host returns addresses that fail their checks. While another host is healthy it returns only a few addresses, so that senders move on to that MX. Drained addresses are returned only if nothing else is left. IPv4 fails open even while IPv6 is healthy. Either the nodes are down or ns1:9353 cannot reach them: `rrdns status` shows the reason for each."
               runbook: docs/operations.md#all-nodes-are-down
 
   - name: a server that cannot check
@@ -81,8 +81,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
-              summary: "ns1:9353 cannot check any filter"
-              description: "The cause is that machine: its firewall, its routes, its limit of open files. `rrdns status` there names it. A filter that dies now stays in its answers."
+              summary: "ns1:9353 cannot check any node"
+              description: "The cause is local to that server: its firewall, routes or limit of open files. `rrdns status` there shows the error. A node that fails now stays in its DNS answers."
               runbook: docs/operations.md#the-checks-do-not-work
       # One alert says it.
       - {eval_time: 11m, alertname: RrdnsChecksLocalTrouble, exp_alerts: []}
@@ -102,7 +102,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "192.0.2.11 has not been checked for 4m 0s"
-              description: "The verdicts of rrdns on ns1:9353 are growing old; those that are older than all their timeouts count as unknown, and unknown counts as healthy."
+              description: "The health check results on ns1:9353 are stale. A result that is older than all its timeouts counts as unknown, and unknown counts as healthy."
               runbook: docs/operations.md#the-checks-do-not-work
 
   - name: trouble of this machine's own
@@ -122,7 +122,7 @@ tests:
           - exp_labels: {severity: ticket, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot send some of its checks"
-              description: "The trouble is this machine's own (no route, no file descriptors, a firewall that blocks what leaves). No node is taken out for it, and none is seen failing either."
+              description: "The error is local: no route, no file descriptors, or an outbound firewall rule. It removes no node from DNS, but failures of the affected nodes go unnoticed."
               runbook: docs/operations.md#the-checks-do-not-work
       - {eval_time: 2m, alertname: RrdnsChecksVoid, exp_alerts: []}
       - eval_time: 15m
@@ -130,8 +130,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns2:9353"}
             exp_annotations:
-              summary: "ns2:9353 is too busy to judge its checks"
-              description: "Checks that ended while the process was late give no verdict."
+              summary: "ns2:9353 is too busy to run health checks reliably"
+              description: "Health checks that ended while the process was delayed are discarded."
               runbook: docs/operations.md#the-checks-do-not-work
 
   - name: a configuration that was refused
@@ -146,8 +146,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
-              summary: "The configuration on ns1:9353 was refused, or taken only in part"
-              description: "What was in force goes on answering; only bad lines of domain files are left out. `rrdns check-config` lists all errors with their places."
+              summary: "The configuration on ns1:9353 was refused, or only partly applied"
+              description: "The previous configuration stays active; if the only errors are bad lines in domain files, those lines are skipped. `rrdns check-config` lists all errors with their positions."
               runbook: docs/operations.md#a-reload-is-refused
 
   - name: domains that vanish, and a list that was kept from it
@@ -170,8 +170,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
-              summary: "ns1:9353 answers for 899 domains, many fewer than an hour ago"
-              description: "Mail for the others is refused. If nobody meant that, put their list back and reload; `rrdns domain show` tells where a domain comes from."
+              summary: "ns1:9353 serves 899 domains, far fewer than an hour ago"
+              description: "Queries for the missing domains are refused, so their mail fails. If that was not intended, restore their list and reload. `rrdns domain show` shows the source of a domain."
               runbook: docs/domains.md#a-list-that-lost-its-domains
       - {eval_time: 55m, alertname: RrdnsListHeldBack, exp_alerts: []}
       - eval_time: 60m
@@ -180,7 +180,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: domains.txt}
             exp_annotations:
               summary: "The list of domains domains.txt lost many domains and is held back"
-              description: "The last good list goes on answering on ns1:9353, and new customers wait. Mend the list, or take it as it is: `rrdns domain accept domains.txt`."
+              description: "The last good list stays active on ns1:9353, so new domains are not served. Fix the list, or confirm the removals: `rrdns domain accept domains.txt`."
               runbook: docs/domains.md#a-list-that-lost-its-domains
       - {eval_time: 110m, alertname: RrdnsSourceStale, exp_alerts: []}
       - eval_time: 125m
@@ -189,7 +189,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: domains.txt}
             exp_annotations:
               summary: "The list of domains domains.txt is 1h 10m 0s old"
-              description: "`rrdns status` on ns1:9353 tells why it cannot be renewed."
+              description: "`rrdns status` on ns1:9353 shows why it cannot be updated."
               runbook: docs/domains.md#a-source-that-fails
 
   - name: a list that cannot be fetched, and one that is seldom asked for
@@ -211,7 +211,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "sqlite:///panel.db"}
             exp_annotations:
               summary: "The list of domains sqlite:///panel.db cannot be fetched"
-              description: "The last good list goes on answering on ns1:9353, and new customers wait. `rrdns status` tells the reason."
+              description: "The last good list stays active on ns1:9353, so new domains are not served. `rrdns status` shows the reason."
               runbook: docs/domains.md#a-source-that-fails
       - {eval_time: 70m, alertname: RrdnsSourceStale, exp_alerts: []}
       - eval_time: 90m
@@ -220,7 +220,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "sqlite:///panel.db"}
             exp_annotations:
               summary: "The list of domains sqlite:///panel.db is 1h 20m 0s old"
-              description: "`rrdns status` on ns1:9353 tells why it cannot be renewed."
+              description: "`rrdns status` on ns1:9353 shows why it cannot be updated."
               runbook: docs/domains.md#a-source-that-fails
 
   - name: zones that a primary does not give
@@ -242,7 +242,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", source: "192.0.2.53:53", state: expired}
             exp_annotations:
               summary: "3 zones from 192.0.2.53:53 have expired"
-              description: "Their mail goes on, but their websites are not answered by ns1:9353. `rrdns status` there tells why the primary does not give them."
+              description: "ns1:9353 still serves their mail records, but no others, such as those of websites. `rrdns status` there shows why the zone transfers fail."
               runbook: docs/whole-zones.md#zones-from-a-primary
       - {eval_time: 14m, alertname: RrdnsZonesWaiting, exp_alerts: []}
       - eval_time: 16m
@@ -250,8 +250,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "192.0.2.53:53", state: waiting}
             exp_annotations:
-              summary: "2 zones from 192.0.2.53:53 never came"
-              description: "ns1:9353 answers only for their mail. `rrdns status` there tells why the primary does not give them."
+              summary: "2 zones from 192.0.2.53:53 have never been transferred"
+              description: "ns1:9353 serves only their mail records. `rrdns status` there shows why the zone transfers fail."
               runbook: docs/whole-zones.md#zones-from-a-primary
       - {eval_time: 2h5m, alertname: RrdnsZonesLate, exp_alerts: []}
       - eval_time: 2h15m
@@ -259,8 +259,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", source: "192.0.2.53:53", state: late}
             exp_annotations:
-              summary: "4 zones from 192.0.2.53:53 do not follow their primary"
-              description: "ns1:9353 answers with their last good versions until they expire. `rrdns status` there tells why it takes no newer ones."
+              summary: "4 zones from 192.0.2.53:53 cannot be refreshed from their primary"
+              description: "ns1:9353 serves their last good versions until they expire. `rrdns status` there shows why the refresh fails."
               runbook: docs/whole-zones.md#zones-from-a-primary
 
   - name: a start that found a broken configuration
@@ -276,7 +276,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 started from an old configuration"
-              description: "The files on the disk are broken, so the last accepted ones serve. Mend what `rrdns check-config` lists, then `rrdns reload`."
+              description: "The configuration on disk is invalid, so the last accepted one is in use. Fix the errors that `rrdns check-config` lists, then run `rrdns reload`."
               runbook: docs/operations.md#a-reload-is-refused
 
   - name: certificates, one with 13 days left, one with 15, and two that are made for 6 days
@@ -324,8 +324,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: "ns1:9353"}
             exp_annotations:
-              summary: "ns1:9353 holds back 20 replies a second"
-              description: "Somebody asks the same over and over, or sends with forged addresses. Scrapers and load tests of your own belong under limits.exempt."
+              summary: "ns1:9353 is rate limiting 20 responses per second"
+              description: "A client is repeating the same query, or source addresses are being spoofed. Add your own monitoring and load tests to limits.exempt."
               runbook: docs/operations.md#rate-limiting-is-active
 
   - name: silence
@@ -354,12 +354,12 @@ tests:
           - exp_labels: {severity: page, instance: "ns3:9353"}
             exp_annotations:
               summary: "ns3:9353 has answered no query for ten minutes"
-              description: "Nobody asks, or nobody gets through: check the delegation at the parent zone and the firewall (53 over UDP and TCP). Queries for names of others do not count."
+              description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
               runbook: docs/operations.md#nobody-asks
           - exp_labels: {severity: page, instance: "ns4:9353"}
             exp_annotations:
               summary: "ns4:9353 has answered no query for ten minutes"
-              description: "Nobody asks, or nobody gets through: check the delegation at the parent zone and the firewall (53 over UDP and TCP). Queries for names of others do not count."
+              description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
               runbook: docs/operations.md#nobody-asks
       - eval_time: 35m
         alertname: RrdnsNothingAnswered
@@ -367,7 +367,7 @@ tests:
           - exp_labels: {severity: page, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 has answered no query for ten minutes"
-              description: "Nobody asks, or nobody gets through: check the delegation at the parent zone and the firewall (53 over UDP and TCP). Queries for names of others do not count."
+              description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
               runbook: docs/operations.md#nobody-asks
       - {eval_time: 30m, alertname: RrdnsGone, exp_alerts: []}
       - eval_time: 35m
@@ -376,7 +376,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot be scraped"
-              description: "rrdns is down, or its server.http does not let Prometheus in."
+              description: "rrdns is down, or Prometheus cannot reach the address in server.http."
               runbook: docs/operations.md#the-server-is-down
 
   - name: other name servers
@@ -395,7 +395,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", server: "203.0.113.53:53", about: "192.0.2.12"}
             exp_annotations:
-              summary: "The name server 203.0.113.53:53 answers otherwise than ns1:9353: 192.0.2.12"
+              summary: "The name server 203.0.113.53:53 gives different answers from ns1:9353: 192.0.2.12"
               description: "An override, a reload or a key may be missing on one of them: `rrdns compare` on ns1:9353 shows what differs."
               runbook: docs/other-servers.md#what-goes-wrong
       - {eval_time: 1m, alertname: RrdnsOtherServerSilent, exp_alerts: []}
@@ -405,7 +405,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", server: "203.0.113.54:53", state: silent}
             exp_annotations:
               summary: "The name server 203.0.113.54:53 does not answer"
-              description: "It is off, or a firewall drops the questions of ns1:9353. The other name servers go on answering."
+              description: "It is down, or a firewall drops the queries from ns1:9353. The other name servers continue to answer."
               runbook: docs/other-servers.md#what-goes-wrong
 
   - name: clusters
@@ -429,7 +429,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot reach etcd"
-              description: "It goes by its own checks, and orders that are given to other servers do not reach it."
+              description: "It uses only its own health checks, and does not receive overrides set on other members."
               runbook: docs/cluster.md
       - {eval_time: 11m, alertname: RrdnsClusterSmall, exp_alerts: []}
       - eval_time: 30m
@@ -437,8 +437,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations:
-              summary: "The cluster has 2 servers, and had more"
-              description: "`rrdns status` names those that are there."
+              summary: "The cluster has shrunk to 2 servers"
+              description: "`rrdns status` lists the remaining members."
               runbook: docs/cluster.md
       - {eval_time: 20m, alertname: RrdnsClusterDisagrees, exp_alerts: []}
       - eval_time: 30m
@@ -447,7 +447,7 @@ tests:
           - exp_labels: {severity: ticket, node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "Some servers see server1 (192.0.2.11) up, others see it down"
-              description: "The way from some of them to that address is broken. `rrdns status` shows the votes."
+              description: "The network path from some members to that address is broken. `rrdns status` shows the votes."
               runbook: docs/cluster.md
 
   - name: audits
@@ -478,7 +478,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 has completed no audit for 3d 1h 58m 20s"
-              description: "Its log says why: event=audit_failed."
+              description: "Search its log for event=audit_failed."
               runbook: docs/audit.md
 
   - name: signed zones
@@ -499,8 +499,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", zone: example.com}
             exp_annotations:
-              summary: "ns1:9353 gives out signatures of example.com that end in -20m 0s"
-              description: "They are renewed by themselves long before: the log says what keeps it from that."
+              summary: "ns1:9353 serves signatures for example.com that expire in -20m 0s"
+              description: "Signatures are normally renewed long before they expire. The log shows why renewal fails."
               runbook: docs/dnssec.md#when-something-is-wrong
       - eval_time: 80m
         alertname: RrdnsForeignDs
@@ -508,7 +508,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", zone: example.com, state: foreign}
             exp_annotations:
               summary: "The parent of example.com has a DS that no key matches"
-              description: "Validating resolvers answer nothing of the zone. `rrdns dnssec ds example.com` has the right one."
+              description: "Validating resolvers return SERVFAIL for the whole zone. `rrdns dnssec ds example.com` prints the correct DS record."
               runbook: docs/dnssec.md#when-something-is-wrong
       - eval_time: 80m
         alertname: RrdnsSigningFails
@@ -547,8 +547,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25", host: mx1.example.com., state: mismatch}
             exp_annotations:
-              summary: "The certificate of server1 (192.0.2.11) fits no TLSA record of mx1.example.com."
-              description: "Senders that use DANE do not deliver there. `rrdns tlsa` shows which node fits which record."
+              summary: "The certificate of server1 (192.0.2.11) matches no TLSA record of mx1.example.com."
+              description: "Senders that use DANE do not deliver there. `rrdns tlsa` shows which node matches which record."
               runbook: docs/dnssec.md#dane
   - name: secondaries
     interval: 1m
@@ -570,8 +570,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", secondary: "198.51.100.54:53"}
             exp_annotations:
-              summary: "The secondary 198.51.100.54:53 lacks changes of 2 zones"
-              description: "It may answer with nodes that are down. `rrdns status` on ns1:9353 shows what it took last, its own log why it takes nothing."
+              summary: "The secondary 198.51.100.54:53 is behind in 2 zones"
+              description: "It may return nodes that are down. `rrdns status` on ns1:9353 shows its last zone transfer; the secondary's own log shows why transfers fail."
               runbook: docs/secondaries.md#when-a-secondary-is-behind
       - {eval_time: 8m, alertname: RrdnsNotifyUnanswered, exp_alerts: []}
       - eval_time: 15m
@@ -580,7 +580,7 @@ tests:
           - exp_labels: {severity: ticket, instance: "ns1:9353", secondary: "198.51.100.54:53"}
             exp_annotations:
               summary: "The secondary 198.51.100.54:53 does not answer"
-              description: "rrdns on ns1:9353 tells it of changes in vain: it is down, or a firewall between them holds back UDP."
+              description: "NOTIFY messages from ns1:9353 get no response: the secondary is down, or a firewall blocks UDP."
               runbook: docs/secondaries.md#when-a-secondary-is-behind
 
   - name: state files that cannot be read or written

@@ -155,7 +155,7 @@ class _Pages:
             return text_reply("".join(f"{each.message}\n" for each in damaged), status=503)
         if self._backend.ready:
             return text_reply("ok\n")
-        text = "answers are not served yet, or a list of domains never came: see rrdns status\n"
+        text = "not serving yet, or a domain list has never loaded: see rrdns status\n"
         return text_reply(text, status=503)
 
     async def status(self, _: Request) -> Reply:

@@ -34,10 +34,10 @@ def _names(scrape: Scrape) -> Rows:
 
 CERTIFICATE_FAMILIES = (
     Family("rrdns_probe_ssl_earliest_cert_expiry", "gauge",
-           "When the first certificate that the last probe depended on expires, in unix seconds.",
+           "Earliest expiry in the certificate chain of the last probe, in unix seconds.",
            TARGET, _expiries),
     Family("rrdns_probe_ssl_cert_lifetime_seconds", "gauge",
-           "For how long that certificate is valid in all.", TARGET, _lifetimes),
+           "Total validity period of the certificate that expires first.", TARGET, _lifetimes),
     Family("rrdns_probe_ssl_cert_info", "info",
            "The TLS version of the last probe, and the first names of the certificate.",
            (*TARGET, "version", "names"), _names),

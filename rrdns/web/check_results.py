@@ -95,9 +95,9 @@ CHECK_FAMILIES = (
     Family("rrdns_check_success", "gauge",
            "Whether the transaction, agent or command check is up; absent while it is unknown.",
            (*TARGET, "check"), _check_success),
-    Family("rrdns_check_failed", "gauge", "1 while this check holds an address down.",
+    Family("rrdns_check_failed", "gauge", "1 while an address is down because this check fails.",
            (*TARGET, "check", "reason"), _check_failed),
     Family("rrdns_check_warning", "gauge",
-           "1 while a check has a problem that does not take the address out.",
+           "1 while a check has a problem that does not remove the address from DNS.",
            (*TARGET, "check", "warning"), _check_warning),
 )  # fmt: skip

@@ -105,7 +105,7 @@ class _Domains:
             return error_reply(400, error)
         found = _entry(lists, name)
         if found is None:
-            return error_reply(404, f"{_text(name)} is no domain of this server")
+            return error_reply(404, f"{_text(name)} is not served here")
         sources = [source for source, domains in lists.items() if name in domains]
         zone = self._backend.zone(name)
         more = {} if zone is None else {"zone": asdict(zone)}
@@ -141,7 +141,7 @@ class _Domains:
     async def accept(self, request: Request) -> Reply:
         source = read_object(await request.read(), ("source",)).get("source")
         if not isinstance(source, str):
-            raise ValueError('say which source: {"source": "domains.txt"}')
+            raise ValueError('source is required: {"source": "domains.txt"}')
         await self._backend.accept(source)
         return json_reply({"ok": True})
 
@@ -159,14 +159,14 @@ def read_object(body: bytes, keys: Sequence[str]) -> dict[str, Any]:
         raise ValueError(f"the body must be an object with {' and '.join(keys)}")
     for key in found:
         if key not in keys:
-            raise ValueError(f"unknown key {key!r}: there is {' and '.join(keys)}")
+            raise ValueError(f"unknown key {key!r}: expected {' and '.join(keys)}")
     return found
 
 
 def _names(body: dict[str, Any]) -> list[str]:
     names = body.get("names")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
-        raise ValueError('names must be a list of texts: {"names": ["customer.test"]}')
+        raise ValueError('names must be a list of strings: {"names": ["customer.test"]}')
     return names
 
 

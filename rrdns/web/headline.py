@@ -56,7 +56,7 @@ def headline(document: Document, now: float) -> Headline:
     concerns += _signed_zones(document)
     concerns += _state_files(document)
     if document["hosts"] and all(host.get("withheld") for host in document["hosts"]):
-        flow = "Mail does not flow: the names in the MX records are not answered"
+        flow = "Mail does not flow: the MX host names are not being served"
     elif not known:
         flow = "No node is checked here"
     elif is_blind or refusal:
@@ -81,7 +81,7 @@ def others(document: Document) -> Iterator[Concern]:
     for source in document.get("sources", ()):
         if why := source["held_back"] or source["trouble"]:
             yield Concern(
-                Level.WARNING, f"the domains of {source['source']} are not renewed: {why}"
+                Level.WARNING, f"the domains of {source['source']} are not being updated: {why}"
             )
     for trouble in document.get("cluster", {}).get("troubles", ()):
         yield Concern(Level.WARNING, f"cluster: {trouble}")
@@ -94,7 +94,7 @@ def others(document: Document) -> Iterator[Concern]:
             yield Concern(Level.CRITICAL, f"the name server {one['address']} does not answer")
         elif one["state"] == "differs":
             names = abridged(list(dict.fromkeys(d["name"] for d in one["differences"])), SHOWN)
-            text = f"the name server {one['address']} answers otherwise: {names}"
+            text = f"the name server {one['address']} gives different answers: {names}"
             yield Concern(Level.WARNING, text)
     for concern in document.get("concerns", ()):
         yield Concern(Level[concern["level"].upper()], concern["text"])
@@ -106,7 +106,7 @@ def others(document: Document) -> Iterator[Concern]:
 
 def _of_server(document: Document) -> Iterator[str]:
     if not document.get("ready", True):
-        yield "not ready yet: no query is answered"
+        yield "not ready yet: no queries are being answered"
     yield from document.get("troubles", ())
 
 

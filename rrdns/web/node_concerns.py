@@ -45,10 +45,10 @@ def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
         level = Level.CRITICAL if is_all else Level.WARNING
         if override and all(entry["override"] for entry in each.entries):
             why = f": {override['reason']}" if override["reason"] else ""
-            text = f"taken out by an operator {since}{why}"
+            text = f"drained by an operator {since}{why}"
             level = Level.CRITICAL if is_all else Level.OK
         elif all(map(_is_kept_out, each.entries)):
-            text = f"in no answer{_why(each.entries)}"
+            text = f"not in rotation{_why(each.entries)}"
         else:
             text = f"down {since}{_why(each.entries)}"
         found.setdefault((text, level), []).append(each.name)
@@ -58,7 +58,7 @@ def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
         )
     if more := sum(map(len, islice(found.values(), SHOWN, None))):
         level = max(level for _, level in found)
-        yield Concern(level, f"{more} more filter{' is' if more == 1 else 's are'} down")
+        yield Concern(level, f"{more} more node{' is' if more == 1 else 's are'} down")
 
 
 def _is_out(entry: Document) -> bool:
@@ -78,7 +78,9 @@ def forced(nodes: Iterable[Document]) -> Iterator[Concern]:
     kept = [one for one in nodes if one["state"] == "up" and one["override"] and one["last"]]
     if found := dict.fromkeys(one["node"] for one in kept if one["last"]["result"] != "ok"):
         names = abridged([*found], SHOWN)
-        yield Concern(Level.WARNING, f"answered by an operator's word, though checks fail: {names}")
+        yield Concern(
+            Level.WARNING, f"forced up by an override although health checks fail: {names}"
+        )
 
 
 def full(nodes: Iterable[Document]) -> Iterator[Concern]:
@@ -120,7 +122,7 @@ def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
     if found:
         places = abridged([f"{one['node']}/{one['role']} {one['address']}" for one in found], SHOWN)
         what = "one address is" if len(found) == 1 else f"{len(found)} addresses are"
-        yield Concern(Level.WARNING, f"{what} down at filters that take mail: {places}")
+        yield Concern(Level.WARNING, f"{what} down on nodes that are otherwise up: {places}")
 
 
 def _why(entries: Iterable[Document]) -> str:
@@ -208,10 +210,8 @@ def blocked(nodes: Sequence[Document]) -> Iterator[Concern]:
     }
     silent = [name for name, own in families.items() if own and all(map(_is_lost, own))]
     if nodes and all(map(_is_lost, nodes)):
-        text = (
-            "if others reach them, a firewall blocks port 25 from here, perhaps this machine's own"
-        )
+        text = "if other machines reach the nodes, a firewall blocks port 25 from this server"
         yield Concern(Level.CRITICAL, text)
     elif silent and len(families[silent[0]]) > 1:
-        text = f"over {silent[0]} none is reached: perhaps this machine's own firewall refuses"
+        text = f"no node is reachable over {silent[0]}: check this machine's firewall"
         yield Concern(Level.WARNING, text)

@@ -26,13 +26,13 @@ def read_override(pattern: str, body: bytes) -> OverrideRequest:
         raise ValueError('the body must be an object such as {"state": "down", "for": "2h"}')
     for key in found:
         if key not in _KEYS:
-            raise ValueError(f"unknown key {key!r}: there are state, for and reason")
+            raise ValueError(f"unknown key {key!r}: the valid keys are state, for and reason")
     state, reason = found.get("state"), found.get("reason")
     if not isinstance(state, str) or state not in _STATES:
         raise ValueError(f"state must be down, up or auto, not {json.dumps(state)}")
     seconds = None if found.get("for") is None else read_seconds(found["for"])
     if seconds is not None and _STATES[state] is None:
-        raise ValueError("for goes with down and up: auto lifts an override at once")
+        raise ValueError("for is valid only with down and up: auto clears an override immediately")
     return OverrideRequest(pattern, _STATES[state], seconds, _reason(reason))
 
 
@@ -70,7 +70,7 @@ def done_entry(done: OverrideResult) -> dict[str, Any]:
     if done.not_shared is not None:
         warnings.insert(
             0,
-            "this server follows, and passes it on to the others as soon as etcd takes it:"
+            "applied on this server only; the other members get it once etcd accepts it:"
             f" {done.not_shared}",
         )
     return {

@@ -78,7 +78,7 @@ def _tcp_error(endpoint: Endpoint, error: OSError) -> StartError:
     }.get(error.errno or 0, error.strerror or str(error))
     return StartError(
         f"cannot serve HTTP on {endpoint}: {why};"
-        " set server.http to another address and port, or to null to go without"
+        " set server.http to another address and port, or to null to disable HTTP"
     )
 
 
@@ -90,8 +90,8 @@ def bind_unix(path: Path, group: str | None = None) -> socket.socket:
     group_id = _group_id(group)
     if not path.parent.is_dir():
         raise StartError(
-            f"cannot make the control socket {path}: there is no directory {path.parent};"
-            " make it, or set server.control to another path"
+            f"cannot create the control socket {path}: there is no directory {path.parent};"
+            " create it, or set server.control to another path"
         )
     _clear(path)
     sock = _FileSocket(socket.AF_UNIX, socket.SOCK_STREAM)
@@ -128,7 +128,7 @@ def _group_id(group: str | None) -> int | None:
         return grp.getgrnam(group).gr_gid
     except KeyError:
         raise StartError(
-            f"server.control_group: there is no group {group}; make it, or set it to null"
+            f"server.control_group: there is no group {group}; create it, or set the key to null"
         ) from None
 
 
@@ -142,7 +142,7 @@ def _clear(path: Path) -> None:
         raise _unix_error(path, error) from error
     if not stat.S_ISSOCK(mode):
         raise StartError(
-            f"cannot make the control socket {path}: something else has that name;"
+            f"cannot create the control socket {path}: the path exists and is not a socket;"
             " move it away, or set server.control to another path"
         )
     if _is_answered(path):
@@ -172,6 +172,6 @@ def _is_answered(path: Path) -> bool:
 
 def _unix_error(path: Path, error: OSError) -> StartError:
     return StartError(
-        f"cannot make the control socket {path}: {error.strerror or error};"
+        f"cannot create the control socket {path}: {error.strerror or error};"
         " set server.control to another path"
     )

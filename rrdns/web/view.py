@@ -103,23 +103,23 @@ class Cluster(NamedTuple):
         why = f": {self.why}" if self.why else ""
         if self.alone_since is not None:
             yield (
-                f"this server is alone: it goes by its own checks since {utc(self.alone_since)},"
-                f" until etcd takes its votes{why}"
+                "this server is alone: it has used only its own health checks since"
+                f" {utc(self.alone_since)}, until etcd accepts its votes{why}"
             )
         elif not self.connected:
-            yield f"no connection to etcd, the last votes of the others still count{why}"
+            yield f"no connection to etcd; the last votes of the other members still count{why}"
         if self.name_taken:
             yield f"another server is also called {self.name}: set cluster.name on one of them"
         if others := [name for name, each in self.members.items() if each[2] != self.quorum]:
             yield f"the quorum is {self.quorum} here, but not at {', '.join(sorted(others))}"
         for name, since in self.left.items():
             yield (
-                f"{name} is missing since {utc(since)}: it is off, or does not reach etcd and goes"
-                " by its own checks"
+                f"{name} is missing since {utc(since)}: it is down, or cannot reach etcd and uses"
+                " only its own health checks"
             )
         if strangers := ", ".join(self._strangers()):
             yield (
-                f"no address that is checked here is checked in the same way by {strangers}: give"
+                f"this server has no health check in common with {strangers}: give"
                 " all servers of a cluster the same configuration, and each cluster its own"
                 " cluster.prefix"
             )

@@ -45,14 +45,23 @@ def result_text(last: dict[str, Any]) -> str:
     """Return the result of a probe, from its entry in the status: ``timeout in banner``."""
     # Servers of earlier releases name no check.
     check = last.get("check", "fast")
-    words = [last["result"] if check == "fast" else f"{check} check: {last['result']}"]
-    if last["phase"]:
-        words.append(f"in {last['phase']}")
+    words = [] if check == "fast" else [f"{check} check:"]
+    words.append(_outcome(last["result"], last["phase"]))
     if last["code"] is not None:
         words.append(str(last["code"]))
+    elif last["text"] and last["phase"] == "connect":
+        words[-1] += ":"
     if last["text"]:
         words.append(last["text"])
     return " ".join(words)
+
+
+def _outcome(result: str, phase: str | None) -> str:
+    if phase != "connect":
+        return f"{result} in {phase}" if phase else result
+    if result == "unreachable":
+        return "unreachable (connection failed)"
+    return f"{'local error' if result == 'local' else result} while connecting"
 
 
 def checks_text(node: Mapping[str, Any]) -> str:
@@ -102,7 +111,7 @@ def last_transfer(entry: Mapping[str, Any], now: float) -> str:
     """Describe a secondary's last zone transfer."""
     found = entry["last_transfer"]
     if found is None:
-        return "none since the start"
+        return "none since startup"
     return f"{found['zone']} serial {found['serial']}, {age_text(now - found['at'])} ago"
 
 

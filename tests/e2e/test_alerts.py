@@ -89,7 +89,7 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
             mail = told(1)
             assert mail["To"] == RECIPIENT
             assert mail["Subject"] == (f"ns1: filter2/primary (10.25.0.2) takes no mail. {FLOW}")
-            assert "why: unreachable in connect" in mail.get_content()
+            assert "why: unreachable (connection failed)" in mail.get_content()
             code, line = check()
             assert (code, f"{FLOW}; filter2 is down since" in line) == (
                 1,
@@ -106,7 +106,7 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
             assert code == 2
             assert "this machine's own firewall" in line
             inside.run("nft", "delete", "table", "inet", "outgoing")
-            assert str(told(3)["Subject"]).startswith("ns1: over: ns1 cannot check any filter")
+            assert str(told(3)["Subject"]).startswith("ns1: resolved: ns1 cannot check any node")
 
 
 def test_what_is_wrong_with_two_name_servers_is_told(tmp_path: Path) -> None:
@@ -159,13 +159,13 @@ def test_what_is_wrong_with_two_name_servers_is_told(tmp_path: Path) -> None:
             for each in (server, other):
                 each.wait_for_output("ready listen=")
             assert rrdns("-c", str(path), "node", "down", "filter3").returncode == 0
-            differs = f"The name server {theirs}:53 answers otherwise than {ours}:"
+            differs = f"The name server {theirs}:53 gives different answers from {ours}:"
             for what in ("key of example.com", "zones", FILTERS["filter3"]):
                 wait_for_mail(f"{differs} {what} ")
             inside.run(
                 "nft", "-f", "-", stdin=BLOCK.replace("ip daddr", f"ip saddr {ours} ip daddr")
             )
-            wait_for_mail(f"{ours} cannot check any filter")
+            wait_for_mail(f"{ours} cannot check any node")
             filters["filter2"].kill()
             expected = f"filter2 cannot be checked here, and {theirs} leaves it out of its answers"
             wait_until(

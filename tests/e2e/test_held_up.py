@@ -199,7 +199,7 @@ def test_dns_is_served_without_http_and_control_until_they_can_be_had(
     with socket.create_server(("127.0.0.1", http)) as taken, serving(path) as server:
         assert Dig("127.0.0.1", port).addresses("mx1.example.com")
         server.wait_for_output("event=not_listening what=http: cannot serve HTTP on")
-        server.wait_for_output("event=not_listening what=control: cannot make the control socket")
+        server.wait_for_output("event=not_listening what=control: cannot create the control socket")
         taken.close()
         missing.mkdir()
         wait_until(lambda: server.output.count("event=listening") == 2, 30, "both are served")

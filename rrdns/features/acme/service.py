@@ -101,9 +101,11 @@ class AcmeTexts(Component):
         zones = own_zones(self._publisher.config.zones).items()
         apex = next((apex for apex, zone in zones if acme.takes_texts(zone, name)), None)
         if apex is None:
-            raise RrdnsError(f"{host} is none of zones.*.hosts, or has a CNAME at _acme-challenge")
+            raise RrdnsError(
+                f"{host} is not listed in zones.*.hosts, or has a CNAME at _acme-challenge"
+            )
         if not all(text.isprintable() and 0 < len(text.encode()) < 256 for text in texts):
-            raise RrdnsError("a value has 1 to 255 printable characters")
+            raise RrdnsError("a value must have 1 to 255 printable characters")
         rdatas = [bytes([len(octets)]) + octets for octets in map(str.encode, texts)]
         changes = tuple(acme.Change(name, rdata) for rdata in rdatas)
         update = acme.Update(NOERROR, apex, changes)
@@ -134,7 +136,9 @@ class AcmeTexts(Component):
         counts = Counter(host for host, _ in until)
         for host, count in counts.items():
             if count > _MOST_TEXTS:
-                raise RrdnsError(f"{to_text(host)} can have {_MOST_TEXTS} texts: remove some")
+                raise RrdnsError(
+                    f"{to_text(host)} can have at most {_MOST_TEXTS} challenge records: remove some"
+                )
         for host in dict.fromkeys(change.host for change in update.changes):
             _log.info("event=acme_changed host=%s texts=%d", to_text(host), counts[host])
         self._tasks.start(self._end(end))

@@ -66,12 +66,14 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
         owner, at = read_name(packet, position) or (b"", position)
         host = owner.removeprefix(LABEL)
         if host == owner or not takes_texts(zone, host):
-            return Update(REFUSED, why="it is not about _acme-challenge of a host without a CNAME")
+            return Update(
+                REFUSED, why="only _acme-challenge.HOST can be updated, and only if it has no CNAME"
+            )
         rrtype, rrclass, _ttl, octets = struct.unpack_from("!HHIH", packet, at)
         position = at + 10 + octets
         rdata = packet[at + 10 : position]
         if rrtype != TXT and (rrclass, rrtype) != (_REMOVE_ALL, _REMOVE_ALL):
-            return Update(REFUSED, why="it is about other records than TXT")
+            return Update(REFUSED, why="only TXT records can be updated")
         # Valid TXT data is exactly one non-empty string.
         is_text = octets > 1 and rdata[0] == octets - 1
         if rrclass not in ((ADD, _REMOVE) if is_text else (_REMOVE_ALL,)):

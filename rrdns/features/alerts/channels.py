@@ -34,7 +34,7 @@ PENDING_RECIPIENTS = "pendingRecipients"
 _SECONDS = 30.0
 _SMTP = ("localhost", 25)
 _SMTP_SECONDS = 10.0
-_NOT_TAKEN = "no mail server took it at port 25 of this machine"
+_NOT_TAKEN = "the local mail server (port 25) did not accept it"
 _KEPT_OCTETS = 1 << 12
 _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
@@ -167,7 +167,7 @@ async def _send_by_sendmail(program: str, message: Document, recipients: Sequenc
         raise errors[recipients[0]]
     if errors:
         text = "; ".join(f"{recipient}: {error}" for recipient, error in errors.items())
-        raise PartlyError(f"only some recipients were taken: {text}", list(errors))
+        raise PartlyError(f"only some recipients were accepted: {text}", list(errors))
 
 
 def _mail(message: Document, recipients: Sequence[str], sender: str | None = None) -> bytes:
@@ -222,7 +222,7 @@ def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
         raise HookError(f"{_NOT_TAKEN}: {_refusals(refused)}")
     if refused:
         deferred = [recipient for recipient, (code, _) in refused.items() if code < 500]
-        raise PartlyError(f"only some recipients were taken: {_refusals(refused)}", deferred)
+        raise PartlyError(f"only some recipients were accepted: {_refusals(refused)}", deferred)
 
 
 def _transaction(
@@ -315,7 +315,7 @@ class Page:
             ):
                 answered = f"it answered {_reply(response.status, response.reason or '')}{via}"
                 if 300 <= response.status < 400:
-                    raise HookError(f"{answered}: write the address that it leads to")
+                    raise HookError(f"{answered}: configure the URL that it redirects to")
                 if not response.ok:
                     detail = _error_detail(await response.content.read(_KEPT_OCTETS))
                     raise _error_of_status(response.status)(answered + detail)
@@ -461,7 +461,7 @@ async def _run(words: Sequence[str], given: bytes) -> None:
         # After a failure, wait briefly: the last stderr output may arrive after the exit.
         await asyncio.sleep(_LAST_WORDS_SECONDS if transport.get_returncode() else 0)
     except TimeoutError:
-        raise HookError(f"{words[0]} was not done within {_SECONDS:g} s{program.said}") from None
+        raise HookError(f"{words[0]} did not finish within {_SECONDS:g} s{program.said}") from None
     finally:
         # Kill the process group only if the command is still running. After a normal exit its
         # children may continue, for example to deliver the mail.

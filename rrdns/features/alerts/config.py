@@ -43,14 +43,12 @@ def _lint_recipients(report: Report, recipients: list[str], world: "World") -> N
     """Report that the only channel, mail, would be stuck during a total outage."""
     others = [each for each in recipients if not _is_filtered(each, world)]
     place = report.at("alerts", "mail")
-    advice = (
-        "while all are down, it waits with the rest; add an address elsewhere, a command or a url"
-    )
+    advice = "it is delayed while all nodes are down; add an external address, a command or a url"
     if not others:
-        report.warning(place, f"mail for them comes through the nodes: {advice}")
+        report.warning(place, f"mail to these recipients goes through the nodes: {advice}")
     elif all(_is_parent_of_hosts(each, world) for each in others):
         # The MX records are in the parent zone, which rrdns does not see.
-        report.info(place, f"mail for them probably comes through the nodes: {advice}")
+        report.info(place, f"mail to these recipients probably goes through the nodes: {advice}")
 
 
 def alert_settings(

@@ -313,7 +313,7 @@ def _about_alerts(message: Mapping[str, Any]) -> tuple[str, list[str]]:
     if count > 1 and not (is_partial and len(news) == len(alerts)):
         summary += f", and {count - 1} more"
     # Put the most important part first: a phone shows only the start of the subject.
-    words = [f"over: {summary}" if over else summary, flow]
+    words = [f"resolved: {summary}" if over else summary, flow]
     subject = ". ".join(words if over or not is_alarming(flow) else reversed(words))
     paragraphs = _paragraphs(alerts, message["truncatedAlerts"], is_partial=is_partial)
     return subject, [one_line(f"{flow}."), "", *paragraphs]
@@ -324,11 +324,11 @@ def _paragraphs(alerts: Sequence[Document], truncated: int, *, is_partial: bool)
     shown = alerts[:_MOST_PARAGRAPHS]
     for advice, alike in groupby(shown, _advice):
         for each in alike:
-            heading = "Over: " if _is_over(each) else "Not over: " if is_partial else ""
+            heading = "Resolved: " if _is_over(each) else "Still firing: " if is_partial else ""
             lines += [*_paragraph(each, heading), ""]
         lines[-1:] = [*advice, ""]
     if omitted := len(alerts) + truncated - len(shown):
-        lines += [f"And {omitted} more{', not all of them over' if is_partial else ''}.", ""]
+        lines += [f"And {omitted} more{', not all of them resolved' if is_partial else ''}.", ""]
     return lines
 
 

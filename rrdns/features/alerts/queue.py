@@ -156,7 +156,7 @@ class AlertQueue:
             return error
         except Exception as error:
             _log.exception("event=alert_failed hook=%s: please report it", self._name)
-            return HookError(f"a fault of rrdns: {type(error).__name__}")
+            return HookError(f"internal error in rrdns: {type(error).__name__}")
         _log.info("event=alert_told hook=%s status=%s", self._name, message["status"])
         return None
 

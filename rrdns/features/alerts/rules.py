@@ -146,33 +146,33 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsFailOpen", "page", "20s", "rrdns_host_failopen == 1",
-        "{{ $labels.host }} ({{ $labels.family }}) answers with addresses that fail",
-        "Too few addresses are healthy, so the host is failing open. While another host is healthy"
-        " it returns only a few addresses, so that senders move on to that MX. Drained addresses"
-        " are returned only if nothing else is left. IPv4 fails open even while IPv6 is healthy."
-        " Either the nodes are down or {{ $labels.instance }} cannot reach them: `rrdns status`"
-        " shows the reason for each.",
+        "{{ $labels.host }} ({{ $labels.family }}) is failing open",
+        "Too few addresses are healthy, so the host returns addresses that fail their checks. While"
+        " another host is healthy it returns only a few addresses, so that senders move on to that"
+        " MX. Drained addresses are returned only if nothing else is left. IPv4 fails open even"
+        " while IPv6 is healthy. Either the nodes are down or {{ $labels.instance }} cannot reach"
+        " them: `rrdns status` shows the reason for each.",
         "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
         "RrdnsBlind", "page", "20s", "rrdns_checks_blind == 1",
-        "{{ $labels.instance }} cannot check any filter",
-        "The cause is that machine: its firewall, its routes, its limit of open files. `rrdns"
-        " status` there names it. A filter that dies now stays in its answers.",
+        "{{ $labels.instance }} cannot check any node",
+        "The cause is local to that server: its firewall, routes or limit of open files. `rrdns"
+        " status` there shows the error. A node that fails now stays in its DNS answers.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsOverrideForgotten", "ticket", "24h", "rrdns_node_override == 1",
         "{{ $labels.node }}/{{ $labels.role }} has been forced {{ $labels.state }} for a day",
-        "`rrdns status` tells who said so and why; `rrdns node auto {{ $labels.node }}` lifts it."
-        " Next time say --for 2h, and it ends by itself.",
+        "`rrdns status` shows the override and its reason; `rrdns node auto {{ $labels.node }}`"
+        " clears it. An override that is set with --for 2h expires automatically.",
         "operations.md#drain-a-node", shared=True,
     ),
     Rule(
         "RrdnsCheckerStale", "page", "1m", "rrdns_probe_age_seconds > 120",
         "{{ $labels.address }} has not been checked for {{ $value | humanizeDuration }}",
-        "The verdicts of rrdns on {{ $labels.instance }} are growing old; those that are older than"
-        " all their timeouts count as unknown, and unknown counts as healthy.",
+        "The health check results on {{ $labels.instance }} are stale. A result that is older than"
+        " all its timeouts counts as unknown, and unknown counts as healthy.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
@@ -180,44 +180,45 @@ RULES: Final = (
         f'{_BY_INSTANCE} (increase(rrdns_probe_failures_total{{reason="local"}}[10m])) > 10'
         " unless on (instance) rrdns_checks_blind == 1",
         "{{ $labels.instance }} cannot send some of its checks",
-        "The trouble is this machine's own (no route, no file descriptors, a firewall that blocks"
-        " what leaves). No node is taken out for it, and none is seen failing either.",
+        "The error is local: no route, no file descriptors, or an outbound firewall rule. It"
+        " removes no node from DNS, but failures of the affected nodes go unnoticed.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsChecksVoid", "ticket", "5m", "increase(rrdns_probes_void_total[10m]) > 50",
-        "{{ $labels.instance }} is too busy to judge its checks",
-        "Checks that ended while the process was late give no verdict.",
+        "{{ $labels.instance }} is too busy to run health checks reliably",
+        "Health checks that ended while the process was delayed are discarded.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
         "RrdnsReloadFailed", "ticket", "5m", "rrdns_config_last_reload_successful == 0",
-        "The configuration on {{ $labels.instance }} was refused, or taken only in part",
-        "What was in force goes on answering; only bad lines of domain files are left out."
-        " `rrdns check-config` lists all errors with their places.",
+        "The configuration on {{ $labels.instance }} was refused, or only partly applied",
+        "The previous configuration stays active; if the only errors are bad lines in domain files,"
+        " those lines are skipped. `rrdns check-config` lists all errors with their positions.",
         "operations.md#a-reload-is-refused",
     ),
     Rule(
         "RrdnsDomainsGone", "page", "0s",
         "rrdns_domains < 0.9 * max_over_time(rrdns_domains[1h])"
         " and max_over_time(rrdns_domains[1h]) - rrdns_domains > 20",
-        "{{ $labels.instance }} answers for {{ $value }} domains, many fewer than an hour ago",
-        "Mail for the others is refused. If nobody meant that, put their list back and reload;"
-        " `rrdns domain show` tells where a domain comes from.",
+        "{{ $labels.instance }} serves {{ $value }} domains, far fewer than an hour ago",
+        "Queries for the missing domains are refused, so their mail fails. If that was not"
+        " intended, restore their list and reload. `rrdns domain show` shows the source of a"
+        " domain.",
         "domains.md#a-list-that-lost-its-domains",
     ),
     Rule(
         "RrdnsListHeldBack", "ticket", "5m", _HELD_BACK,
         "The list of domains {{ $labels.source }} lost many domains and is held back",
-        "The last good list goes on answering on {{ $labels.instance }}, and new customers wait."
-        " Mend the list, or take it as it is: `rrdns domain accept {{ $labels.source }}`.",
+        "The last good list stays active on {{ $labels.instance }}, so new domains are not served."
+        " Fix the list, or confirm the removals: `rrdns domain accept {{ $labels.source }}`.",
         "domains.md#a-list-that-lost-its-domains",
     ),
     Rule(
         "RrdnsSourceFailing", "ticket", "15m", _FAILING,
         "The list of domains {{ $labels.source }} cannot be fetched",
-        "The last good list goes on answering on {{ $labels.instance }}, and new customers wait."
-        " `rrdns status` tells the reason.",
+        "The last good list stays active on {{ $labels.instance }}, so new domains are not served."
+        " `rrdns status` shows the reason.",
         "domains.md#a-source-that-fails",
     ),
     Rule(
@@ -225,37 +226,37 @@ RULES: Final = (
         "rrdns_source_age_seconds > 3600 and on (job, instance, source)"
         f" ({_HELD_BACK} or {_FAILING})",
         "The list of domains {{ $labels.source }} is {{ $value | humanizeDuration }} old",
-        "`rrdns status` on {{ $labels.instance }} tells why it cannot be renewed.",
+        "`rrdns status` on {{ $labels.instance }} shows why it cannot be updated.",
         "domains.md#a-source-that-fails",
         remark="A list with a long `refresh` may be old.",
     ),
     Rule(
         "RrdnsZonesExpired", "page", "1m", 'rrdns_whole_zones{state="expired"} > 0',
         "{{ $value }} zones from {{ $labels.source }} have expired",
-        "Their mail goes on, but their websites are not answered by {{ $labels.instance }}."
-        " `rrdns status` there tells why the primary does not give them.",
+        "{{ $labels.instance }} still serves their mail records, but no others, such as those of"
+        " websites. `rrdns status` there shows why the zone transfers fail.",
         "whole-zones.md#zones-from-a-primary",
     ),
     Rule(
         "RrdnsZonesWaiting", "ticket", "15m", 'rrdns_whole_zones{state="waiting"} > 0',
-        "{{ $value }} zones from {{ $labels.source }} never came",
-        "{{ $labels.instance }} answers only for their mail. `rrdns status` there tells why the"
-        " primary does not give them.",
+        "{{ $value }} zones from {{ $labels.source }} have never been transferred",
+        "{{ $labels.instance }} serves only their mail records. `rrdns status` there shows why the"
+        " zone transfers fail.",
         "whole-zones.md#zones-from-a-primary",
     ),
     Rule(
         "RrdnsZonesLate", "ticket", "2h", 'rrdns_whole_zones{state="late"} > 0',
-        "{{ $value }} zones from {{ $labels.source }} do not follow their primary",
-        "{{ $labels.instance }} answers with their last good versions until they expire. `rrdns"
-        " status` there tells why it takes no newer ones.",
+        "{{ $value }} zones from {{ $labels.source }} cannot be refreshed from their primary",
+        "{{ $labels.instance }} serves their last good versions until they expire. `rrdns status`"
+        " there shows why the refresh fails.",
         "whole-zones.md#zones-from-a-primary",
-        remark="A zone may wait an hour between two tries.",
+        remark="A zone may wait an hour between retries.",
     ),
     Rule(
         "RrdnsConfigStale", "page", "1m", "rrdns_config_stale == 1",
         "{{ $labels.instance }} started from an old configuration",
-        "The files on the disk are broken, so the last accepted ones serve. Mend what `rrdns"
-        " check-config` lists, then `rrdns reload`.",
+        "The configuration on disk is invalid, so the last accepted one is in use. Fix the errors"
+        " that `rrdns check-config` lists, then run `rrdns reload`.",
         "operations.md#a-reload-is-refused",
     ),
     Rule(
@@ -287,17 +288,17 @@ RULES: Final = (
     Rule(
         "RrdnsRateLimiting", "ticket", "10m",
         f"{_BY_INSTANCE} (rate(rrdns_rate_limited_total[5m])) > 10",
-        "{{ $labels.instance }} holds back {{ $value | humanize }} replies a second",
-        "Somebody asks the same over and over, or sends with forged addresses. Scrapers and load"
-        " tests of your own belong under limits.exempt.",
+        "{{ $labels.instance }} is rate limiting {{ $value | humanize }} responses per second",
+        "A client is repeating the same query, or source addresses are being spoofed. Add your own"
+        " monitoring and load tests to limits.exempt.",
         "operations.md#rate-limiting-is-active",
     ),
     Rule(
         "RrdnsNothingAnswered", "page", "5m",
         f"{_BY_INSTANCE} (rate(rrdns_dns_outside_responses_total[5m])) == 0",
         "{{ $labels.instance }} has answered no query for ten minutes",
-        "Nobody asks, or nobody gets through: check the delegation at the parent zone and the"
-        " firewall (53 over UDP and TCP). Queries for names of others do not count.",
+        "No queries are arriving: check the delegation in the parent zone and the firewall (port"
+        " 53, UDP and TCP). Queries for names that are not served here do not count.",
         "operations.md#nobody-asks",
     ),
     Rule(
@@ -309,9 +310,9 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsSecondaryBehind", "ticket", "5m", "rrdns_secondary_behind > 0",
-        "The secondary {{ $labels.secondary }} lacks changes of {{ $value }} zones",
-        "It may answer with nodes that are down. `rrdns status` on {{ $labels.instance }} shows"
-        " what it took last, its own log why it takes nothing.",
+        "The secondary {{ $labels.secondary }} is behind in {{ $value }} zones",
+        "It may return nodes that are down. `rrdns status` on {{ $labels.instance }} shows its last"
+        " zone transfer; the secondary's own log shows why transfers fail.",
         "secondaries.md#when-a-secondary-is-behind",
     ),
     Rule(
@@ -320,13 +321,13 @@ RULES: Final = (
         " unless"
         ' sum by (instance, secondary) (increase(rrdns_notifies_total{result="ok"}[5m])) > 0',
         "The secondary {{ $labels.secondary }} does not answer",
-        "rrdns on {{ $labels.instance }} tells it of changes in vain: it is down, or a firewall"
-        " between them holds back UDP.",
+        "NOTIFY messages from {{ $labels.instance }} get no response: the secondary is down, or a"
+        " firewall blocks UDP.",
         "secondaries.md#when-a-secondary-is-behind",
     ),
     Rule(
         "RrdnsServersDiffer", "ticket", "45s", "rrdns_other_server_difference == 1",
-        "The name server {{ $labels.server }} answers otherwise than {{ $labels.instance }}:"
+        "The name server {{ $labels.server }} gives different answers from {{ $labels.instance }}:"
         " {{ $labels.about }}",
         "An override, a reload or a key may be missing on one of them: `rrdns compare` on"
         " {{ $labels.instance }} shows what differs.",
@@ -337,28 +338,29 @@ RULES: Final = (
         "RrdnsOtherServerSilent", "page", "20s",
         'rrdns_other_server_state{state="silent"} == 1',
         "The name server {{ $labels.server }} does not answer",
-        "It is off, or a firewall drops the questions of {{ $labels.instance }}. The other name"
-        " servers go on answering.",
+        "It is down, or a firewall drops the queries from {{ $labels.instance }}. The other name"
+        " servers continue to answer.",
         "other-servers.md#what-goes-wrong", shared=True,
     ),
     Rule(
         "RrdnsClusterAlone", "page", "5m", "rrdns_cluster_connected == 0",
         "{{ $labels.instance }} cannot reach etcd",
-        "It goes by its own checks, and orders that are given to other servers do not reach it.",
+        "It uses only its own health checks, and does not receive overrides set on other members.",
         "cluster.md",
     ),
     Rule(
         "RrdnsClusterSmall", "ticket", "1m",
         "max(rrdns_cluster_members) < max(max_over_time(rrdns_cluster_members[1d]))",
-        "The cluster has {{ $value }} servers, and had more",
-        "`rrdns status` names those that are there.",
+        "The cluster has shrunk to {{ $value }} servers",
+        "`rrdns status` lists the remaining members.",
         "cluster.md", shared=True,
     ),
     Rule(
         "RrdnsClusterDisagrees", "ticket", "15m",
         "max by (node, role, address, port) (rrdns_cluster_disagreement) == 1",
         "Some servers see {{ $labels.node }} ({{ $labels.address }}) up, others see it down",
-        "The way from some of them to that address is broken. `rrdns status` shows the votes.",
+        "The network path from some members to that address is broken. `rrdns status` shows the"
+        " votes.",
         "cluster.md", shared=True,
     ),
     Rule(
@@ -373,22 +375,22 @@ RULES: Final = (
         "RrdnsAuditOld", "ticket", "1h",
         "time() - rrdns_audit_completed_timestamp_seconds > 3 * 86400",
         "{{ $labels.instance }} has completed no audit for {{ $value | humanizeDuration }}",
-        "Its log says why: event=audit_failed.",
+        "Search its log for event=audit_failed.",
         "audit.md",
     ),
     Rule(
         "RrdnsSignaturesExpire", "page", "10m",
         "rrdns_dnssec_signature_expiry_timestamp_seconds - time() < 3 * 86400",
-        "{{ $labels.instance }} gives out signatures of {{ $labels.zone }} that end in"
+        "{{ $labels.instance }} serves signatures for {{ $labels.zone }} that expire in"
         " {{ $value | humanizeDuration }}",
-        "They are renewed by themselves long before: the log says what keeps it from that.",
+        "Signatures are normally renewed long before they expire. The log shows why renewal fails.",
         "dnssec.md#when-something-is-wrong",
     ),
     Rule(
         "RrdnsForeignDs", "page", "10m", 'rrdns_dnssec_parent_ds{state="foreign"} == 1',
         "The parent of {{ $labels.zone }} has a DS that no key matches",
-        "Validating resolvers answer nothing of the zone. `rrdns dnssec ds {{ $labels.zone }}` has"
-        " the right one.",
+        "Validating resolvers return SERVFAIL for the whole zone. `rrdns dnssec ds"
+        " {{ $labels.zone }}` prints the correct DS record.",
         "dnssec.md#when-something-is-wrong",
     ),
     Rule(
@@ -406,16 +408,16 @@ RULES: Final = (
     ),
     Rule(
         "RrdnsTlsaMismatch", "page", "2m", 'rrdns_tlsa_state{state="mismatch"} == 1',
-        "The certificate of {{ $labels.node }} ({{ $labels.address }}) fits no TLSA record of"
+        "The certificate of {{ $labels.node }} ({{ $labels.address }}) matches no TLSA record of"
         " {{ $labels.host }}",
-        "Senders that use DANE do not deliver there. `rrdns tlsa` shows which node fits which"
+        "Senders that use DANE do not deliver there. `rrdns tlsa` shows which node matches which"
         " record.",
         "dnssec.md#dane",
     ),
     Rule(
         "RrdnsGone", "page", "1m", 'up{job="rrdns"} == 0',
         "{{ $labels.instance }} cannot be scraped",
-        "rrdns is down, or its server.http does not let Prometheus in.",
+        "rrdns is down, or Prometheus cannot reach the address in server.http.",
         "operations.md#the-server-is-down",
     ),
 )  # fmt: skip
@@ -423,7 +425,7 @@ RULES: Final = (
 # What `rrdns alerts --test` sends.
 TEST: Final = Rule(
     "RrdnsTest", "ticket", "0s", "up",
-    "This is a test: {{ $labels.instance }} can tell you of alerts",
-    "Nothing is wrong, and nothing has to be done.",
+    "This is a test: {{ $labels.instance }} can send you notifications",
+    "No action is needed.",
     "alerts.md",
 )  # fmt: skip

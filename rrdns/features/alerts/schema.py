@@ -19,7 +19,7 @@ def mailbox(value: Tree) -> str:
         raise ValueError("write several as a list: [ops@example.com, root]")
     if not _MAILBOX.fullmatch(found):
         raise ValueError(
-            f"{scalars.shown(found)} is no mail address: write it like ops@example.com"
+            f"{scalars.shown(found)} is not a mail address: write it like ops@example.com"
         )
     return hostnames.recipient(value) if "@" in found else found
 

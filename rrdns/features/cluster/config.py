@@ -22,7 +22,7 @@ def cluster_settings(
             report.error(report.at("cluster", "etcd"), f"{key} and {other} go together: set both")
     if etcd.ca is None and any(each.startswith("https:") for each in etcd.endpoints):
         place = report.at("cluster", "etcd")
-        report.info(place, "without `ca`, the authorities that this machine trusts count")
+        report.info(place, "without `ca`, the system's trusted CAs are used")
 
     def path(file: str | None) -> str | None:
         return None if file is None else posixpath.join(directory, file)

@@ -125,7 +125,7 @@ class Etcd:
             async for reply in call:
                 if reply.TTL > 0:
                     return
-        raise EtcdError("the lease has ended")
+        raise EtcdError("the lease has expired")
 
     async def revoke(self, lease: int) -> None:
         """End a lease, and delete its keys."""
@@ -212,7 +212,7 @@ class Etcd:
             raise EtcdError("the watch ended")
         except asyncio.CancelledError:
             if asking.done() and not asking.cancelled():
-                raise EtcdError("the watch is silent") from None
+                raise EtcdError("the watch stopped responding") from None
             raise
         finally:
             asking.cancel()

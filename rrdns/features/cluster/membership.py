@@ -264,7 +264,7 @@ class Membership:
             if alone != self.alone:
                 self.alone_since = time.time() if alone else None
                 if alone:
-                    _log.error("event=cluster_alone: this server goes by its own checks alone")
+                    _log.error("event=cluster_alone: this server uses only its own health checks")
                 else:
                     _log.info("event=cluster_rejoined")
                 self._listener.on_votes()
@@ -290,7 +290,7 @@ class Membership:
                     # Log only a full database. etcd uses the same status for "too many requests",
                     # which is harmless if it passes within a lease period.
                     if "space" in str(error):
-                        _log.error("event=cluster_full: etcd takes no writes: %s", error)
+                        _log.error("event=cluster_full: etcd rejects writes: %s", error)
                 self._to_write.set()
                 await asyncio.sleep(_RETRY_SECONDS)
 

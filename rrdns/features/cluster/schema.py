@@ -19,7 +19,7 @@ def key_prefix(value: Tree) -> str:
     found = scalars.text(value).rstrip("/")
     if not _KEY_PREFIX.fullmatch(found):
         raise ValueError(
-            f"{scalars.shown(found)} is no prefix such as /rrdns: letters, digits, '.-_/'"
+            f"{scalars.shown(found)} is not a prefix such as /rrdns: use letters, digits, '.-_/'"
         )
     return found
 
@@ -29,7 +29,9 @@ def etcd_url(value: Tree) -> str:
     found = scalars.text(value)
     match = _ETCD_URL.fullmatch(found)
     if match is None or not 1 <= int(match[1]) <= 65535:
-        raise ValueError(f'{scalars.shown(found)} is no endpoint such as "https://192.0.2.1:2379"')
+        raise ValueError(
+            f'{scalars.shown(found)} is not an endpoint such as "https://192.0.2.1:2379"'
+        )
     return found.rstrip("/")
 
 

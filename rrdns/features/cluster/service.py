@@ -120,8 +120,8 @@ class ClusterMember(Component):
             from rrdns.features.cluster.membership import Membership
         except ImportError as error:
             _log.error(
-                "event=cluster_unusable: the client of etcd is missing (%s): run make install with"
-                " EXTRAS=etcd, or install the Debian package",
+                "event=cluster_unusable: the etcd client library is missing (%s): run make install"
+                " with EXTRAS=etcd, or install the Debian package",
                 error,
             )
             return
@@ -294,11 +294,13 @@ class ClusterMember(Component):
         if self._membership is None:
             return ()
         late = await self._membership.late(_SHARE_SECONDS)
-        found = [f"{name} does not follow yet: it stands still, or lost etcd" for name in late]
+        found = [
+            f"{name} has not applied it yet: it is stalled, or cannot reach etcd" for name in late
+        ]
         for name, at in self._left(0.0).items():
             found.append(
-                f"{name} left the cluster at {utc(at)}: if it still answers, it follows once it"
-                " reaches etcd"
+                f"{name} left the cluster at {utc(at)}: if it is still running, it applies the"
+                " override once it reaches etcd"
             )
         return tuple(found)
 

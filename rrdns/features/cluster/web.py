@@ -54,9 +54,9 @@ def _cluster_disagreement(scrape: Scrape) -> Rows:
 
 
 FAMILIES = (
-    Family("rrdns_cluster_connected", "gauge", "Whether etcd answers and takes votes from here.",
+    Family("rrdns_cluster_connected", "gauge", "Whether etcd accepts this server's votes.",
            (), _cluster_gauge(lambda one: one.connected and one.alone_since is None)),
-    Family("rrdns_cluster_members", "gauge", "Servers of the cluster that live.",
+    Family("rrdns_cluster_members", "gauge", "Live members of the cluster.",
            (), _cluster_gauge(lambda cluster: len(cluster.members))),
     Family("rrdns_cluster_votes", "gauge", "Servers that see an address up, or down.",
            (*TARGET, "vote"), _cluster_votes),

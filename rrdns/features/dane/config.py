@@ -43,7 +43,7 @@ class TlsaReader:
                 rdatas.append(rdata)
             elif isinstance(each, str):
                 # Duplicates from files are no error: a renewed certificate may keep its key.
-                self._report.error(place, "this record stands twice: remove one")
+                self._report.error(place, "duplicate record: remove one")
         return tuple(rdatas)
 
     def _of_file(self, certificate: CertificateFile) -> bytes:
@@ -59,7 +59,7 @@ class TlsaReader:
 def _rdata(text: str) -> bytes:
     owner, _, rest = f" {text.translate(_LEFT_OUT)}".upper().rpartition(" TLSA ")
     if owner.split() and not owner.split()[0].startswith("_25._TCP."):
-        raise ValueError("mail comes to port 25: its record is that of _25._tcp.HOST")
+        raise ValueError("SMTP uses port 25, so the record's name must be _25._tcp.HOST")
     words = rest.split()
     try:
         usage, selector, matching = (
@@ -70,7 +70,7 @@ def _rdata(text: str) -> bytes:
         raise ValueError(EXPECTED_FORM) from None
     if usage not in (2, 3):
         raise ValueError(
-            f"senders of mail ignore the usage {usage}: take 3, or 2 for an authority"
+            f"SMTP senders ignore certificate usage {usage}: use 3, or 2 for a CA"
             " (RFC 7672, section 3.1.3)"
         )
     if selector not in (0, 1) or matching not in (0, 1, 2):

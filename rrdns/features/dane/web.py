@@ -115,8 +115,8 @@ TLSA_FAMILIES = (
            "1 while an address is removed from a host because its certificate is invalid for it.",
            (*TARGET, "host"), _invalid),
     Family("rrdns_tlsa_state", "gauge",
-           "1 for how a node's certificate fits the TLSA records of a host.",
+           "1 for the result of matching a node's certificate against a host's TLSA records.",
            (*TARGET, "host", "state"), _states),
-    Family("rrdns_tlsa_unused", "gauge", "TLSA records of a host that no node's certificate fits.",
+    Family("rrdns_tlsa_unused", "gauge", "TLSA records of a host that match no node's certificate.",
            ("host",), _unused),
 )  # fmt: skip

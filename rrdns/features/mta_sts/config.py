@@ -43,14 +43,14 @@ def announce(
         closest = (next((z for z in deepest_first if is_below(mx, z)), None) for mx in exchanges)
         apexes = [apex for apex in dict.fromkeys(closest) if apex is not None]
         if not apexes:
-            report.error(
-                place, "mx names no host in a zone of this server, which tells of a policy"
-            )
+            report.error(place, "cannot publish the policy: no MX host is in a zone of this server")
             continue
         try:
             label = from_text(name.lower()).removesuffix(ROOT)
         except ValueError as error:
-            report.error(place, f"its records have the name of the profile, but {error}")
+            report.error(
+                place, f"the profile name is used in the MTA-STS record names, but {error}"
+            )
             continue
         leads = {owner: label + owner + apexes[0] for owner in OWNERS}
         published = tuple(label + owner + apex for apex in apexes for owner in OWNERS)
@@ -81,7 +81,8 @@ def announce(
             report.info(place, message)
         if model.mode == "enforce" and (unchecked := set(exchanges) - _checked(zones)):
             message = (
-                f"nobody checks the certificates of {', '.join(map(to_text, sorted(unchecked)))},"
+                "rrdns does not verify the certificates of"
+                f" {', '.join(map(to_text, sorted(unchecked)))},"
                 " and senders deliver nothing to a node without a valid one: set check: starttls"
                 " and verify: true"
             )

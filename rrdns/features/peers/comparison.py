@@ -189,7 +189,7 @@ async def silence(where: Endpoint, asked: Iterable[Question], *, over_tcp: bool)
         return None
     question = encoded(first.name, first.rrtype, 0)
     why = await what_fails(question, where, _LAST_SECONDS, over_tcp=over_tcp)
-    trouble = f"it gives no answer over {'TCP' if over_tcp else 'UDP'}"
+    trouble = f"no response over {'TCP' if over_tcp else 'UDP'}"
     return trouble if why is None else f"{trouble}: {why}"
 
 

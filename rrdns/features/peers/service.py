@@ -249,7 +249,9 @@ class Others(Component):
         """
         found = tuple(dict.fromkeys(servers)) or tuple(self._watches)
         if not found:
-            raise ValueError("there is nobody to compare with: name a server, or set other_servers")
+            raise ValueError(
+                "there is no peer to compare with: name a server, or set other_servers"
+            )
         return await asyncio.gather(*map(self._compare, found))
 
     async def _compare(self, server: Endpoint) -> OtherServer:

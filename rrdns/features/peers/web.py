@@ -71,10 +71,10 @@ def _differences(scrape: Scrape) -> Rows:
 
 FAMILIES = (
     Family("rrdns_other_server_state", "gauge",
-           "1 for how another name server of the zones is: same, differs or silent.",
+           "1 for the current state of a peer: same, differs or silent.",
            ("server", "state"), _states),
     Family("rrdns_other_server_difference", "gauge",
-           "1 for each thing that another name server answers otherwise: an address, a key, zones,"
+           "1 for each subject on which a peer gives different answers: an address, a key, zones,"
            " hosts or domains.",
            ("server", "about"), _differences),
 )  # fmt: skip

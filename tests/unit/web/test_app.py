@@ -43,7 +43,7 @@ async def test_metrics_are_text_by_default_and_openmetrics_when_asked_for() -> N
         (
             "/readyz",
             {"ready": False},
-            "answers are not served yet, or a list of domains never came: see rrdns status\n",
+            "not serving yet, or a domain list has never loaded: see rrdns status\n",
         ),
     ],
 )

@@ -75,7 +75,7 @@ async def test_one_domain_and_all_that_have_it(backend: FakeBackend) -> None:
             "trouble": None, "remarks": [],
         }  # fmt: skip
         status, said = await _ask(session, "GET", "/api/v1/domains/new.test")
-        assert (status, said) == (404, {"error": "new.test is no domain of this server"})
+        assert (status, said) == (404, {"error": "new.test is not served here"})
 
 
 @pytest.mark.parametrize(

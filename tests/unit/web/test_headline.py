@@ -61,12 +61,12 @@ def order(reason: str = "") -> dict[str, Any]:
         (
             [node(1), node(2, override=order("it works"), last=SILENT)],
             "Mail flows: 2 of 2 nodes up",
-            [(WARNING, "answered by an operator's word, though checks fail: filter2")],
+            [(WARNING, "forced up by an override although health checks fail: filter2")],
         ),
         (
             [node(1), node(2, last=UNFIT, in_rotation=False)],
             "Mail flows: 1 of 2 nodes up",
-            [(WARNING, "filter2 is in no answer: tls in tls fits no TLSA record of mx1")],
+            [(WARNING, "filter2 is not in rotation: tls in tls fits no TLSA record of mx1")],
         ),
         (
             [
@@ -77,12 +77,12 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     WARNING,
-                    "2 addresses are down at filters that take mail:"
+                    "2 addresses are down on nodes that are otherwise up:"
                     " filter1/primary 192.0.2.1, filter2/primary 192.0.2.2",
                 ),
                 (
                     WARNING,
-                    "over IPv4 none is reached: perhaps this machine's own firewall refuses",
+                    "no node is reachable over IPv4: check this machine's firewall",
                 ),
             ],
         ),
@@ -90,11 +90,10 @@ def order(reason: str = "") -> dict[str, Any]:
             [node(1, "down", last=SILENT)],
             "Nobody can tell whether mail flows: no node answers the checks from this server",
             [
-                (CRITICAL, "filter1 is down since 15:50 UTC (10m): timeout in connect"),
+                (CRITICAL, "filter1 is down since 15:50 UTC (10m): timeout while connecting"),
                 (
                     CRITICAL,
-                    "if others reach them, a firewall blocks port 25 from here,"
-                    " perhaps this machine's own",
+                    "if other machines reach the nodes, a firewall blocks port 25 from this server",
                 ),
             ],
         ),
@@ -116,19 +115,19 @@ def order(reason: str = "") -> dict[str, Any]:
                 (WARNING, "filter1 is down since 15:59 UTC (1m)"),
                 (WARNING, "filter2 is down since 15:58 UTC (2m)"),
                 (WARNING, "filter3 is down since 15:57 UTC (3m)"),
-                (WARNING, "2 more filters are down"),
+                (WARNING, "2 more nodes are down"),
             ],
         ),
         # A filter that an operator took out is no trouble, unless nothing is left.
         (
             [node(1), node(2, "down", override=order("new disks"))],
             "Mail flows: 1 of 2 nodes up",
-            [(OK, "filter2 is taken out by an operator since 15:50 UTC (10m): new disks")],
+            [(OK, "filter2 is drained by an operator since 15:50 UTC (10m): new disks")],
         ),
         (
             [node(1, "down", override=order())],
             "Mail does not flow: the only node is down",
-            [(CRITICAL, "filter1 is taken out by an operator since 15:50 UTC (10m)")],
+            [(CRITICAL, "filter1 is drained by an operator since 15:50 UTC (10m)")],
         ),
         # One of a filter's addresses is not the filter.
         (
@@ -137,7 +136,8 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     WARNING,
-                    "one address is down at filters that take mail: filter1/secondary 192.0.2.9",
+                    "one address is down on nodes that are otherwise up: filter1/secondary"
+                    " 192.0.2.9",
                 )
             ],
         ),
@@ -147,8 +147,8 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     WARNING,
-                    "this server cannot check 1 of 2 addresses: local in connect Network is"
-                    " unreachable",
+                    "this server cannot check 1 of 2 addresses: local error while connecting:"
+                    " Network is unreachable",
                 )
             ],
         ),
@@ -158,8 +158,8 @@ def order(reason: str = "") -> dict[str, Any]:
             [
                 (
                     CRITICAL,
-                    "this server cannot check 2 of 2 addresses: local in connect Network is"
-                    " unreachable",
+                    "this server cannot check 2 of 2 addresses: local error while connecting:"
+                    " Network is unreachable",
                 )
             ],
         ),
@@ -216,7 +216,10 @@ def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
     }
     found = headline(document, NOW)
     assert found.flow == "Nobody can tell whether mail flows: this server can check no node"
-    assert [each.text for each in found.concerns] == ["not ready yet: no query is answered", why]
+    assert [each.text for each in found.concerns] == [
+        "not ready yet: no queries are being answered",
+        why,
+    ]
     # In a cluster the others still see the filters.
     found = headline({**document, "cluster": {}}, NOW)
     assert found.flow == "Mail flows: 1 of 1 node up"
@@ -269,7 +272,7 @@ def test_mail_does_not_flow_where_no_name_of_the_mx_is_answered() -> None:
     # Their zone is signed, and its key is not there.
     hosts = [host(1, withheld=True), host(2, withheld=True)]
     found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
-    assert found.flow == "Mail does not flow: the names in the MX records are not answered"
+    assert found.flow == "Mail does not flow: the MX host names are not being served"
     found = headline({"nodes": [node(1)], "hosts": [*hosts, host(3)], **WELL}, NOW)
     assert found.flow == "Mail flows: 1 of 1 node up"
 
@@ -305,12 +308,12 @@ def test_what_else_a_status_tells_of() -> None:
     }
     assert list(map(tuple, others(document))) == [
         (CRITICAL, "configuration: rrdns.yaml:1:1: bad (and 1 more)"),
-        (WARNING, "the domains of b are not renewed: half of it is gone"),
+        (WARNING, "the domains of b are not being updated: half of it is gone"),
         (WARNING, "cluster: etcd does not answer"),
         (WARNING, "the secondary 192.0.2.3 is behind in 2 zones"),
         (WARNING, "the secondary 192.0.2.4 is behind in 3 zones"),
         (CRITICAL, "the name server 203.0.113.54 does not answer"),
-        (WARNING, "the name server 203.0.113.55 answers otherwise: mx1.example.com."),
+        (WARNING, "the name server 203.0.113.55 gives different answers: mx1.example.com."),
         (WARNING, "notification by url failed: away"),
     ]
 

@@ -49,7 +49,7 @@ def test_a_busy_port_is_one_clear_line() -> None:
         bind_tcp(taken)
     assert str(caught.value) == (
         f"cannot serve HTTP on {taken}: another program listens there;"
-        " set server.http to another address and port, or to null to go without"
+        " set server.http to another address and port, or to null to disable HTTP"
     )
     bound.close()
 
@@ -89,7 +89,7 @@ def test_a_group_that_is_not_there_is_one_clear_line(tmp_path: Path) -> None:
     path = tmp_path / "control.sock"
 
     assert refusal(path, "no-such-group") == (
-        "server.control_group: there is no group no-such-group; make it, or set it to null"
+        "server.control_group: there is no group no-such-group; create it, or set the key to null"
     )
     assert not path.exists()
 
@@ -148,7 +148,7 @@ def test_a_file_in_the_way_is_not_removed(tmp_path: Path) -> None:
     path = tmp_path / "control.sock"
     path.write_text("precious")
 
-    assert "something else has that name" in refusal(path)
+    assert "the path exists and is not a socket" in refusal(path)
     assert path.read_text() == "precious"
 
 
@@ -156,8 +156,8 @@ def test_a_missing_directory_is_one_clear_line(tmp_path: Path) -> None:
     path = tmp_path / "missing" / "control.sock"
 
     assert refusal(path) == (
-        f"cannot make the control socket {path}: there is no directory {path.parent};"
-        " make it, or set server.control to another path"
+        f"cannot create the control socket {path}: there is no directory {path.parent};"
+        " create it, or set server.control to another path"
     )
 
 
@@ -165,7 +165,7 @@ def test_a_path_too_long_for_a_socket_is_one_clear_line(tmp_path: Path) -> None:
     path = tmp_path / ("x" * 120)
 
     found = refusal(path)
-    assert found.startswith(f"cannot make the control socket {path}: ")
+    assert found.startswith(f"cannot create the control socket {path}: ")
     assert found.endswith("; set server.control to another path")
 
 

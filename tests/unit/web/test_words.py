@@ -35,6 +35,8 @@ def test_the_result_of_a_probe() -> None:
     assert result_text(last) == "ok"
     last = {"result": "busy", "phase": "ehlo", "code": 421, "text": "later"}
     assert result_text(last) == "busy in ehlo 421 later"
+    refused = {"result": "unreachable", "phase": "connect", "code": None, "text": "refused"}
+    assert result_text(refused) == "unreachable (connection failed): refused"
 
 
 def test_how_servers_vote() -> None:
@@ -48,7 +50,7 @@ def test_what_a_secondary_has() -> None:
     words = [standing({"behind": count}) for count in (0, 1, 2000)]
     assert words == ["up to date", "behind in 1 zone", "behind in 2,000 zones"]
     assert standing({"behind": 0, "refuses": True}) == "refuses all zones"
-    assert last_transfer({"last_transfer": None}, 100) == "none since the start"
+    assert last_transfer({"last_transfer": None}, 100) == "none since startup"
     transfer = {"zone": "a.test.", "serial": 7, "at": 40}
     assert last_transfer({"last_transfer": transfer}, 100) == "a.test. serial 7, 1m ago"
     assert last_notify({"last_notify": None}, 100) == "none"

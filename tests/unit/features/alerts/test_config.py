@@ -96,7 +96,7 @@ def test_an_alert_does_not_take_the_way_that_it_is_about(
 ) -> None:
     (tmp_path / "rrdns.yaml").write_text(f"{ZONES}alerts: {{{alerts}}}\n")
     said = "".join(map(str, load(tmp_path / "rrdns.yaml").problems))
-    assert ("alerts.mail: mail for them comes through the nodes" in said) is is_warned
+    assert ("alerts.mail: mail to these recipients goes through the nodes" in said) is is_warned
 
 
 @pytest.mark.parametrize(("recipient", "is_noted"), [("example.org", True), ("example.net", False)])
@@ -110,4 +110,4 @@ def test_the_parent_of_delegated_hosts_is_probably_filtered(
         f"alerts: {{mail: ops@{recipient}}}\n"
     )
     problems = "".join(map(str, load(tmp_path / "rrdns.yaml").problems))
-    assert ("mail for them probably comes through the nodes" in problems) is is_noted
+    assert ("mail to these recipients probably goes through the nodes" in problems) is is_noted

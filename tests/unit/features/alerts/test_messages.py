@@ -71,7 +71,9 @@ def test_a_mail_says_when_which_why_and_whether_mail_flows() -> None:
     assert "  since 2025-11-24 15:59:00 UTC\n  why: timeout in banner\n" in text
     over = conditions.message(view, [], "1", [replace(one, away_seconds=30), one])
     subject, text = mail(over)
-    assert subject.startswith("ns1: over: server2/primary (192.0.2.21) takes no mail, and 1 more.")
+    assert subject.startswith(
+        "ns1: resolved: server2/primary (192.0.2.21) takes no mail, and 1 more."
+    )
     assert "  since 2025-11-24 15:59:00 UTC, until 2025-11-24 15:59:30 UTC\n" in text
 
 
@@ -85,7 +87,7 @@ def test_what_is_urgent_comes_first_and_no_message_is_endless() -> None:
     message = conditions.message(make_view(), [*dead, urgent], "1")
     assert (len(message["alerts"]), message["truncatedAlerts"]) == (100, 51)
     subject, text = mail(message)
-    assert "mx1 (ipv4) answers with addresses that fail, and 150 more" in subject
+    assert "mx1 (ipv4) is failing open, and 150 more" in subject
     assert "\nAnd 141 more.\n" in text
 
 
@@ -185,12 +187,12 @@ def dead(*nodes):
 def test_a_partial_recovery_says_what_is_over_and_what_is_not() -> None:
     message = Conditions().message(make_view(), dead("two", "three"), "1", dead("one"))
     subject, text = mail(message)
-    assert subject.startswith("rrdns: over: one/ () takes no mail. ")
+    assert subject.startswith("rrdns: resolved: one/ () takes no mail. ")
     headings = [line.partition("/")[0] for line in text.splitlines() if "takes no mail" in line]
-    assert headings == ["Over: one", "Not over: three", "Not over: two"]
+    assert headings == ["Resolved: one", "Still firing: three", "Still firing: two"]
     subject, text = mail(shortened(message))
     assert "more" not in subject
-    assert "And 2 more, not all of them over." in text
+    assert "And 2 more, not all of them resolved." in text
 
 
 def test_a_truncated_firing_group_shows_a_firing_alert() -> None:

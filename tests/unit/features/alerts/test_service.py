@@ -271,7 +271,7 @@ async def test_a_test_message_says_that_nothing_is_wrong(told: Told) -> None:
         told.trouble = "no money"
         assert await stage.part.test() == {"command": "no money"}
     (message,) = told.messages
-    assert message["alerts"][0]["annotations"]["description"].startswith("Nothing is wrong")
+    assert message["alerts"][0]["annotations"]["description"].startswith("No action is needed")
 
 
 async def test_a_hook_that_hangs_delays_no_stop(told: Told) -> None:

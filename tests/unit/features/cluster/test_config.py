@@ -44,5 +44,5 @@ def test_keys_that_need_each_other() -> None:
     assert read("endpoints: 'https://a.test:2379', key: k, password_file: p")[1] == [
         "error: username and password_file go together: set both",
         "error: certificate and key go together: set both",
-        "info: without `ca`, the authorities that this machine trusts count",
+        "info: without `ca`, the system's trusted CAs are used",
     ]

@@ -66,7 +66,7 @@ def test_troubles_of_the_cluster_are_told() -> None:
     other = {**MEMBERS, "ns2": (6.0, "0.2.0", 2)}
     view = _view(connected=False, name_taken=True, members=other, why="PERMISSION_DENIED")
     assert status(view)["cluster"]["troubles"] == [
-        "no connection to etcd, the last votes of the others still count: PERMISSION_DENIED",
+        "no connection to etcd; the last votes of the other members still count: PERMISSION_DENIED",
         "another server is also called ns1: set cluster.name on one of them",
         "the quorum is majority here, but not at ns2",
     ]
@@ -78,9 +78,9 @@ def test_who_is_missing_and_who_checks_something_else_is_told() -> None:
     other = {key._replace(address="192.0.2.99"): Verdict.UP}
     view = _view(votes={**votes, "ns3": other, "ns4": {}}, left={"ns5": 1_700_000_000.0})
     assert status(view)["cluster"]["troubles"] == [
-        "ns5 is missing since 2023-11-14 22:13:20 UTC: it is off, or does not reach etcd and goes"
-        " by its own checks",
-        "no address that is checked here is checked in the same way by ns3: give all servers of a"
+        "ns5 is missing since 2023-11-14 22:13:20 UTC: it is down, or cannot reach etcd and uses"
+        " only its own health checks",
+        "this server has no health check in common with ns3: give all servers of a"
         " cluster the same configuration, and each cluster its own cluster.prefix",
     ]
 
@@ -92,8 +92,8 @@ def test_the_screen_and_the_page_show_votes_and_since_when_a_server_is_alone() -
     screen.print(render(document, UNIX_NOW))
     text = screen.export_text()
     assert "cluster: ns1 among ns1, ns2; quorum majority" in text
-    alone = "this server is alone: it goes by its own checks since 2023-11-14 22:13:20 UTC, until"
-    assert f"cluster: {alone}" in text
+    alone = "this server is alone: it has used only its own health checks since 2023-11-14 22:13:20"
+    assert f"cluster: {alone} UTC, until" in text
     assert re.search(r"192\.0\.2\.11:25 +up +ns2 up; ns1 down +in ", text)
     page = "".join(page_of(view, summary(view), document["nodes"], document["hosts"]))
     assert alone in page

@@ -53,8 +53,8 @@ def test_a_record_is_read_as_tools_write_it(text: str) -> None:
     [
         ("3 1", 'must be a record such as "3 1 1 8CE1..." or {certificate: FILE}'),
         (f"3 1 1 {DIGEST[:-1]}", 'must be a record such as "3 1 1 8CE1..." or {certificate: FILE}'),
-        (f"_443._tcp.www IN TLSA 3 1 1 {DIGEST}", "mail comes to port 25"),
-        (f"1 1 1 {DIGEST}", "senders of mail ignore the usage 1: take 3, or 2 for an authority"),
+        (f"_443._tcp.www IN TLSA 3 1 1 {DIGEST}", "SMTP uses port 25"),
+        (f"1 1 1 {DIGEST}", "SMTP senders ignore certificate usage 1: use 3, or 2 for a CA"),
         (f"3 2 1 {DIGEST}", "the selector must be 0 or 1, and the matching type 0, 1 or 2"),
         (f"3 1 3 {DIGEST}", "the selector must be 0 or 1, and the matching type 0, 1 or 2"),
         (f"3 1 2 {DIGEST}", "with the matching type 2 there must be 128 hex digits"),
@@ -72,7 +72,7 @@ def test_a_bad_item_is_left_out(item: str | CertificateFile, expected: str) -> N
 
 def test_a_certificate_and_its_record_are_one() -> None:
     assert read(CertificateFile("good"), f"3 1 1 {DIGEST}")[1] == [
-        "error: this record stands twice: remove one"
+        "error: duplicate record: remove one"
     ]
 
 

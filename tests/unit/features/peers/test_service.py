@@ -122,7 +122,7 @@ async def test_without_others_the_names_of_all_servers_are_told(stage: Stage) ->
     async with stage.running() as service:
         done = await service.override(OverrideRequest("server2", Verdict.DOWN))
         assert done.name_servers == ("ns1.example.com", "ns2.example.com")
-        with pytest.raises(ValueError, match="nobody to compare with"):
+        with pytest.raises(ValueError, match="no peer to compare with"):
             await service.compare([])
 
 

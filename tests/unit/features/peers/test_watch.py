@@ -138,7 +138,7 @@ async def test_it_is_silent_after_two_looks(
     assert watch.state is not None
     assert (watch.state.state, watch.state.trouble) == (
         OtherState.SILENT,
-        "it gives no answer over UDP: Connection refused",
+        "no response over UDP: Connection refused",
     )
     assert watch.is_sure
 
