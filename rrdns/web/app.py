@@ -41,7 +41,7 @@ class Backend(Protocol):
 
     @property
     def ready(self) -> bool:
-        """Whether answers are served, with the domains of all lists."""
+        """Whether the server is answering queries and has loaded all domain lists."""
         ...
 
     def state_files(self) -> tuple[StateFileProblem, ...]:
@@ -64,7 +64,7 @@ class Backend(Protocol):
 
 
 def make_app(backend: Backend, *, control: bool = False) -> Routes:
-    """Return the application; that for the control socket may change domains and keys."""
+    """Return the HTTP routes; `control` adds those that change domains and DNSSEC keys."""
     routes = Routes()
     # No caching on the control socket: an operator must see a command's effect at once.
     pages = _Pages(backend, Kept(0.0 if control else KEPT_SECONDS))
@@ -149,7 +149,7 @@ class _Pages:
         return text_reply("".join(f"{trouble}\n" for trouble in troubles), status=503)
 
     async def readyz(self, _: Request) -> Reply:
-        # A full disk loses nothing while the server runs, so it is no reason to withhold queries.
+        # An unwritable state file loses no data while the server runs, so the server stays ready.
         damaged = [each for each in self._backend.state_files() if each.problem != "unwritable"]
         if damaged:
             return text_reply("".join(f"{each.message}\n" for each in damaged), status=503)

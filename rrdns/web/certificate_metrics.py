@@ -1,4 +1,4 @@
-"""The metrics of the certificates that the nodes show."""
+"""The metrics of the nodes' TLS certificates."""
 
 from collections.abc import Iterator
 

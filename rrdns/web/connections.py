@@ -1,7 +1,7 @@
-"""The connections of HTTP clients: how many there may be, and how long each may be idle.
+"""Serves HTTP connections, and limits their number and their idle time.
 
-h11 reads and writes the messages, and limits their heads. Slow or many clients must not disturb the
-DNS server in the same process.
+h11 parses and encodes the messages, and limits the size of the headers. Slow or numerous clients
+must not disturb the DNS server in the same process.
 """
 
 import asyncio
@@ -39,9 +39,9 @@ _NOT_ASCII = re.compile(rb"[\x80-\xff]")
 class Bounds(NamedTuple):
     """The limits for a listener that untrusted clients can reach.
 
-    `head_seconds` runs from the start of a connection to the end of its first request's headers,
-    and `request_seconds` from there to the end of the next request. Prometheus scrapes at least
-    once a minute.
+    - `head_seconds`: the time that a new connection has to send the headers of its first request.
+    - `request_seconds`: the time from the headers of one request to those of the next. It exceeds a
+      minute, because Prometheus scrapes at least that often.
     """
 
     connections: int = 100
@@ -67,7 +67,7 @@ class Connections:
         self._server: asyncio.Server | None = None
         self._is_closed = False
         self._tasks = Tasks()
-        # The longest idle one comes first.
+        # The clients with their timeouts. The client that has been idle longest comes first.
         self._timers: dict[_Client, asyncio.TimerHandle | None] = {}
 
     def __len__(self) -> int:
@@ -151,7 +151,7 @@ class _Client:
         self._http = h11.Connection(h11.SERVER)
         self._is_in_request_line = False
         self._has_two_lengths = False
-        # A connection ends with `abort`, so a reply counts as sent only when the kernel has all.
+        # `abort` discards buffered data, so `drain` must wait until the kernel has the whole reply.
         writer.transport.set_write_buffer_limits(0)
 
     @property
@@ -177,8 +177,9 @@ class _Client:
 
     async def send(self, reply: Reply, *, is_head: bool = False) -> None:
         more = {"Content-Length": str(len(reply.body)), "Date": format_date_time(time.time())}
-        # In both cases it is unclear where the next request starts: a proxy may have used the other
-        # length (RFC 9112, section 6.1), and the client may or may not send the withheld body.
+        # Close the connection if it is unclear where the next request starts. With two length
+        # headers, a proxy may have used the other one (RFC 9112, section 6.1). A client that is
+        # waiting for "100 Continue" may or may not send its body.
         must_close = self._has_two_lengths or self._http.they_are_waiting_for_100_continue
         if must_close:
             reply = with_headers(reply, {"Connection": "close"})

@@ -141,7 +141,7 @@ class _Verbs:
 
 
 def _may_lose(body: bytes) -> bool:
-    """Return whether a reload may lose domains: its body is empty, or ``{"accept": true}``."""
+    """Return the flag `accept` of a reload request, which confirms the removal of many domains."""
     try:
         found = json.loads(body or b"{}")
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""The filtered domains over HTTP: lists for all clients, and changes on the control socket."""
+"""The HTTP API for filtered domains. Any client can list them; changes need the control socket."""
 
 import asyncio
 import json
@@ -63,7 +63,7 @@ def add_domain_routes(routes: Routes, backend: DomainBackend, *, control: bool) 
 
 
 def _refusing(handler: Handler) -> Handler:
-    """Return a handler that returns errors as JSON."""
+    """Wrap a handler so that the expected exceptions become JSON error responses."""
 
     async def handle(request: Request) -> Reply:
         try:

@@ -1,4 +1,4 @@
-"""The present answer to a name and type with its reasons, as JSON."""
+"""Explains the current answer to a DNS query, as JSON."""
 
 from dataclasses import replace
 from typing import Any
@@ -28,7 +28,7 @@ _NODE_KEYS = (
 def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, Any]:
     """Return the explanation for a name and a type; raises ValueError if one is invalid.
 
-    The key `text` has the same as lines for a terminal.
+    The key `text` holds the same explanation as lines for a terminal.
     """
     if not name or not rrtype:
         raise ValueError("name and type are needed: /api/v1/explain?name=mx1.example.com&type=A")

@@ -9,7 +9,8 @@ from typing import Any, Final
 
 Document = Mapping[str, Any]
 
-# The steps of an SMTP session, last first, and whether passing one proves that mail is accepted.
+# The steps of an SMTP session in reverse order. Each has its key, its display name, and whether
+# passing it proves that the node accepts mail.
 _STEPS: Final = (
     ("rcpt", "RCPT TO", True),
     ("mail", "MAIL FROM", True),

@@ -20,7 +20,8 @@ Document = Mapping[str, Any]
 class Headline(NamedTuple):
     """Whether mail flows, and the problems to report, worst first.
 
-    `beside` is the highest severity among the problems that `others` yields.
+    `beside` is the highest severity of the problems that are not about mail flow. The function
+    `others` yields those problems; they are not in `concerns`.
     """
 
     flow: str

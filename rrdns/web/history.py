@@ -59,7 +59,7 @@ def parse_since(text: str, now: float) -> float:
 
 
 def document(history: History, now: float, since: float = 0.0, node: str | None = None) -> Document:
-    """Return the events since a time, of all nodes or of one; `node` may also name an MX host."""
+    """Return the events since a time as JSON; `node` limits them to one node or MX host."""
     since = max(since, now - RETENTION_SECONDS)
     events, gaps = [], []
     for event in history.between(since, now):
@@ -119,5 +119,5 @@ def columns(event: Mapping[str, Any]) -> tuple[str, str, str, str, str]:
 
 
 def clock_text(unix_seconds: float) -> str:
-    """Return a date and time in UTC, without the name of the zone."""
+    """Format a date and time in UTC, without the suffix "UTC"."""
     return time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(unix_seconds))

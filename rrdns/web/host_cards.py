@@ -12,7 +12,7 @@ _FOLDED_SHARES: Final = 8
 
 
 def card(host: Document, down: Container[str]) -> str:
-    """Return the card of a host; `down` are the addresses that take no mail."""
+    """Return the HTML card of an MX host; `down` has the addresses that are down."""
     leads = leads_of(host)
     total = sum(leads.values())
     out = {address: count for address, count in leads.items() if address not in host["addresses"]}
@@ -63,5 +63,5 @@ def _lead(address: str, count: int, total: int, *, out: bool, down: bool) -> str
 
 
 def breakable(text: str) -> str:
-    """Return a text whose IPv6 addresses may be broken between their groups."""
+    """Escape a text for HTML, and allow line breaks between the groups of IPv6 addresses."""
     return escape(text).replace(":", ":<wbr>").replace(":<wbr>:<wbr>", "::<wbr>")

@@ -1,7 +1,8 @@
 """Protection against DNS rebinding.
 
-A foreign web page can point its own name to this server's address, and then read the pages through
-a browser near the server (DNS rebinding). But the browser sends that name as `Host`.
+A malicious web page can point its own host name at this server's address. It can then read our
+pages through a browser that has access to the server. But the browser still sends the page's host
+name in the Host header, so requests with an unknown Host are refused.
 """
 
 import ipaddress
@@ -24,9 +25,10 @@ Names = Callable[[], Collection[str]]
 
 
 def known_hosts(names: Names, handler: Handler) -> Handler:
-    """Return a handler that requires an address, this machine's name or one of `names` as Host.
+    """Wrap a handler so that it refuses requests with an unknown Host header.
 
-    Upper case and a final dot make no difference. A monitoring program may scrape by any name.
+    Valid hosts are IP addresses, localhost, this machine's name, and `names`. Case and a final dot
+    are ignored. A client that is not a browser may request the metrics with any Host.
     """
     own = {"localhost", socket.gethostname().lower()}
 

@@ -24,8 +24,8 @@ class Scrape:
 Row = tuple[Sequence[str], float]
 Rows = Iterable[Row]
 
-# The samples of one `Use`. Each has the value of the family's label other than TARGET ("" if there
-# is none), and the sample's value.
+# The samples of one `Use`, as (label value, sample value). The label value is for the one label
+# that the family has besides TARGET; it is "" if the family has no such label.
 Samples = Collection[tuple[str, float]]
 Told = Callable[[Use], Samples]
 

@@ -22,7 +22,8 @@ from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
 from rrdns.web.view import Use, exceptions, is_flapping, selections
 
-# These series start at 0. Those of the rarer reasons appear with their first failure.
+# The counters for these failure reasons are exported from the start, with the value 0. The counter
+# for any other reason appears with its first failure.
 _FAILURES = (
     Reason.UNREACHABLE,
     Reason.TIMEOUT,
@@ -160,7 +161,8 @@ def _probe_age(scrape: Scrape) -> Told:
         state = states.get(use.target.key)
         if state is None or use.target.settings.check is Check.NONE:
             return ()
-        # A check without any result has an age too; otherwise no alert would notice it.
+        # Report an age even before the first result, so that an alert notices a check that never
+        # finishes.
         return (("", now - (state.since if state.last_at is None else state.last_at)),)
 
     return samples

@@ -30,7 +30,7 @@ class Filter(NamedTuple):
 
 
 def filters(nodes: Iterable[Document]) -> list[Filter]:
-    """Return the filters that the `nodes` of a status belong to."""
+    """Group the `nodes` entries of a status, one per address, by node."""
     found: dict[str, list[Document]] = {}
     for entry in nodes:
         found.setdefault(entry["node"], []).append(entry)
@@ -62,7 +62,7 @@ def down(down: Sequence[Filter], is_all: bool, now: float) -> Iterator[Concern]:
 
 
 def _is_out(entry: Document) -> bool:
-    """Return whether an address takes no mail."""
+    """Return whether an address is down, or is out of rotation because of its certificate."""
     return (entry["state"] == "down" and not entry.get("full")) or _is_kept_out(entry)
 
 
@@ -126,7 +126,7 @@ def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
 
 
 def _why(entries: Iterable[Document]) -> str:
-    """Return the most frequent result of the last checks, after a colon."""
+    """Return the most common result of the latest health checks, as a suffix: ``: RESULT``."""
     results = Counter(
         # In a cluster, peers may reach a node that this server cannot.
         votes_text(one["votes"])

@@ -32,5 +32,5 @@ def text_reply(text: str, status: int = 200) -> Reply:
 
 
 def with_headers(reply: Reply, headers: Mapping[str, str]) -> Reply:
-    """Return a reply with more headers, or with other values for them."""
+    """Return a copy of a reply with these headers added or replaced."""
     return reply._replace(headers={**reply.headers, **headers})

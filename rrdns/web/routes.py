@@ -17,9 +17,10 @@ class TooLargeError(Exception):
 
 
 class Request:
-    """The head of a request, and its body for the handler that reads it.
+    """An HTTP request. The body is read only if the handler calls `read`.
 
-    `headers` are by their lowercase names. `parts` has the variable parts of the route's path.
+    - `headers`: the header values, by lowercase name.
+    - `parts`: the values of the placeholders in the route's path, such as `{name}`.
     """
 
     def __init__(
@@ -70,7 +71,7 @@ class Routes(dict[tuple[str, str], Handler]):
     more: Callable[[], Iterable[Route]] = tuple
 
     async def __call__(self, request: Request) -> Reply:
-        """Return the reply of a request's handler; that for GET serves HEAD, too."""
+        """Call the handler for a request, and return its reply. GET handlers also serve HEAD."""
         allowed = set()
         for (method, path), handler in chain(self.items(), self.more()):
             if (parts := _parts(path.split("/"), request.segments)) is None:

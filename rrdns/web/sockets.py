@@ -65,7 +65,7 @@ def bind_tcp(endpoint: Endpoint) -> socket.socket:
 
 
 def tcp_endpoint(sock: socket.socket) -> Endpoint:
-    """Return the address and port that a socket of `bind_tcp` has."""
+    """Return the address and port to which a TCP socket is bound."""
     address, port, *_ = sock.getsockname()
     return Endpoint(address, port)
 
@@ -83,9 +83,9 @@ def _tcp_error(endpoint: Endpoint, error: OSError) -> StartError:
 
 
 def bind_unix(path: Path, group: str | None = None) -> socket.socket:
-    """Listen on a Unix socket with mode 0660, whose file goes when the socket is closed.
+    """Listen on a Unix socket with mode 0660; closing the socket removes its file.
 
-    A socket file that no server listens on is replaced. Raises StartError.
+    A stale socket file, on which no server listens, is replaced. Raises StartError.
     """
     group_id = _group_id(group)
     if not path.parent.is_dir():

@@ -1,4 +1,4 @@
-"""The metric families of the lists of domains, by their sources."""
+"""The metric families of domain lists, labelled by source."""
 
 from rrdns.web.metric_family import Family, Rows, Scrape
 

@@ -185,7 +185,7 @@ def _decided(view: View, cluster: Cluster, use: Use, since: float) -> tuple[Verd
 
 
 def hosts(view: View) -> Iterator[dict[str, Any]]:
-    """Yield an entry for each host and each family in which it has addresses."""
+    """Yield an entry for each MX host and each address family in which it has addresses."""
     for host, selection in selections(view):
         yield _host(view, host, selection)
 

@@ -1,7 +1,7 @@
-"""The status page: the documents of the API as HTML.
+"""The status page, which renders the API's JSON as HTML.
 
-The page needs no other request, and reloads itself without JavaScript. Text from outside (a peer's
-reply, an operator's reason) is escaped.
+The page is self-contained, and reloads itself even without JavaScript. External text, such as a
+peer's reply or an operator's reason, is escaped.
 """
 
 import base64
@@ -30,7 +30,8 @@ from rrdns.web.words import checks_text, hold_text, result_text, votes_text
 Document = dict[str, Any]
 
 MAX_ROWS: Final = 500
-# Above this many addresses, collapse the healthy ones, and the failing ones beyond this number.
+# With more addresses than this, the page collapses all healthy ones. It also collapses the failing
+# addresses that exceed this number.
 _FOLDED_NODES: Final = 20
 _RELOAD_SECONDS: Final = 10
 _NODE_HEADERS: Final = ("node", "address", "state", "for", "last hour", "last health check")
@@ -57,7 +58,7 @@ POLICY: Final = (
 def render(
     view: View, summary: Document, nodes: Sequence[Document], hosts: Sequence[Document]
 ) -> Iterator[str]:
-    """Yield the page in small pieces; the arguments are the documents of the API."""
+    """Yield the page in small pieces; `summary`, `nodes` and `hosts` are from the status JSON."""
     first = headline({**summary, "nodes": nodes, "hosts": hosts}, view.unix_now)
     yield from _begin(summary, first)
     yield from _banners(summary)

@@ -35,9 +35,12 @@ class Subject(NamedTuple):
 
 
 class Checked(NamedTuple):
-    """All targets of a configuration: first those of nodes, then hosts' own.
+    """The health check targets of a configuration.
 
-    `path` is its file, `nodes` has the names of all nodes, and `defaults` are those of `health`.
+    - `path`: the configuration file.
+    - `nodes`: the names of all nodes.
+    - `subjects`: the targets of nodes, followed by the addresses that MX hosts list directly.
+    - `defaults`: the settings of the section `health`.
     """
 
     path: str

@@ -1,6 +1,6 @@
-"""The View that every page is made from, and functions that several pages need.
+"""The View, a snapshot of the server's state from which every page is built.
 
-Frozen data and pure functions. The View has the present time of both clocks.
+This module has only frozen data, and pure functions that several pages need.
 """
 
 import time
@@ -36,10 +36,12 @@ if TYPE_CHECKING:
 class ReloadState:
     """The result of the last attempt to load the configuration; times are unix seconds.
 
-    `loaded_at` is when the active configuration was loaded. `last_error` is None after a success.
-    `in_part` means that the new configuration is active, except for the bad lines and lists named
-    in `last_error`. `stale` means that the server started with the last accepted configuration,
-    because the files on disk were refused.
+    - `loaded_at`: when the active configuration was loaded.
+    - `last_error`: the error of the last attempt, or None if it succeeded.
+    - `in_part`: the new configuration is active, except for the bad lines and domain lists that
+      `last_error` names.
+    - `stale`: the files on disk were invalid at startup, so the server started with the last
+      accepted configuration.
     """
 
     last_successful: bool
@@ -54,9 +56,11 @@ class ReloadState:
 class Reloaded:
     """The result of a reload: its changes and its errors, one line each.
 
-    If `refused`, the errors kept the old configuration active. Otherwise the errors describe
-    skipped lines of domain files, and the files in `held_back`. Those files have lost many domains,
-    so their last good lists stay active. `warnings` are the same as in check-config.
+    - `refused`: the new configuration was rejected, and the old one is still active.
+    - `errors`: the reasons for a rejection. After an accepted reload, they describe the skipped
+      lines of domain files and the files in `held_back`.
+    - `held_back`: the domain files that lost many domains. Their last good lists stay active.
+    - `warnings`: the same warnings that check-config prints.
     """
 
     errors: Sequence[str] = ()
@@ -69,11 +73,15 @@ class Reloaded:
 class Cluster(NamedTuple):
     """The state of this server's cluster; times are unix seconds.
 
-    `alone_since` is when this server fell back to its own health checks, or None. `members` maps
-    each name to its join time, version and quorum. `votes` are by member. `healths` are the
-    combined health states, and `since` is when they changed. `tellers` are the members with a
-    notification channel. `left` has the missing members, and since when. `why` is etcd's error, if
-    any. `told` has the common names of the alerts that a member has sent.
+    - `alone_since`: when this server fell back to its own health checks, or None.
+    - `members`: each member's join time, version and quorum, by name.
+    - `votes`: each member's votes, by name.
+    - `healths`: the health state of each target, as decided by the quorum.
+    - `since`: when each of those health states last changed.
+    - `tellers`: the members that have a notification channel.
+    - `left`: the missing members, with the time when each left.
+    - `why`: the current etcd error, if any.
+    - `told`: the cluster-wide names of the alerts that any member has sent.
     """
 
     name: str
@@ -125,7 +133,7 @@ class Cluster(NamedTuple):
             )
 
     def _strangers(self) -> Iterator[str]:
-        """Yield the members that vote on none of the targets that this server votes on."""
+        """Yield the members that have no health check target in common with this server."""
         own = self.votes.get(self.name, {}).keys()
         for name, votes in sorted(self.votes.items()):
             if own and votes and own.isdisjoint(votes):
@@ -138,7 +146,12 @@ def utc(unix_seconds: float) -> str:
 
 
 class HookState(NamedTuple):
-    """A notification channel's backlog: the waiting messages, the cause, and since when (unix)."""
+    """The state of a notification channel.
+
+    - `waiting`: the number of undelivered notifications.
+    - `trouble`: the delivery error, or None.
+    - `trouble_since`: when the error began, in unix seconds.
+    """
 
     name: str
     waiting: int
@@ -154,10 +167,10 @@ class Told(NamedTuple):
 
 
 class Audit(NamedTuple):
-    """The audits of live domains: the last complete one, and the progress of the present one.
+    """The last complete audit of the customers' domains, and the progress of the running one.
 
-    `wanted` is False if the configuration has no `audit.resolver`. `done` counts the domains of the
-    running audit, None if there is none.
+    - `wanted`: whether `audit.resolver` is configured.
+    - `done`: how many domains the running audit has finished, or None if no audit is running.
     """
 
     wanted: bool = False
@@ -166,9 +179,11 @@ class Audit(NamedTuple):
 
 
 class SignedView(NamedTuple):
-    """The signed zones as `/api/v1/dnssec` has them, and counts since the start.
+    """The DNSSEC state for the HTTP endpoints.
 
-    `pending` is the number of domains without precomputed signatures yet, by profile.
+    - `zones`: the signed zones, in the format of `/api/v1/dnssec`.
+    - `signatures`, `failures`: counters since startup.
+    - `pending`: for each profile, the number of domains whose signatures are not precomputed yet.
     """
 
     zones: Sequence[Mapping[str, Any]] = ()
@@ -181,14 +196,19 @@ class SignedView(NamedTuple):
 class View:
     """The server's state at one moment, built for each request: all that the endpoints show.
 
-    `publish_seconds` is how long the last publish took. `monotonic_now` and `unix_now` are the same
-    moment on the scheduler's clock and the wall clock; `started_at` is unix seconds. `troubles`
-    describes the server's internal faults. `history` has the last 30 days of events. `overrides`
-    are active, and `saved_overrides` are on disk. `sources` has the domain lists by source name.
-    `tlsa_since` is when a host's TLSA record (RDATA) was first published, in unix seconds. `others`
-    are the peers. `digest` returns a digest of the served data, which may take a second with a
-    million domains. `name` is the server's own name. `leads_before` has the counts, as of some
-    minutes ago, of how often each address was listed first.
+    - `troubles`: descriptions of the server's internal faults.
+    - `publish_seconds`: how long the last update of the answer table took.
+    - `started_at`: the server's start time, in unix seconds.
+    - `monotonic_now`, `unix_now`: the same moment on the scheduler's clock and on the wall clock.
+    - `overrides`: the active overrides.
+    - `saved_overrides`: the overrides that are saved on disk.
+    - `history`: the events of the last 30 days.
+    - `sources`: the state of each domain list, by source name.
+    - `tlsa_since`: when each TLSA record was first published (unix seconds), by host and RDATA.
+    - `name`: this server's name.
+    - `leads_before`: how often each address had been listed first, as counted a few minutes ago.
+    - `others`: the state of each peer.
+    - `digest`: returns a checksum of the served data. With a million domains it may take a second.
     """
 
     config: Config
@@ -230,7 +250,7 @@ class View:
 
     @property
     def healthy(self) -> bool:
-        """Whether all loops make progress, including the probes; dead nodes do not count."""
+        """Whether the server has no internal fault, such as a stall. Node health is irrelevant."""
         return not self.troubles
 
     def unix(self, monotonic: float) -> float:
@@ -251,7 +271,10 @@ class View:
 
 
 class Use(NamedTuple):
-    """A target as an address of one node and role, or of one host with addresses of its own."""
+    """A health check target, with the node and role that it belongs to.
+
+    An MX host that lists its own addresses takes the place of the node.
+    """
 
     node: str
     role: str
@@ -292,7 +315,8 @@ def selections(view: View) -> Iterator[tuple[Host, Selection]]:
 class Exceptions(NamedTuple):
     """The addresses that some MX host returns or omits contrary to their health state.
 
-    `full` are down with 421 but count as usable. `held_out` are up but removed by flap damping.
+    - `full`: addresses that are down because they reply 421, but still count as usable.
+    - `held_out`: addresses that are up, but that flap damping keeps out of DNS.
     """
 
     full: frozenset[Use]
@@ -314,7 +338,10 @@ def exceptions(view: View) -> Exceptions:
 
 
 def held_until(view: View, target: Target) -> float | None:
-    """Return when flap damping ends if no check fails (unix seconds); None if only peers know."""
+    """Return when a target's flap damping ends if no further check fails, in unix seconds.
+
+    Returns None if this server has no end time, as when only its peers hold the target out.
+    """
     flaps = view.flaps.get(target.key)
     return None if flaps is None or flaps.held_until is None else view.unix(flaps.held_until)
 
@@ -326,7 +353,7 @@ def is_flapping(view: View, target: Target) -> bool:
 
 
 def in_rotation(view: View) -> frozenset[Use]:
-    """Return the uses whose address is in the answers of a host."""
+    """Return each `Use` whose address is in rotation for at least one MX host."""
     found: set[Use] = set()
     for host, selection in selections(view):
         answered = {member.target.address for member in selection.selected}

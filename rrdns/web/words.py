@@ -17,7 +17,7 @@ def age_text(seconds: float) -> str:
 
 
 def since_text(since: float, now: float) -> str:
-    """Return a time and how long ago that is: ``since 03:12 UTC (2h)``."""
+    """Format a start time with its age: ``since 03:12 UTC (2h)``."""
     form = "%H:%M UTC" if now - since < _UNITS[0][1] else "%Y-%m-%d %H:%M UTC"
     return f"since {time.strftime(form, time.gmtime(since))} ({age_text(now - since)})"
 
@@ -34,7 +34,7 @@ def left_text(seconds: float) -> str:
 
 
 def hold_text(held_out: Mapping[str, Any], now: float) -> str:
-    """Return until when flap damping holds an address out, from its entry in the status."""
+    """Describe when flap damping ends for an address; `held_out` is from its status entry."""
     if (until := held_out["until"]) is None:
         return "held out until the other name servers see it stable"
     clock = time.strftime("%H:%M:%S UTC", time.gmtime(until))
@@ -43,7 +43,7 @@ def hold_text(held_out: Mapping[str, Any], now: float) -> str:
 
 def result_text(last: dict[str, Any]) -> str:
     """Return the result of a probe, from its entry in the status: ``timeout in banner``."""
-    # Servers of earlier releases name no check.
+    # Servers of earlier releases do not send the key "check".
     check = last.get("check", "fast")
     words = [] if check == "fast" else [f"{check} check:"]
     words.append(_outcome(last["result"], last["phase"]))
@@ -65,7 +65,10 @@ def _outcome(result: str, phase: str | None) -> str:
 
 
 def checks_text(node: Mapping[str, Any]) -> str:
-    """Return a node's warnings and what its slower checks tested, or "" if there is neither."""
+    """Describe a node's warnings and the steps that passed; "" if there is nothing to show.
+
+    The steps are listed only for a node that has other health checks besides the fast one.
+    """
     words = [f"warning: {each['check']} {each['warning']}" for each in node.get("warnings", ())]
     if node.get("tested") and node["checks"].keys() - {"fast"}:
         steps = [step for step in node["tested"] if step not in ("tcp", "banner")]

@@ -2,5 +2,5 @@
 
 from typing import Final
 
-# The longest lifetime of a challenge's TXT record. An authority issues a certificate in minutes.
+# The longest lifetime of a challenge's TXT record. A CA issues a certificate within minutes.
 LONGEST_SECONDS: Final = 3600.0

@@ -34,7 +34,7 @@ _DNS_PORT = 53
 
 
 class Propagation:
-    """The propagation of one update, which has `added` and `removed` records here."""
+    """Propagates one update; `added` and `removed` are the records that it changed locally."""
 
     def __init__(
         self, config: Config, update: acme.Update, added: set[acme.Text], removed: set[acme.Text]
@@ -112,7 +112,10 @@ class Propagation:
         return f"{server} refuses it: {mnemonic}"
 
     async def _await_transfer(self, server: Endpoint, *, must_respond: bool) -> str | None:
-        """Wait for a server that is no peer; it is ignored if it does not serve the zone."""
+        """Wait until a name server that is not a peer has the records; return an error or None.
+
+        A server that is not authoritative for the zone is ignored.
+        """
         host = next((host for host, _ in self._added), None)
         if host is None:
             return None
@@ -167,7 +170,7 @@ async def _query(server: Endpoint, host: bytes) -> bytes | None:
 
 
 def _served(reply: bytes, host: bytes, records: Collection[acme.Text]) -> Iterator[bool]:
-    """Yield for each of a host's records whether the reply has it, as RDLENGTH and RDATA."""
+    """Yield for each of a host's records whether the raw reply contains its RDLENGTH and RDATA."""
     return (len(data).to_bytes(2, "big") + data in reply for each, data in records if each == host)
 
 

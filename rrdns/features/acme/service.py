@@ -24,7 +24,7 @@ from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
 
-# An answer has at most 64 KB; a certificate needs one or two texts for each host.
+# A DNS response is limited to 64 KB. A certificate needs only one or two records per host.
 _MOST_TEXTS = 100
 # Caddy and cert-manager wait two seconds for our reply. The propagation continues after it.
 _REPLY_SECONDS = 1.2

@@ -40,8 +40,9 @@ class Change(NamedTuple):
 class Update(NamedTuple):
     """A parsed update; `changes` are in order, and empty unless `rcode` is NOERROR.
 
-    A nonzero `seconds` marks an update forwarded by a peer: its records expire after that time, and
-    it is not forwarded again. `why` is the reason for a rejection, for the log.
+    - `seconds`: nonzero only if a peer forwarded the update. Its records then expire after this
+      time, and it is not forwarded again.
+    - `why`: the reason for a rejection, for the log.
     """
 
     rcode: int

@@ -338,7 +338,7 @@ class Page:
 
 
 class PrivatePage:
-    """A webhook whose URL is a secret, and stands in a file."""
+    """A webhook whose URL is a secret, and is therefore read from a file."""
 
     def __init__(self, url_file: str, headers_file: str | None) -> None:
         self._url_file = url_file
@@ -360,7 +360,7 @@ class Apprise:
 
     async def send(self, message: Document) -> None:
         """Send a notification to the URLs that have not received it yet."""
-        # The queue is saved, so it names a URL by its digest.
+        # Identify each URL by its digest: the queue is saved to disk, and the URLs are secrets.
         targets = {
             sha256(url.encode()).hexdigest()[:16]: (line, url)
             for line, url in (await _read_urls(self._file)).items()

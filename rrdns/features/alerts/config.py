@@ -31,7 +31,7 @@ def _is_filtered(recipient: str, world: "World") -> bool:
 
 
 def _is_parent_of_hosts(recipient: str, world: "World") -> bool:
-    """Return whether the recipient's domain delegates a host to this server, as for its MX."""
+    """Return whether the recipient's domain delegates a host name (likely its MX) to rrdns."""
     _, at, domain = recipient.rpartition("@")
     if not at or absolute(domain) in world:
         return False
@@ -40,7 +40,7 @@ def _is_parent_of_hosts(recipient: str, world: "World") -> bool:
 
 
 def _lint_recipients(report: Report, recipients: list[str], world: "World") -> None:
-    """Report that the only channel, mail, would be stuck during a total outage."""
+    """Warn if mail, the only notification channel, depends on the nodes that it reports on."""
     others = [each for each in recipients if not _is_filtered(each, world)]
     place = report.at("alerts", "mail")
     advice = "it is delayed while all nodes are down; add an external address, a command or a url"

@@ -22,10 +22,11 @@ _KEPT_PART: Final = 0.8
 class Alert:
     """A pending or firing alert.
 
-    `began` is in Unix seconds. `held_seconds` is how long the condition has held, and
-    `away_seconds` how long it has been clear. `told` is the ID of the notification group in which
-    it fired, or None while it is pending. `told_as` is the server's name in that notification; it
-    is empty while the alert is pending.
+    - `began`: when the condition first held, in Unix seconds.
+    - `held_seconds`: how long the condition has held.
+    - `away_seconds`: how long the condition has been clear.
+    - `told`: the ID of the notification group in which the alert fired; None while it is pending.
+    - `told_as`: the server's name in that notification; empty while the alert is pending.
     """
 
     key: Key
@@ -53,12 +54,16 @@ def look(
     passed_seconds: float,
     unix_now: float,
 ) -> Change:
-    """Advance the alerts by one evaluation; `found` has the true conditions and their values.
+    """Advance the alerts by one evaluation.
 
-    `after_seconds` returns how long a condition must hold before it fires. A pending alert keeps
-    its age over a gap shorter than that (and than CALM_SECONDS), so short outages in quick
-    succession add up. Alerts in `unsure` may still hold: they do not resolve, and a pending one
-    keeps its age for CALM_SECONDS. `passed_seconds` is the time since the last evaluation.
+    - `found`: the conditions that currently hold, with their values.
+    - `unsure`: the alerts whose condition may still hold. They do not resolve, and a pending one
+      keeps its age for up to CALM_SECONDS.
+    - `after_seconds`: returns an alert's delay: how long its condition must hold before it fires.
+    - `passed_seconds`: the time since the last evaluation.
+
+    A pending alert keeps its age across a gap that is shorter than both its delay and CALM_SECONDS.
+    So short outages in quick succession add up.
     """
     alerts: dict[Key, Alert] = {}
     for key, value in found.items():
@@ -92,7 +97,7 @@ def look(
 
 
 def renamed(alerts: Mapping[Key, Alert], instance: str) -> dict[Key, Alert]:
-    """Return the alerts under the server's present name, which a new container changes."""
+    """Relabel the alerts with the server's current name, which changes with a new container."""
     moved = (replace(each, key=with_instance(key, instance)) for key, each in alerts.items())
     return {each.key: each for each in moved}
 

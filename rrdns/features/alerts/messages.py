@@ -44,7 +44,7 @@ _MOST_NODES: Final = 100
 _WIDTH: Final = 76
 _SUBJECT_CHARACTERS: Final = 200
 _ANNOTATION_CHARACTERS: Final = 600
-# A line of a mail has at most 998 bytes (RFC 5322, 2.1.1), and a character up to four.
+# A line of a mail is limited to 998 bytes (RFC 5322, 2.1.1). A character takes up to 4 bytes.
 _LINE_CHARACTERS: Final = 200
 # Below the limits of Discord (2,000) and of the other chat services (4,000 or more).
 _DISCORD_CHARACTERS: Final = 1900
@@ -84,14 +84,16 @@ class Conditions:
                 kept[selector] = max(far, kept.get(selector, 0))
         self._history = History(kept)
         self._since: float | None = None
-        # The history keeps this label `instance`, even if a reload changes the server's name.
+        # The value of the label `instance` in the history. It stays the same even if a reload
+        # renames the server.
         self._instance: str | None = None
         self._slow = {
             name
             for name in self._conditions
             if name not in self._unsure or _UNCHECKED not in self._unsure[name].metrics
         }
-        # Alerts seen to hold since startup. If one clears, that is real and not a lack of history.
+        # The alerts whose condition has held since startup. These may resolve even while the
+        # history is still short.
         self._seen: frozenset[Key] = frozenset()
 
     def after_seconds(self, name: str) -> float:
@@ -221,7 +223,7 @@ class Conditions:
             annotations["reason"] = why
         severity = {} if rule is None else {"severity": rule.severity}
         shown = {"alertname": name, **dict(sorted(labels)), **severity}
-        # The fingerprint survives a new name of the server, as the key of the group does.
+        # Like the group key, the fingerprint must stay the same when the server is renamed.
         first_key = with_instance(alert.key, alert.told_as) if alert.told_as else alert.key
         identity = {**shown, **dict(first_key[1])}
         return {

@@ -19,7 +19,7 @@ def common_name(key: Key) -> str:
 
 
 def with_instance(key: Key, instance: str) -> Key:
-    """Return an alert's key as a server of this name has it."""
+    """Return an alert's key with its label `instance` replaced."""
     rule, labels = key
     return rule, frozenset(
         (name, instance if name == "instance" else text) for name, text in labels

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from rrdns.web.words import result_text
 
-# The alerts that the summary stands for in the text of a notification.
+# The alerts that the summary replaces in the text of a notification.
 OUTAGE_RULES: Final = frozenset({
     "RrdnsFailOpen", "RrdnsHostDegraded", "RrdnsNodeCheckFailed", "RrdnsNodeDown",
     "RrdnsNodeNotFiltering", "RrdnsNodeRefusesMail", "RrdnsNodeStalls",
@@ -18,7 +18,7 @@ RUNBOOK: Final = "docs/operations.md#all-nodes-are-down"
 
 
 def down_nodes(entries: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return a line for each node of the status, with its reasons; none unless all are down."""
+    """Return one line per node with its failure reasons, or [] if any address is not down."""
     nodes: dict[str, dict[str, list[str]]] = {}
     for entry in entries:
         if entry["state"] != "down":

@@ -29,9 +29,10 @@ _WARNINGS: Final = "rate_limited|greylisted|slow|agent_unreachable|command_warni
 class Rule(NamedTuple):
     """An alert that fires when the PromQL condition `when` has held for the duration `after`.
 
-    Severity "page" means that mail is or may soon be lost; "ticket" can wait for working hours.
-    `runbook` is a path in docs/. The alert cannot resolve while the condition `unsure` holds.
-    `shared` means that all members of a cluster see it, and only one sends the notification.
+    - `severity`: "page" if mail is or may soon be lost; "ticket" if it can wait for working hours.
+    - `runbook`: a path in docs/.
+    - `unsure`: a PromQL condition. The alert cannot resolve while it holds.
+    - `shared`: all members of a cluster see the alert, and only one sends the notification.
     """
 
     name: str
@@ -47,7 +48,7 @@ class Rule(NamedTuple):
 
 
 def _down_by(matchers: str) -> str:
-    """Return the condition for a node that passes the fast check but is out for another one."""
+    """Return the condition for a node that passes the fast check but fails another check."""
     return (
         f"rrdns_check_failed{{{matchers}}} == 1 and on ({_TARGET}) rrdns_node_healthy == 0"
         f" {_EXCEPT} {_FAST_CHECK_FAILED} {_NOT_DRAINED}"

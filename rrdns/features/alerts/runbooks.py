@@ -1,11 +1,12 @@
-"""Turns the runbook of an alert into the path of a file that this installation has."""
+"""Finds the installed manual page that is an alert's runbook."""
 
 import sys
 from functools import cache
 from pathlib import Path
 
 _MANUAL = "share/doc/rrdns"
-# A source tree, the image, the Debian package, and `make install`.
+# The manual's location in a source tree, the container image, the Debian package, and after `make
+# install`.
 _DIRECTORIES = (
     Path(__file__).parents[3] / "docs",
     Path(sys.prefix, _MANUAL),

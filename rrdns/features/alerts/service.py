@@ -1,7 +1,6 @@
-"""Sends notifications about alerts, as `alerts` in the configuration says (docs/alerts.md).
+"""Sends alert notifications through the channels configured in `alerts` (docs/alerts.md).
 
-Without that key nothing here runs. Each hook has its own queue, so one that hangs or fails delays
-no other.
+Each channel has its own queue, so a channel that hangs or fails does not delay the others.
 """
 
 import asyncio
@@ -53,9 +52,10 @@ def create(context: Context) -> "Alerts":
 class Alerts(Component):
     """Evaluates all alert conditions, and notifies when an alert fires or resolves.
 
-    `view` returns the server's current state. `open_file` returns the file that records sent
-    alerts, or None to save nothing. `tell_others` is called with the common names of the alerts
-    that this server sent on behalf of its cluster.
+    - `view`: returns the server's current state.
+    - `open_file`: returns the file that records sent alerts, or None to save nothing.
+    - `tell_others`: called with the cluster-wide names of the alerts that this server has sent on
+      behalf of its cluster.
     """
 
     def __init__(
@@ -241,7 +241,7 @@ def _judge(
     group = f"{view.unix_now:.3f}"
     if begun := ours(change.begun):
         messages.append(conditions.message(view, begun, group))
-    # Alerts that a peer was responsible for sending have no message here.
+    # An alert that a peer sends belongs to no notification group here, so its group is "".
     told = {
         each.key: replace(each, told=group if sharing.is_ours(each.key) else "", told_as=view.name)
         for each in change.begun

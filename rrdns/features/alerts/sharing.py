@@ -20,9 +20,11 @@ def told_here(alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool]) -> 
 class Sharing:
     """Decides which alerts this server sends; `is_shared` identifies cluster-wide rules.
 
-    The sender is the longest-running member that has a notification channel and monitors the
-    alert's address, because that member knows what was already sent. A member cut off from etcd
-    sends too, but only after a lease period: it may just have been paused while another took over.
+    The sender is chosen from the members that have a notification channel and monitor the alert's
+    address. The longest-running one is chosen, because it knows what was already sent.
+
+    A member that is cut off from etcd also sends, but waits for one lease period first. It may only
+    have been paused, and another member may have sent the alert meanwhile.
     """
 
     def __init__(self, view: View, is_shared: Callable[[str], bool]) -> None:
@@ -70,10 +72,10 @@ class Sharing:
         return min(able, key=lambda name: (cluster.members[name][0], name), default=None)
 
     def patience_seconds(self, key: Key) -> float:
-        """Return the extra delay before a non-sending member assumes that an alert was sent.
+        """Return how much longer this server waits before it assumes that a peer sent an alert.
 
-        It is long enough to notice first if the sender has died, including the time that the sender
-        may have waited to group alerts.
+        The delay lets this server notice a dead sender and take over. It includes the time for
+        which the sender may delay an alert in order to group it with others.
         """
         if self.is_ours(key):
             return 0.0
@@ -82,11 +84,11 @@ class Sharing:
     def with_those_of_others(
         self, alerts: Mapping[Key, Alert], *, has_returned: bool
     ) -> Mapping[Key, Alert]:
-        """Return the alerts, with those that another member has sent marked as sent.
+        """Return a copy of `alerts` in which the alerts sent by other members are marked as sent.
 
-        For alerts that this server is responsible for, that applies only when it `has_returned` to
-        the cluster. Otherwise a peer that is late to see an alert resolve would suppress its next
-        firing.
+        Alerts that this server is responsible for are marked only if it has just rejoined the
+        cluster (`has_returned`). Otherwise a peer that is slow to see an alert resolve would
+        suppress the notification when that alert fires again.
         """
         if self._cluster is None or not self._cluster.told:
             return alerts

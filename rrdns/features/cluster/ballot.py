@@ -12,10 +12,10 @@ _MOST_TOLD = _MOST_DAMPED = 10_000
 class Ballot:
     """One member's votes and related state, and how much of it is already in etcd.
 
-    `wakes` are targets that the other members should check immediately. `seen` is the etcd revision
-    up to which this member has applied all overrides. `told` has the cluster-wide names of the
-    alerts that it sent for the cluster. `damped` are the targets that its flap damping would keep
-    out of DNS.
+    - `wakes`: the targets that the other members should check immediately.
+    - `seen`: the etcd revision up to which this member has applied all overrides.
+    - `told`: the cluster-wide names of the alerts that this member has sent.
+    - `damped`: the targets that this member's flap damping would keep out of DNS.
     """
 
     def __init__(self, keys: Keys, name: str) -> None:

@@ -1,4 +1,4 @@
-"""A lock in etcd that lets one member at a time test for the last healthy node and drain."""
+"""A lock in etcd, so that concurrent drains cannot together remove the last healthy node."""
 
 import asyncio
 import secrets
@@ -19,9 +19,10 @@ _RETRY_SECONDS: Final = 0.1
 
 @asynccontextmanager
 async def drain_lock(membership: Membership) -> AsyncIterator[str | None]:
-    """Hold the lock, with all earlier overrides applied here; yield the error if etcd fails.
+    """Acquire the lock, and wait until this server has applied all earlier overrides.
 
-    Raises RefusedError if another member keeps the lock.
+    Yields None while holding the lock. If etcd is unavailable, yields the error without the lock.
+    Raises RefusedError if another member does not release the lock in time.
     """
     settings, error = membership.settings, membership.trouble
     for endpoint in settings.etcd.endpoints if membership.connected else ():

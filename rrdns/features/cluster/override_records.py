@@ -21,8 +21,10 @@ _MOST_REASON = 1000
 class Record:
     """The latest override for a node or role; `state` is None for ``auto``.
 
-    `stamp` is when it was set, in Unix seconds on the clock of `member`; the two together identify
-    it. `age_seconds` and `left_seconds` (None for no expiry) are as of the time of writing.
+    - `stamp`: when the override was set, in Unix seconds on the clock of `member`.
+    - `member`: the server on which it was set. `stamp` and `member` together identify the override.
+    - `age_seconds`: its age when the record was written.
+    - `left_seconds`: its remaining time when the record was written, or None if it never expires.
     """
 
     state: Verdict | None

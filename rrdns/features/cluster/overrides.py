@@ -10,8 +10,9 @@ from rrdns.selection.overrides import Place
 class SharedOverrides:
     """The latest override for each node or role, locally and in etcd.
 
-    `known` has the records that this server applies. `synced` has the records last seen in etcd,
-    and `revisions` has their etcd revisions (0 if the key is absent).
+    - `known`: the records that this server applies.
+    - `synced`: the records last seen in etcd.
+    - `revisions`: the etcd revision of each record's key, or 0 if the key is absent.
     """
 
     def __init__(self) -> None:

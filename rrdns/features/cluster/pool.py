@@ -13,9 +13,10 @@ _MOST_DIGITS = 20
 class Pool:
     """The members and their votes as stored in etcd, by member name.
 
-    `seen` has the revision up to which each member has applied all overrides, `told` the
-    cluster-wide names of the alerts that it sent, and `damped` the targets that its flap damping
-    would keep out of DNS. `left` has former members, with the Unix time when they left.
+    - `seen`: the etcd revision up to which each member has applied all overrides.
+    - `told`: the cluster-wide names of the alerts that each member has sent.
+    - `damped`: the targets that each member's flap damping would keep out of DNS.
+    - `left`: the former members, with the Unix time when each left.
     """
 
     def __init__(self) -> None:
@@ -27,7 +28,10 @@ class Pool:
         self.left: dict[str, float] = {}
 
     def anew(self) -> "Pool":
-        """Return an empty pool to refill from etcd; members count as left until reread."""
+        """Return an empty pool to be refilled from etcd.
+
+        Each current member is marked as having left until its key is read again.
+        """
         pool = Pool()
         pool.left = {**self.left, **dict.fromkeys(self.members, time.time())}
         return pool

@@ -40,7 +40,8 @@ _log = logging.getLogger("rrdns.cluster")
 # The longest that a command waits for confirmation that the peers have an override.
 _SHARE_SECONDS = 2.0
 _REFRESH_SECONDS = 30.0
-# A server that left is reported missing after the first duration, until the second.
+# A server that left is reported as missing after _RESTART_SECONDS, and forgotten after
+# _MISSED_SECONDS.
 _RESTART_SECONDS = 60.0
 _MISSED_SECONDS = 86400.0
 
@@ -105,7 +106,7 @@ class ClusterMember(Component):
         return {"cluster": self.cluster}
 
     def adopt(self, config: Config) -> None:
-        """Leave a cluster, or join another one, where the settings changed."""
+        """If the cluster settings have changed, leave the old cluster and join the new one."""
         # A domain list can be adopted before all components have started.
         if self._has_started and config.cluster != self._settings:
             self._quit()
@@ -129,7 +130,8 @@ class ClusterMember(Component):
         self._membership = membership = Membership(settings, name, __version__, self)
         kept = NOTHING if self._file is None else self._file.load()
         if self._operator_overrides.is_incomplete:
-            # Missing overrides would count as ended on all servers, so take them from etcd.
+            # Some local overrides could not be loaded. Use those in etcd, or the missing ones would
+            # be treated as ended on all servers.
             kept = NOTHING
         overrides = self._operator_overrides.current
         membership.overrides.known.update(implied(kept.known, overrides, name, time.time()))
@@ -257,7 +259,7 @@ class ClusterMember(Component):
     # --- overrides ----------------------------------------------------------------------------
 
     async def _share(self, changes: Sequence[Change]) -> str | None:
-        """Send overrides to the cluster; return None on success, or why the peers lack them."""
+        """Write overrides to etcd; return None on success, or else the error."""
         membership = self._membership
         if membership is None:
             return None
@@ -321,7 +323,10 @@ class ClusterMember(Component):
         self._note_change()
 
     async def _keep_refreshing(self, membership: "Membership") -> None:
-        """Refresh the overrides' times in etcd for servers that start later; one member only."""
+        """Keep the remaining time of each override in etcd current, for servers that join later.
+
+        Only the member whose name sorts first does this.
+        """
         while True:
             await asyncio.sleep(_REFRESH_SECONDS)
             self._note_change()

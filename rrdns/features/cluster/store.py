@@ -10,7 +10,12 @@ from rrdns.store.json_files import restored, write_json
 
 
 class KeptOverrides(NamedTuple):
-    """The saved state: local records, records last seen in etcd, and their revisions."""
+    """The saved state of the shared overrides.
+
+    - `known`: the records that this server applies.
+    - `synced`: the records last seen in etcd.
+    - `revisions`: the etcd revisions of the records in `synced`.
+    """
 
     known: Records
     synced: Records

@@ -78,7 +78,10 @@ def _data(certificate: x509.Certificate, selector: int, matching: int) -> bytes:
 
 
 def _paths(certificates: Sequence[x509.Certificate], now: datetime) -> list[list[x509.Certificate]]:
-    """Return the issuer path from the first certificate to itself and each CA above it."""
+    """Return the issuer paths that start at the server's certificate, shortest first.
+
+    The first path holds only that certificate. Each of the others ends at one CA above it.
+    """
     # Prefer valid certificates: a chain may hold an expired CA next to its replacement.
     others = sorted(certificates[1:], key=lambda each: not _is_valid(each, now))
     paths = [list(certificates[:1])]

@@ -1,4 +1,4 @@
-"""Metrics of certificates by host: which are invalid, and how they match the TLSA records."""
+"""Reports which certificates are invalid for an MX host, and which match its TLSA records."""
 
 from collections.abc import Iterator
 from enum import StrEnum
@@ -63,7 +63,7 @@ def published(view: View) -> Iterator[dict[str, Any]]:
 
 
 def table(view: View) -> Iterator[str]:
-    """Yield the table of the status page; nothing without TLSA records that are compared."""
+    """Yield the TLSA table of the status page. It is omitted if no node is checked for DANE."""
     rows = [
         (to_text(host.name).removesuffix("."), member, _state(view, host, fitting))
         for host in view.config.hosts()

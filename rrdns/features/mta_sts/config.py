@@ -111,7 +111,7 @@ def _checked(zones: Mapping[Name, Made]) -> set[Name]:
 
 
 def lost_names(old: Config, new: Config) -> Iterator[str]:
-    """Yield a warning for each policy of `old` that has CNAME targets which `new` lacks."""
+    """Yield a warning for each MTA-STS policy whose CNAME targets are removed by a reload."""
     for profile, policy in old.mta_sts.items():
         lost = [to_text(name) for name in policy.published if not _has_records(new, name)]
         # A policy is withdrawn by way of the mode none (RFC 8461, section 8.3).

@@ -18,9 +18,11 @@ OWNERS: Final = (ANNOUNCEMENT, HOST)
 class MtaSts:
     """A profile's MTA-STS policy; `exchanges` are its MX hosts in order.
 
-    `leads` holds the targets of each domain's two CNAME records: at `ANNOUNCEMENT` our name with
-    the TXT record that announces the policy, at `HOST` our name for the web server. `published`
-    holds all of our names that a domain may point to, in the zones of all MX hosts.
+    - `leads`: the targets of the two CNAME records that each domain gets, by owner prefix. The
+      target for `ANNOUNCEMENT` has the TXT record with the policy's id. The target for `HOST`
+      resolves to the web server.
+    - `published`: all valid targets for those CNAME records. There is one pair in the zone of each
+      MX host.
     """
 
     mode: str

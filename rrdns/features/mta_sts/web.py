@@ -75,7 +75,7 @@ def _names_an_mx(policy: MtaSts, config: Config, domain: Name) -> bool:
 
 
 def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
-    """Add the routes that serve a policy by Host header and say whether a policy exists."""
+    """Add two routes: one serves the policy for the Host header, one says whether it exists."""
     policies = _Policies(config)
 
     async def policy(request: Request) -> Reply:

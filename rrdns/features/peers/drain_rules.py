@@ -24,9 +24,9 @@ def choices_of(snapshot: Snapshot, places: Collection[Place]) -> Iterator[Choice
 def endangered_hosts(snapshot: Snapshot, places: Collection[Place]) -> list[str]:
     """Return the hosts that would lose their last healthy address if `places` were drained.
 
-    The addresses of a host's fallback count. IPv6 counts only for a host without IPv4 addresses,
-    because many senders cannot use it. An address without a verdict may be the last one that works,
-    but is no proof that another one does.
+    The addresses of a host's fallback count as its own. IPv6 counts only for a host without IPv4
+    addresses, because many senders cannot use it. An address whose health is unknown is protected
+    like a healthy one, but does not count as a replacement for another.
     """
     hosts = []
     for (name, rrtype), answer in snapshot.answers.items():
@@ -54,7 +54,10 @@ def _may_work(choice: Choice) -> bool:
 
 
 def longest_ttl_seconds(snapshot: Snapshot, places: Collection[Place]) -> int:
-    """Return how long resolvers may cache an address of `places`, also as another's fallback."""
+    """Return the longest TTL of any host that may return an address of these nodes or roles.
+
+    This includes hosts that return the address only through their fallback.
+    """
     ttls = (
         answer.selection.host.ttl_of(rrtype)
         for (name, rrtype), answer in snapshot.answers.items()

@@ -39,7 +39,7 @@ _FOLLOW_SECONDS: Final = 10.0
 
 @dataclass(eq=False)
 class _Server:
-    """A server in one command. After an `error`, it gets no further requests."""
+    """A server that takes part in one drain command. After an `error`, it gets no more requests."""
 
     name: str
     call: Callable[[Message], Awaitable[Message]] | None
@@ -151,7 +151,8 @@ class Drains:
         others = (
             each for each in config.other_servers if not is_this_one(each, config.server.listen)
         )
-        # One server may be listed with several addresses, and this one with its address behind NAT.
+        # Remove duplicates by instance ID: a peer may be listed under several addresses, and this
+        # server may be listed under its NAT address.
         servers = {here.instance: here}
         for peer in await asyncio.gather(*map(greet, others)):
             servers.setdefault(peer.instance or peer.name, peer)
@@ -160,7 +161,10 @@ class Drains:
     async def _confirm_by_answers(
         self, servers: Iterable[_Server], nodes: Collection[str], seconds: float, *, is_shared: bool
     ) -> None:
-        """Query the peers that take no requests, but follow through etcd or zone transfers."""
+        """Confirm the drain by DNS queries, for the peers that do not accept signed requests.
+
+        This applies only to peers that receive the change through etcd or by zone transfer.
+        """
         until = time.monotonic() + seconds
 
         async def confirm(server: _Server, endpoint: Endpoint) -> None:

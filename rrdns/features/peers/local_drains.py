@@ -43,8 +43,9 @@ def override_request(request: Message) -> OverrideRequest:
 class LocalDrains:
     """Carries out the steps of a drain: `status`, `lock`, `apply` and `unlock`.
 
-    Only one drain at a time holds the lock, from the test for the last healthy node until its
-    override is in the answers. So two drains cannot each count on the other's node.
+    Only one drain at a time holds the lock. It takes the lock before it checks that another healthy
+    node remains, and releases it once its override is active. This prevents two concurrent drains
+    from each relying on the node that the other removes.
     """
 
     def __init__(
@@ -145,7 +146,10 @@ class LocalDrains:
         return None
 
     def _status(self, request: Message) -> Message:
-        """Say why a node is not back; its checks must have passed in the last `age` seconds."""
+        """Report why a node is not back in service; `failure` in the result is None if it is.
+
+        The node must have passed a health check within the last `age` seconds.
+        """
         places, since = self.places(request["node"]), time.monotonic() - float(request["age"])
         for choice in drain_rules.choices_of(self._publisher.table.snapshot, places):
             if (reason := self._why_not_back(choice, since)) is not None:
@@ -163,7 +167,7 @@ class LocalDrains:
             return choice.why
         if target.settings.check is Check.NONE:
             return None
-        # A verdict lags: a node that was stopped a moment ago still counts as up.
+        # The health state lags: a node that was stopped a moment ago still counts as up.
         state = self._states().get(target.key)
         if state is not None and state.renewed_at is not None and state.renewed_at >= since:
             is_outvoted = self._publisher.config.cluster and state.verdict is Verdict.DOWN

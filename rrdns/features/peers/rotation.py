@@ -60,10 +60,11 @@ async def listed(where: Endpoint, host: Name, rrtype: int) -> tuple[int, set[str
 
 
 async def sampled(where: Endpoint, rrtype: int, ours: HostAnswer) -> set[str]:
-    """Return the addresses that a server returns for a host, plus ours that it may hide.
+    """Return the addresses that a server has in rotation for a host, estimated by sampling.
 
-    An address is hidden if our own rotation never returns it (weight 0), or too rarely for the
-    number of replies that arrived.
+    Some of our own addresses are assumed to be in rotation there, because sampling cannot prove
+    their absence. These are the addresses that our rotation returns never (weight 0), or too rarely
+    for the number of replies received.
     """
     selection, name = ours.selection, ours.selection.host.name
     selected = {each.target.address for each in selection.selected}

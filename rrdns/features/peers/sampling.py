@@ -12,9 +12,10 @@ Value = TypeVar("Value")
 
 
 def some_domains(domains: DomainMap, random_samples: Iterable[float]) -> Iterator[Name]:
-    """Yield up to two domains per random number (0 to 1): a recently changed one, then any.
+    """Yield up to two domains for each random number (0 to 1).
 
-    Recently added, changed or removed domains are the most likely to differ on a peer.
+    The first is picked from the recently added, changed or removed domains, which are the most
+    likely to differ on a peer. The second is picked from all domains.
     """
     blob, slots, mask = domains.blob, domains.slots, len(domains.slots) - 1
     newer = newer_domains(domains)

@@ -49,8 +49,8 @@ _AGAIN_SECONDS = 5.0
 _CONFIRM_SECONDS = 2.0
 # Allowed lag for external domain lists and zones, which each server fetches separately.
 _TRANSFER_SECONDS = 60.0
-# The longest that a command waits, in total and for one difference to disappear. All servers
-# notice most node failures within the shorter time.
+# `rrdns compare` waits at most _COMMAND_SECONDS in total, and _COMMAND_PATIENCE_SECONDS for any one
+# difference to disappear. All servers notice most node failures within the latter.
 _COMMAND_SECONDS = 30.0
 _COMMAND_PATIENCE_SECONDS = 8.0
 _OVERRIDE_SECONDS = 3.0
@@ -75,8 +75,8 @@ def create(context: Context) -> "Peers":
 class Others(Component):
     """Owns the state of the configured peers.
 
-    `take_over` is called when a peer stops responding. `open_file` returns the file that records
-    since when answers have differed, or None to save nothing.
+    - `take_over`: called when a peer stops responding.
+    - `open_file`: returns the file that stores when each difference began, or None to save nothing.
     """
 
     def __init__(
@@ -268,11 +268,12 @@ class Others(Component):
         return watch.state
 
     async def after(self, done: OverrideResult, *, is_shared: bool = False) -> OverrideResult:
-        """Add to an override's result the peers that differ about its nodes, or do not respond.
+        """Check whether the peers agree with a new override, and add the findings to its result.
 
-        The wait is short, because the override is already active here. If no peer is queried, the
-        names of the zones' name servers are added instead. In a cluster, the override gets some
-        time to reach the peers.
+        A peer is listed if it does not respond, or gives different answers for the override's
+        nodes. The wait is short, because the override is already active here. If it `is_shared`
+        through a cluster, it gets a few seconds to reach the peers. With neither peers nor a
+        cluster, the result lists the zones' name servers instead.
         """
         if not self._watches and is_shared:
             return done
@@ -288,7 +289,7 @@ class Others(Component):
             await asyncio.sleep(_FOLLOW_SECONDS)
 
     async def difference(self, server: Endpoint, nodes: Collection[str]) -> str | None:
-        """Return None if a server returns the same addresses of these nodes as this one."""
+        """Describe how a server's answers for these nodes differ from ours; None if they match."""
         unlike = await self._is_unlike(server, self._hosts_of(nodes))
         if unlike is None:
             return None
@@ -309,7 +310,8 @@ class Others(Component):
     ) -> OtherServer | None:
         snapshot = self._publisher.table.snapshot
         try:
-            # A dead server gets a short time; one that replies may need many round trips.
+            # Use a short timeout for the first reply. Then extend it, because the comparison may
+            # need many round trips.
             async with asyncio.timeout(_OVERRIDE_SECONDS) as timeout:
                 if await silence(server, asked, over_tcp=False) is not None:
                     return OtherServer(server, OtherState.SILENT, time.time())

@@ -41,7 +41,7 @@ class Open(NamedTuple):
 
     @property
     def about(self) -> Iterable[str]:
-        """The subject of the difference: a host's addresses, or else the kind of record."""
+        """The values of the metric label `about`: the differing addresses, or else a category."""
         kind, name, _ = self.question
         if kind is Kind.KEY:
             return (f"key of {_shown(name)}",)
@@ -53,9 +53,9 @@ class Open(NamedTuple):
 class OtherWatch:
     """Compares one peer with this server; `state` is None until there is a first result.
 
-    `snapshot` returns the data currently served here. `patience` returns the seconds for which a
-    difference is tolerated. `opened` holds the current differences, initially those saved before a
-    restart.
+    - `snapshot`: returns the data that this server currently serves.
+    - `patience`: returns for how many seconds a difference is tolerated.
+    - `opened`: the current differences. It starts with the differences saved before a restart.
     """
 
     def __init__(
