@@ -101,7 +101,7 @@ def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once()
     ]
     alerts = [Alert(key, 1.0, UNIX_NOW) for key in found[1] if key[0] == "RrdnsServersDiffer"]
     assert len(alerts) == 2
-    assert len(found[1].keys() - found[0].keys()) == 1
+    assert len({alert.key for alert in alerts} - found[0].keys()) == 1
     _, text = mail(conditions.message(make_view(), alerts, "1"))
     assert [text.count(f": {each}\n") for each in about] == [1, 1]
     assert text.count("other-servers.md") == 1

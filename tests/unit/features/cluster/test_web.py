@@ -97,7 +97,7 @@ def test_the_screen_and_the_page_show_votes_and_since_when_a_server_is_alone() -
     assert re.search(r"192\.0\.2\.11:25 +up +ns2 up; ns1 down +in ", text)
     page = "".join(page_of(view, summary(view), document["nodes"], document["hosts"]))
     assert alone in page
-    assert "answered; ns2 up; ns1 down" in page
+    assert "in rotation; ns2 up; ns1 down" in page
     # A full etcd answers, and takes no votes.
     assert samples(view, "rrdns_cluster_connected") == {"": 0.0}
 
