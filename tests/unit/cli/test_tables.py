@@ -169,7 +169,7 @@ def test_not_ready_and_a_refused_reload_stand_first() -> None:
     )
     assert text.startswith(
         "No node is checked here (act now)\n"
-        "  not ready yet: no query is answered\n"
+        "  not ready yet: no queries are being answered\n"
         "not ready, generation 7, 1 domain, configuration loaded 1d ago\n"
         "last reload refused: rrdns.yaml:3:1: no\n"
     )

@@ -95,8 +95,8 @@ async def test_a_program_need_not_read_and_may_leave_a_child_behind() -> None:
         (python("sys.exit('first\\nno money')"), f"{sys.executable} ended with 1: no money"),
         (python("sys.exit(3)"), f"{sys.executable} ended with 3"),
         (["/bin/sh", "-c", "kill -9 $$"], "/bin/sh was ended by SIGKILL"),
-        (python("time.sleep(60)"), f"{sys.executable} was not done within 0.5 s"),
-        (["/bin/sh", "-c", "echo wait >&2; sleep 60"], "/bin/sh was not done within 0.5 s: wait"),
+        (python("time.sleep(60)"), f"{sys.executable} did not finish within 0.5 s"),
+        (["/bin/sh", "-c", "echo wait >&2; sleep 60"], "/bin/sh did not finish within 0.5 s: wait"),
     ],
 )
 async def test_a_program_that_fails(
@@ -130,7 +130,7 @@ async def test_a_page_gets_the_message_with_our_headers(tmp_path: Path) -> None:
     try:
         page = Page(url, str(tmp_path / "hook.headers"))
         await page.send(MESSAGE)
-        moved = "it answered 302 Found: write the address that it leads to"
+        moved = "it answered 302 Found: configure the URL that it redirects to"
         for why in (moved, "it answered 400 Bad Request: no_text [2J"):
             with pytest.raises(HookError) as error:
                 await page.send(MESSAGE)
@@ -361,13 +361,13 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
             assert b"rcpt to:<root@localhost>\r\n" in map(bytes.lower, taken)
             assert any(b"\r\nTo: root@localhost\r\n" in each for each in taken)
             with pytest.raises(
-                PartlyError, match=r"were taken: typo1, typo2: 550 5.1.1 unknown user$"
+                PartlyError, match=r"were accepted: typo1, typo2: 550 5.1.1 unknown user$"
             ):
                 await Mail(["root", "typo1", "typo2"]).send(MESSAGE)
-            with pytest.raises(HookError, match=r"this machine: typo: 550 5.1.1 unknown user$"):
+            with pytest.raises(HookError, match=r"accept it: typo: 550 5.1.1 unknown user$"):
                 await Mail(["typo"]).send(MESSAGE)
         else:
-            with pytest.raises(HookError, match=r"took it at port 25 of this machine: 554 full$"):
+            with pytest.raises(HookError, match=r"\(port 25\) did not accept it: 554 full$"):
                 await Mail(["root"]).send(MESSAGE)
     assert not (sendmail.parent / "mail").exists()
 
