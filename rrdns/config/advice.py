@@ -65,7 +65,7 @@ def _check_durations(report: Report) -> None:
             seconds = int(scalar.text)
             if seconds >= _LONG_SECONDS:
                 message = (
-                    f"{seconds} are seconds, which is {duration_text(seconds)}:"
+                    f"{seconds} means {seconds} seconds, which is {duration_text(seconds)}:"
                     f" write {seconds}ms for milliseconds, or {seconds}s"
                 )
                 report.warning(report.at(*path), message)
@@ -77,7 +77,9 @@ def _check_examples(report: Report, root: RootModel) -> None:
     examples = [(path, address) for path, address in addresses if is_example(address)]
     if examples and any(not is_example(address) for _, address in addresses):
         shown = abridged([address for _, address in examples], _SHOWN)
-        message = f"left from an example: {shown} can belong to nobody (RFC 5737, RFC 3849)"
+        message = (
+            f"left over from an example: {shown}: reserved for documentation (RFC 5737, RFC 3849)"
+        )
         report.warning(report.at(*examples[0][0]), message)
 
 

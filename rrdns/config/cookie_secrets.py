@@ -26,7 +26,7 @@ def read_secrets(report: Report, place: Place, file: SourceFile) -> tuple[bytes,
             secrets.append(bytes.fromhex(text.decode("ascii")))
         else:
             faulty = True
-            report.error(Place(file.shown, number, 1, ""), "a secret has 32 hexadecimal digits")
+            report.error(Place(file.shown, number, 1, ""), "a secret must be 32 hexadecimal digits")
     if not secrets and not faulty:
         report.error(place, f"{file.shown} has no secret: write 32 hexadecimal digits into it")
     return tuple(secrets)

@@ -132,7 +132,7 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
         column = bad.start() - (text.rfind("\n", 0, bad.start()) + 1) + 1
         character = "a NUL byte" if bad[0] == "\0" else f"the control character U+{ord(bad[0]):04X}"
         return document, [
-            Problem(file, line, column, "", f"{character} cannot stand here: remove it")
+            Problem(file, line, column, "", f"{character} is not allowed here: remove it")
         ]
     try:
         if problem := _exceeded_limit(file, text):
@@ -148,7 +148,9 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
             return read_document(file, join_surrogates(text))
         return document, [_syntax_problem(file, text, error)]
     if root is None:
-        return document, [Problem(file, 1, 1, "", "the file is empty: nodes, at least, are needed")]
+        return document, [
+            Problem(file, 1, 1, "", "the file is empty: it needs at least a nodes section")
+        ]
     if not isinstance(root, yaml.MappingNode):
         message = "the file must be a mapping (server:, nodes:, zones: ...)"
         return document, [Problem(file, *_mark(root), "", message)]
@@ -259,7 +261,7 @@ class _Converter:
             elif not key.style and (hint := odd_key(key.value)):
                 self._broken(key, path, hint)
             elif key.value in first:
-                message = f"this key stands twice (first on line {first[key.value]}): remove one"
+                message = f"this key appears twice (first on line {first[key.value]}): remove one"
                 self._broken(key, (*path, key.value), message)
             else:
                 first[key.value] = key.start_mark.line + 1

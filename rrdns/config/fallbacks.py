@@ -36,7 +36,7 @@ class Fallbacks:
             host = hosts[name]
             fallback = hosts.get(host.fallback or b"")
             if fallback is host:
-                self.report.error(place, "a host cannot stand in for itself: name another host")
+                self.report.error(place, "a host cannot be its own fallback: name another host")
                 continue
             if fallback is None:
                 message = f"no host is named {to_text(host.fallback or b'')}: name one of the hosts"
@@ -46,11 +46,16 @@ class Fallbacks:
             if cycle and reported.isdisjoint(cycle):
                 reported.update(cycle)
                 chain = ", then ".join(to_text(other) for other in (*cycle[1:], name))
-                message = f"a cycle, {to_text(name)} falls back to {chain}: remove one fallback"
+                message = (
+                    f"fallback loop: {to_text(name)} falls back to {chain}: remove one fallback"
+                )
                 self.report.error(place, message)
             elif not cycle and not _families(host) & _families(fallback):
                 families = " or ".join(sorted(family.text for family in _families(host)))
-                message = f"{to_text(fallback.name)} has no {families} address: it cannot stand in"
+                message = (
+                    f"{to_text(fallback.name)} has no {families} address,"
+                    " so it cannot serve as fallback"
+                )
                 self.report.warning(place, message, needs=["nodes", "zones"])
 
 

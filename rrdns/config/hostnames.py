@@ -25,7 +25,7 @@ _DOTS = str.maketrans("\u3002\uff0e\uff61", "...")
 _LOCAL_PART = re.compile(r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+(?:\.[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+)*")
 _MAX_LOCAL_PART_OCTETS = 64
 _IPV6 = re.compile(r"[0-9a-fA-F]*(?::[0-9a-fA-F]*){2,7}")
-_NAME_IT = "write the name of the host that has it"
+_NAME_IT = "write the host's name instead"
 _LABEL = re.compile(rb"[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?", re.IGNORECASE)
 
 
@@ -48,7 +48,7 @@ def to_ascii(written: str) -> str:
             ascii_labels.append(label)
             continue
         if len(label) > MAX_LABEL_OCTETS:
-            raise ValueError(f"{shown(written)} has a label longer than {MAX_LABEL_OCTETS} octets")
+            raise ValueError(f"{shown(written)} has a label longer than {MAX_LABEL_OCTETS} bytes")
         try:
             ascii_labels.append(idna.encode(label, uts46=True).decode())
         except (idna.IDNAError, UnicodeError) as error:
@@ -90,11 +90,11 @@ def value_as_written(written: str, apex: Name | None) -> bytes:
         name = as_written(ascii_text)
         if name != ROOT and labels(name)[-1].isdigit():
             raise ValueError(
-                f"{shown(written)} is no name but an address, or a part of one: {_NAME_IT}"
+                f"{shown(written)} is an IP address or part of one, not a name: {_NAME_IT}"
             )
         return name
     if _IPV6.fullmatch(ascii_text):
-        raise ValueError(f"{shown(written)} is no name but an address: {_NAME_IT}")
+        raise ValueError(f"{shown(written)} is an IP address, not a name: {_NAME_IT}")
     if apex is None:
         if ascii_text in ("", "@"):
             raise ValueError("the name is empty: write an absolute name")
@@ -137,9 +137,7 @@ def recipient(value: Tree) -> str:
         return written
     local, at, domain = written.rpartition("@")
     if not at or not _LOCAL_PART.fullmatch(local) or len(local) > _MAX_LOCAL_PART_OCTETS:
-        raise ValueError(
-            f"{shown(written)} is no mail address: write it like postmaster@example.com"
-        )
+        raise ValueError(f"{shown(written)} is not a mail address such as postmaster@example.com")
     return f"{local}@{_host_or_literal(domain)}"
 
 
@@ -160,6 +158,6 @@ def check_hostname(name: Name) -> Name:
         if not _LABEL.fullmatch(label):
             raise ValueError(
                 f"{label.decode('ascii', 'backslashreplace')!r} cannot be part of a host name:"
-                " use letters, digits and hyphens inside"
+                " use letters, digits and hyphens, with no hyphen first or last"
             )
     return name

@@ -52,7 +52,7 @@ class HostMaker:
                 self.report.error(place, str(error))
                 continue
             if prefix(name, apex) in hosts:
-                self.report.error(place, f"{to_text(name)} stands twice here: remove one")
+                self.report.error(place, f"{to_text(name)} appears twice here: remove one")
                 continue
             if key and (to_ascii(key).lower() + ".").endswith("." + to_text(apex)):
                 message = f"means {to_text(name)}: keys are relative to the zone; end it in a dot"
@@ -60,7 +60,7 @@ class HostMaker:
             for named, ttl_seconds in (("ttl", model.ttl), ("ipv6_ttl", model.ipv6_ttl)):
                 if ttl_seconds is not None and ttl_seconds > MAX_HOST_TTL_SECONDS:
                     message = (
-                        f"over {MAX_HOST_TTL_SECONDS} s: resolvers go on answering with a dead node"
+                        f"over {MAX_HOST_TTL_SECONDS} s: resolvers keep returning a failed node"
                         " for that long"
                     )
                     self.report.warning(self.report.at(*path, key, named), message)
@@ -100,17 +100,21 @@ class HostMaker:
             return ()
         if model.addresses is not None:
             if model.pool is not None:
-                message = "pool goes with role: a host with addresses of its own has none"
+                message = "pool requires role: a host that lists its own addresses has no pool"
                 self.report.error(self.report.at_key(*path, "pool"), message)
             if model.tiers is not None:
-                message = "tiers goes with role: it changes nothing for addresses of the host's own"
+                message = (
+                    "tiers requires role: it has no effect on a host that lists its own addresses"
+                )
                 self.report.warning(self.report.at_key(*path, "tiers"), message)
             shown_name = to_text(name).removesuffix(".")
             own = self.targets.own(path, model)
             members = tuple(Member(shown_name, OWN_ADDRESS, target) for target in own)
         else:
             if model.health is not None:
-                message = "health belongs to the nodes here: set it at a node instead"
+                message = (
+                    "a host with a role uses the health checks of its nodes: set health on a node"
+                )
                 self.report.error(self.report.at_key(*path, "health"), message)
             members = self._of_roles(path, model.role or [], model)
         self._check_distinct(place, members)
@@ -164,7 +168,7 @@ class HostMaker:
             other = first.setdefault(member.target.address, member)
             if other is not member:
                 message = (
-                    f"would answer with {member.target.address} twice:"
+                    f"would return {member.target.address} twice:"
                     f" it is an address of {other.node}/{other.role}"
                     f" and of {member.node}/{member.role}"
                 )

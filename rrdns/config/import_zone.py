@@ -63,8 +63,8 @@ def configuration(
     lines = [f"# From {', '.join(zone.source for zone in zones)}."]
     if nodes:
         lines += [
-            "# Addresses of several hosts were put together to nodes in their order: see that each",
-            "# node is one machine. `rrdns check-config` tells what else to look at.",
+            "# The hosts' addresses were grouped into nodes by their order: verify that each",
+            "# node is one machine. `rrdns check-config` lists what else to review.",
             "",
             "nodes:",
             *(f"  {node}: {_flow(addresses)}" for node, addresses in nodes.items()),

@@ -131,7 +131,9 @@ def _lint_mx(
     exchanges = [rdata[2:].lower() for rdata in rdatas]
     if ROOT in exchanges:
         if len(exchanges) > 1:
-            message = "a null MX stands alone: remove it, or all others (RFC 7505, section 3)"
+            message = (
+                "a null MX must be the only MX: remove it, or all others (RFC 7505, section 3)"
+            )
             report.error(places[exchanges.index(ROOT)], message)
         return
     for place, name in zip(places, exchanges, strict=True):
@@ -171,7 +173,7 @@ def _lint_nameservers(report: Report, world: World, made: Made, *, complete: boo
         return
     place = made.places[b"", NS]
     if complete and len(rrset.rdatas) == 1:
-        report.warning(place, "one name server: while it is down, nobody finds these names")
+        report.warning(place, "one name server: while it is down, these names do not resolve")
     for name in rrset.rdatas:
         if world.look(name.lower()) == NOTHING:
             message = f"NS without glue: {to_text(name)} has no address in this server's zones"
@@ -188,7 +190,8 @@ def _lint_delegations(report: Report, made: Made) -> None:
                 report.error(made.places[owner, NS], message)
         if owner.startswith(WILDCARD):
             message = (
-                "NS at a wildcard delegate nothing: write out the names (RFC 4592, section 4.2)"
+                "NS records at a wildcard do not delegate: write out the names (RFC 4592,"
+                " section 4.2)"
             )
             report.warning(made.places[owner, NS], message)
         for name in (rdata.lower() for rdata in contents.rrsets[owner][NS].rdatas):

@@ -11,14 +11,14 @@ def check_overlaps(report: Report, listen: Sequence[Endpoint], http: Endpoint | 
     for index, endpoint in enumerate(listen):
         place = report.at("server", "listen", index)
         if endpoint in listen[:index]:
-            report.error(place, f"{endpoint} stands twice: remove one")
+            report.error(place, f"{endpoint} appears twice: remove one")
             continue
         other = next((each for each in listen[:index] if _overlap(endpoint, each)), None)
         if other is not None:
             report.error(place, f"{endpoint} and {other} cover the same address: keep one of them")
     over_http = next((each for each in listen if http is not None and _overlap(http, each)), None)
     if over_http is not None:
-        message = f"{http} is taken by DNS over TCP at {over_http}: give it another port"
+        message = f"{http} conflicts with DNS over TCP at {over_http}: give it another port"
         report.error(report.at("server", "http"), message)
 
 
@@ -41,7 +41,8 @@ def check_families(
         if server_families or anywhere is not None:
             port = listen[0].port
             message = (
-                f"{anywhere or listen[0]} takes IPv6 only, and most resolvers ask over IPv4: add"
+                f"{anywhere or listen[0]} accepts IPv6 only,"
+                " and most resolvers query over IPv4: add"
                 f' "0.0.0.0:{port}", or the address itself'
             )
             report.warning(report.at("server", "listen"), message)

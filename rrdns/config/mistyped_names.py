@@ -49,7 +49,7 @@ def check_handwriting(report: Report) -> None:
             message = f"strict servers refuse an address without brackets: write [{scalar.text}]"
             report.warning(report.at(*where), message)
         elif where[-1] == "ttl" and scalar.text == "1":
-            message = "1 means automatic at Cloudflare, but here that resolvers ask each second"
+            message = "1 means automatic at Cloudflare, but here it is a TTL of one second"
             report.warning(report.at(*where), message)
         elif where[-1] == "spf_include":
             # People also paste the whole SPF record.
@@ -59,7 +59,9 @@ def check_handwriting(report: Report) -> None:
 def _check_key(report: Report, path: Path, key: str, apex: Name | None) -> None:
     place = report.at_key(*path)
     if _meant(key) != key:
-        report.warning(place, f"{key!r} is one name here: write a key of its own for each name")
+        report.warning(
+            place, f"{key!r} is read as a single name: write a separate key for each name"
+        )
     elif apex is not None and not key.endswith("."):
         name = from_key(key, apex)
         if name.endswith(apex[:-1] + apex):
@@ -92,7 +94,9 @@ def _check_spf(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
         record = "".join(_TEXT.findall(presentation("TXT", scalar, None)))
         if not spf_records([record]):
             continue
-        mistake = "there is one before" if is_second else read_spf(record, ROOT).mistake
+        mistake = (
+            "the name already has an SPF record" if is_second else read_spf(record, ROOT).mistake
+        )
         if mistake:
             report.warning(report.at(*where), f"receivers refuse this SPF record: {mistake}")
         is_second = True
@@ -102,7 +106,7 @@ def _check_name(report: Report, path: Path, word: str, name: str | None = None) 
     """Warn if `word`, or its substring `name` if given, contains more than a host name."""
     meant = _meant(word if name is None else name)
     if meant not in (word, name):
-        message = f"{word!r} is no name of a host: write {meant}"
+        message = f"{word!r} is not a host name: write {meant}"
         report.warning(report.at(*path), message)
 
 

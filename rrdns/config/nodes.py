@@ -97,7 +97,9 @@ class Targets:
             *((role, self.report.at_key("nodes", name, role)) for role in model.roles),
         ):
             if not is_word(word):
-                message = f"{shown(word)} is no name: use letters, digits, '.', '_' and '-'"
+                message = (
+                    f"{shown(word)} is not a valid name: use letters, digits, '.', '_' and '-'"
+                )
                 self.report.error(place, message)
         settings = _for_node(self._settings(("nodes", name, "health"), model.health), name)
         checked = self._check_addresses(("nodes", name, "health", "check_address"), model)
@@ -121,7 +123,7 @@ class Targets:
                 message = f"this node has no role {role}: it has {', '.join(model.roles)}"
                 self.report.error(self.report.at_key(*path, role), message, needs=["nodes"])
             elif len(own) != len(addresses):
-                message = f"{role} has {len(own)} addresses: name one to check for each of them"
+                message = f"{role} has {len(own)} addresses: list one check address for each"
                 self.report.error(self.report.at(*path, role), message)
         return by_role
 
@@ -147,7 +149,7 @@ class Targets:
         # Report only where one of these keys is written, not again at each node that inherits it.
         keys = [key for key in ("check", "recipient") if key in model.model_fields_set]
         if keys:
-            message = "the check rcpt needs a recipient: an address that takes mail here"
+            message = "the check rcpt needs a recipient: an address that the nodes accept mail for"
             place = self.report.at(*path, keys[0])
             self.report.error(place, message, needs=["health", path[0]])
         return settings
@@ -184,12 +186,12 @@ class Targets:
             target = Target(address, settings, check_address=elsewhere)
             place = self.report.at(*path, index)
             if address in addresses[:index]:
-                self.report.error(place, f"{address} stands twice: remove one")
+                self.report.error(place, f"{address} appears twice: remove one")
                 continue
             first, where = self._first.setdefault(target.key, (target, place))
             if first != target:
                 message = (
-                    f"{address} port {settings.port} is probed with other settings than at"
+                    f"{address} port {settings.port} already has different health check settings at"
                     f" {where}: use the same health settings at both places"
                 )
                 self.report.error(place, message)

@@ -75,7 +75,7 @@ def quoted(octets: bytes) -> str:
 def _bare(value: Tree, _apex: Apex) -> str:
     written = text(value)
     if not _BARE.fullmatch(written):
-        raise ValueError(f"{shown(written)} cannot stand here")
+        raise ValueError(f"{shown(written)} is not allowed here")
     return written
 
 
@@ -220,7 +220,7 @@ def presentation(mnemonic: str, value: Tree, apex: Apex) -> str:
     words = _TOKEN.findall(written)
     if mnemonic == "MX" and (not _MX.fullmatch(" ".join(words)) or int(words[0]) > 0xFFFF):
         raise ValueError(
-            f"{shown(written)} is no preference and host, such as '10 mx1.example.com.'"
+            f"{shown(written)} is not a preference and a host, such as '10 mx1.example.com.'"
         )
     for index, read in names.items():
         if index < len(words):

@@ -202,13 +202,13 @@ def _zones(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) ->
             # A classless reverse zone may have a label such as 0/25 (RFC 2317, section 4).
             check_hostname(apex.replace(b"/", b"-"))
             if len(apex) > MAX_DOMAIN_OCTETS:
-                raise ValueError(f"the zone's name is longer than {MAX_DOMAIN_OCTETS} octets")
+                raise ValueError(f"the zone's name is longer than {MAX_DOMAIN_OCTETS} bytes")
         except ValueError as error:
             report.error(place, str(error))
             continue
         if apex in zones:
             first = report.at_key(*zones[apex].path).path
-            message = f"the zone {to_text(apex)} stands already at {first}"
+            message = f"the zone {to_text(apex)} is already defined at {first}"
             report.error(place, f"{message}: keep one of the two")
             continue
         file, mtime = _zone_file(report, key, model, inputs)
@@ -246,7 +246,7 @@ def _profiles(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs)
     made = []
     for key, model in root.profiles.items():
         if not is_word(key):
-            message = f"{shown(key)} is no name: use letters, digits, '.', '_' and '-'"
+            message = f"{shown(key)} is not a valid name: use letters, digits, '.', '_' and '-'"
             report.error(report.at_key("profiles", key), message)
         made.append(maker.profile(key, model, _serial(inputs.mtime, *mtimes.get(key, ()))))
     return made

@@ -35,7 +35,7 @@ def check_usage(
             left_out.setdefault((abridged(missing, _SHOWN), roles), []).append(to_text(host.name))
     for (missing_text, roles), names_of_hosts in left_out.items():
         unable = abridged(names_of_hosts, _SHOWN)
-        message = f"no address for the role {roles}: {unable} cannot answer with it"
+        message = f"no address for the role {roles}: {unable} cannot return such a node"
         report.warning(report.at("nodes"), f"{missing_text}: {message}")
 
 
@@ -60,16 +60,16 @@ def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
     of_role = [host for host in asking if role in (host.role or ())]
     if not of_role:
         if role in ProbeModel.model_fields:
-            return f"no host answers with the role {role}: settings of checks belong under health"
+            return f"no host uses the role {role}: health check settings belong under health"
         known = [word for host in asking for word in host.role or ()]
-        return f"no host answers with the role {role}{_hint(role, known)}"
+        return f"no host uses the role {role}{_hint(role, known)}"
     of_pool = [host for host in of_role if (host.pool or "default") == node.pool]
     if not of_pool:
         pools = [host.pool or "default" for host in of_role]
-        return f"no host answers with the pool {node.pool}{_hint(node.pool, pools)}"
+        return f"no host uses the pool {node.pool}{_hint(node.pool, pools)}"
     if all(host.tiers is not None and host.tiers < node.tier for host in of_pool):
-        return f"no host answers with the tier {node.tier}: raise tiers at a host, or lower this"
-    return f"no host answers with the role {role}: they prefer another role of this node"
+        return f"no host uses the tier {node.tier}: raise a host's tiers, or lower this tier"
+    return f"no host uses the role {role}: the hosts prefer another role of this node"
 
 
 def _hint(word: str, known: Iterable[str]) -> str:
@@ -77,4 +77,4 @@ def _hint(word: str, known: Iterable[str]) -> str:
     near = near_names(word.lower(), names)
     if near:
         return f": did you mean {names[near[0]]}?"
-    return f": the hosts ask for {', '.join(dict.fromkeys(names.values()))}"
+    return f": the hosts use {', '.join(dict.fromkeys(names.values()))}"

@@ -81,7 +81,7 @@ def bounded_text(octets: int) -> Reader:
     def read(value: Tree) -> str:
         written = text(value)
         if not 1 <= len(written.encode()) <= octets:
-            raise ValueError(f"must be text of 1 to {octets} octets")
+            raise ValueError(f"must be text of 1 to {octets} bytes")
         return written
 
     return read
@@ -92,7 +92,9 @@ def file_path(value: Tree) -> str:
     """Read the path of a file or directory."""
     written = text(value)
     if not written or "\0" in written or "://" in written:
-        raise ValueError("must be the path of a file; it is empty, a web address, or has a NUL")
+        raise ValueError(
+            "must be the path of a file; it is empty, is a URL, or contains a NUL byte"
+        )
     return written
 
 
@@ -101,7 +103,9 @@ def word(value: Tree) -> str:
     """Read the name of a node, role, pool or profile: letters, digits, ``.``, ``_``, ``-``."""
     written = text(value)
     if not is_word(written):
-        raise ValueError(f"{shown(written)} is no name: use letters, digits, '.', '_' and '-'")
+        raise ValueError(
+            f"{shown(written)} is not a valid name: use letters, digits, '.', '_' and '-'"
+        )
     return written
 
 
@@ -254,7 +258,7 @@ def checked_address(written: str) -> str:
     """Return the canonical text of a unicast address; raises ValueError for anything else."""
     parsed = any_address(written)
     if parsed.is_unspecified or parsed.is_multicast or str(parsed) == "255.255.255.255":
-        raise ValueError(f"{written} is not the address of one machine")
+        raise ValueError(f"{written} is not a unicast address")
     return str(parsed)
 
 
@@ -267,7 +271,7 @@ def any_address(written: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
     if isinstance(parsed, ipaddress.IPv6Address):
         if parsed.ipv4_mapped:
             raise ValueError(
-                f"{written} is an IPv4 address in disguise: write {parsed.ipv4_mapped}"
+                f"{written} is an IPv4-mapped IPv6 address: write {parsed.ipv4_mapped}"
             )
         if parsed.scope_id:
             raise ValueError(f"{written} has a zone index, which is not supported: remove it")
@@ -303,7 +307,7 @@ def network(value: Tree) -> str:
         meant = ipaddress.ip_network(written, strict=False)
     except ValueError:
         raise ValueError(f"{shown(written)} is not a network such as 192.0.2.0/24") from None
-    raise ValueError(f"{written} has bits set after its prefix: write {meant}")
+    raise ValueError(f"{written} has host bits set: write {meant}")
 
 
 @accepts(number_or_text(1, 99, re.compile(f"{ANY}|{MAJORITY}|{ALL}|[1-9][0-9]?")))

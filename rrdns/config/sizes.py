@@ -21,7 +21,7 @@ def octets(low: int, high: int) -> Reader:
             raise ValueError(f"must be a size such as 512KiB, 256MiB or 1GiB, not {shown(text)}")
         size = int(match[1]) << _SHIFTS[match[2]]
         if not low <= size <= high:
-            raise ValueError(f"must be from {low} to {high} octets, not {text}")
+            raise ValueError(f"must be from {low} to {high} bytes, not {text}")
         return size
 
     return read

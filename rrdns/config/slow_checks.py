@@ -44,7 +44,7 @@ def _argument(value: Any) -> str:
 def _arguments(value: Any, read: Read) -> Any:
     arguments = read(value)
     if not arguments or not arguments[0]:
-        raise ValueError("is empty: name a program and its arguments")
+        raise ValueError("is empty: list a command and its arguments")
     return tuple(arguments)
 
 

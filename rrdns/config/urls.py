@@ -36,12 +36,12 @@ def _url(value: Tree, schemes: tuple[str, ...], example: str) -> str:
     if not mark or scheme not in schemes or not rest.strip("/") or not url.isprintable():
         # Do not quote the URL in the message: it may contain a password.
         listed = ", ".join(f"{one}://" for one in schemes)
-        raise ValueError(f"must be an address such as {example}; it can begin with {listed}")
+        raise ValueError(f"must be a URL such as {example}; it can begin with {listed}")
     if scheme == "sqlite":
         if not rest.startswith("/"):
             raise ValueError(f"must have three slashes before the file: sqlite:///{rest}")
     elif " " in url:
-        raise ValueError("must be an address without spaces: write %20 for one")
+        raise ValueError("must be a URL without spaces: write a space as %20")
     return url
 
 

@@ -170,7 +170,7 @@ def _role_hint(role: str, value: Any) -> str:
 def _unknown_key(keys: list[str], written: str) -> str:
     key, _, value = written.partition(":")
     if value and key in keys:
-        return f"unknown key: put a blank after the colon: {key}: {value}"
+        return f"unknown key: put a space after the colon: {key}: {value}"
     if hint := unseen(written):
         return f"unknown key: {hint}"
     meant = near_names(written, keys)

@@ -18,20 +18,20 @@ _UNSEEN = re.compile("[\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060\ufeff]")
 _ODD_BLANK = re.compile("[\u00a0\u2000-\u200a\u202f\u205f\u3000]")
 _LEADING_ZEROS = re.compile(r"(?<![0-9a-fA-F])0+(?=[0-9])")
 _SURROGATE_PAIR = re.compile(r"\\\\|(\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2}))")
-_PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a blank"
+_PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a space"
 _STRAIGHT = 'these are typographic quotes: write straight ones (")'
 # Pairs of a substring of libyaml's error message and the advice for its most common cause.
 _MISSED = (
     ("mapping values", ": put a value that contains ': ' in quotes"),
-    ("expected ':'", ": write KEY: VALUE, with a colon and a blank"),
+    ("expected ':'", ": write KEY: VALUE, with a colon and a space"),
     ("expected key", ": indent it like the lines around it, and end each key in a colon"),
     ("expected '-'", ": begin each item of this list with '- ', all indented alike"),
     ("document start", ": write KEY: VALUE, and indent it like the first line of the file"),
-    ("unknown escape", ": take single quotes for a text with a backslash"),
-    ("comment or line break", ": remove the sign before this text"),
+    ("unknown escape", ": use single quotes for text that contains a backslash"),
+    ("comment or line break", ": remove the symbol before this text"),
     ("alphabetic or numeric", ": put a value that starts with & or * in quotes"),
-    ("expected node content", ": a value is missing here, or there is a comma too many"),
-    ("expected ',' or", ": close it, or put a comma between its items"),
+    ("expected node content", ": a value is missing here, or there is an extra comma"),
+    ("expected ',' or", ": close the bracket, or put a comma between its items"),
     ("end of stream", ": close the quote"),
 )
 
@@ -50,15 +50,15 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
     conflict = _CONFLICT.search(text)
     if conflict is not None:
         number = text.count("\n", 0, conflict.start()) + 1
-        return f": two versions of the file were merged, and line {number} marks where they differ"
+        return f": line {number} is a merge conflict marker: resolve the conflict"
     if "mapping values" in problem and ":" not in "".join([*near[:-1], source[:column]]):
-        return f": line {line} is no KEY: VALUE, so remove it, or end the key in a colon"
+        return f": line {line} is not KEY: VALUE, so remove it, or end the key in a colon"
     if source.startswith("```"):
-        return ": remove this line, which belongs to the page that the text came from"
+        return ": remove this line, which is a Markdown code fence"
     if source[: column + 1].endswith("\t"):
         return ": indent with spaces, not with tabs"
     if any("\xa0" in each for each in near):
-        return ": a no-break space is here, which looks like an ordinary one: replace it"
+        return ": there is a no-break space here, which looks like an ordinary space: replace it"
     opened = _open_quote(text, loader, line)
     if opened is not None:
         return f": close the quote that begins on line {opened + 1}"
@@ -67,9 +67,9 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
     if _IPV6_OR_PORT.search(source):
         return ': write addresses with colons in quotes ("2001:db8::1", "[::]:53")'
     if "expected ',' or" not in problem and any(map(_NO_BLANK.match, near)):
-        return ": put a blank after the colon of each key"
+        return ": put a space after the colon of each key"
     if here and here in "]}" and "expected key" in problem:
-        return f": remove this {here}, or open it before"
+        return f": remove this {here}, or add its opening bracket"
     sign = here if here and here in "@`%" else source[column - 1 : column]
     if sign and sign in "@`%*&":
         return f": put a value that starts with {sign} in quotes"
@@ -104,7 +104,7 @@ def unseen(key: str) -> str | None:
     them).
     """
     match = _UNSEEN.search(key)
-    return match and f"it has the character U+{ord(match[0]):04X}, which nobody sees: remove it"
+    return match and f"it contains the invisible character U+{ord(match[0]):04X}: remove it"
 
 
 def odd_dash(first: str) -> str:

@@ -134,7 +134,9 @@ class ZoneMaker:
             place = next(places[name] for name in names if name in places)
             rrsets.add(PREFIX + owner, RRset(TLSA, host.ttl_seconds, host.tlsa), place)
             if not model.dnssec:
-                message = "TLSA records count in signed zones only: set dnssec: true at the zone"
+                message = (
+                    "senders ignore TLSA records in an unsigned zone: set dnssec: true on the zone"
+                )
                 self.report.warning(place, message)
 
     def _zone_nameservers(
@@ -149,7 +151,7 @@ class ZoneMaker:
                 continue
             name = written.lower()
             if addresses and not is_below(name, apex):
-                message = "is outside this zone, so its addresses belong to its own: write []"
+                message = "is outside this zone, so its addresses cannot be set here: write []"
                 self.report.error(place, message)
                 continue
             for rrtype, version in ((A, 4), (AAAA, 6)):
@@ -182,7 +184,7 @@ class ZoneMaker:
 
     def _once(self, place: Place, names: list[bytes], name: bytes) -> bool:
         if name.lower() in (other.lower() for other in names):
-            self.report.error(place, "this name server stands twice: remove one")
+            self.report.error(place, "this name server appears twice: remove one")
             return False
         names.append(name)
         return True
@@ -211,7 +213,7 @@ class ZoneMaker:
             # The audit and `rrdns records` compare and print these names.
             rdata = written[:2] + written[2:].lower()
             if rdata in rdatas:
-                self.report.error(place, "this MX stands twice: remove one")
+                self.report.error(place, "this MX appears twice: remove one")
             else:
                 rdatas.append(rdata)
         return rdatas
@@ -223,9 +225,13 @@ class ZoneMaker:
             place = Place(file.shown, item.line, 1)
             owner = prefix(item.owner, apex)
             if item.rrset.rrtype == SOA:
-                self.report.error(place, "the SOA is made from soa: remove this record")
+                self.report.error(
+                    place, "the SOA record is generated from the key soa: remove this record"
+                )
             elif item.rrset.rrtype == NS and not owner:
-                message = "the NS of the apex are made from nameservers: remove this record"
+                message = (
+                    "the apex NS records are generated from the key nameservers: remove this record"
+                )
                 self.report.error(place, message)
             else:
                 try:

@@ -25,7 +25,7 @@ def numbers(text: str) -> range:
     if start > stop or step == 0:
         raise ValueError(f"$GENERATE has the range {words[0]}, which is empty")
     if (stop - start) // step >= MAX_LINES:
-        raise ValueError(f"$GENERATE stands for more than {MAX_LINES} lines: write two of them")
+        raise ValueError(f"$GENERATE expands to more than {MAX_LINES} lines: split its range")
     return range(start, stop + 1, step)
 
 

@@ -22,8 +22,8 @@ _BINARY: Final = {
     b"\0\0\0\2": "this is BIND's raw format: set masterfile-format text in named.conf, or convert"
     " the file with named-compilezone -f raw -F text",
     b"\0\0\0\3": "this is BIND's map format: convert the file with named-compilezone -f map",
-    b"\0\0\0\0": "this file has only zeros, as a machine leaves one that fails while it writes",
-    b";BIND LOG": "this is a journal of BIND, not a zone: leave it out",
+    b"\0\0\0\0": "this file begins with zero bytes: was there a crash while it was written?",
+    b";BIND LOG": "this is a BIND journal, not a zone file: leave it out",
     **dict.fromkeys(
         (b"\x1f\x8b", b"PK\3\4", b"7z\xbc\xaf", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd"),
         "this file is compressed: unpack it",
@@ -31,12 +31,12 @@ _BINARY: Final = {
 }
 # Patterns for the start of other export formats. None of them matches a valid record.
 _OTHER_TEXTS: Final = {
-    "a web page, such as that of a login": r"<(?:!doctype|html|\?xml)\b",
+    "a web page, such as a login page": r"<(?:!doctype|html|\?xml)\b",
     "JSON": r"[\[{]\s*[\[\]{}\"]",
-    "YAML, as octoDNS has it": r"---\s*[\r\n]",
-    "JavaScript, as dnscontrol has it": r"D\s*\(\s*[\"']|(?:var|const)\s+\w+\s*=|require\(",
+    "YAML, as used by octoDNS": r"---\s*[\r\n]",
+    "JavaScript, as used by dnscontrol": r"D\s*\(\s*[\"']|(?:var|const)\s+\w+\s*=|require\(",
     "a part of named.conf": r"(?:zone|options|acl|include)\s+[\"{]",
-    "the data of tinydns": r"(?:#[^\n]*\n\s*)*[.&=+@^CZ'-][\w.*-]+:\S*:",
+    "a tinydns data file": r"(?:#[^\n]*\n\s*)*[.&=+@^CZ'-][\w.*-]+:\S*:",
     "a table": r"\"?\w+\"?([,;])\"?\w+\"?\1.*\b(?:type|typ|ttl|value|data|content)\b",
 }
 _START_OCTETS: Final = 1024
@@ -81,7 +81,7 @@ def other_format(data: bytes) -> str | None:
     start = in_utf_8(data[:_START_OCTETS]).decode(errors="replace").lstrip()
     for what, form in _OTHER_TEXTS.items():
         if re.match(form, start, re.IGNORECASE):
-            return f"this is {what}, and no zone file: export the zone in the format of BIND"
+            return f"this is {what}, not a zone file: export the zone in BIND format"
     return None
 
 
@@ -151,7 +151,7 @@ def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
             depth -= 1
             kept.append(" ")
             if depth < 0:
-                return line, 0, "a ) closes nothing"
+                return line, 0, "a ) has no matching ("
         else:
             kept.append(part)
     return "".join(kept) + " ", depth, None
@@ -167,5 +167,5 @@ def first_word(text: str) -> tuple[str, str]:
     """Return the first word of an entry, and what follows it."""
     found = _WORD.match(text)
     if found is None:
-        raise ValueError("something is missing at the end")
+        raise ValueError("the line is incomplete")
     return found[1], text[found.end() :]

@@ -55,7 +55,7 @@ def rare_rdata(rrtype: int, words: list[str], name: Callable[[str], Name]) -> by
         return None
     has_rest = form[-1] in ("base64", "hex")
     if len(words) < len(form) or (len(words) > len(form) and not has_rest):
-        raise ValueError(f"there are {len(words)} fields, and it has {len(form)}")
+        raise ValueError(f"expected {len(form)} fields, found {len(words)}")
     fields = [*words[: len(form) - 1], "".join(words[len(form) - 1 :])]
     return b"".join(_field(kind, text, name) for kind, text in zip(form, fields, strict=True))
 
@@ -74,7 +74,7 @@ def _field(kind: str | int, text: str, name: Callable[[str], Name]) -> bytes:
         return base64.b64decode(text, validate=True)
     octets = text.strip('"').encode()
     if len(octets) > 0xFF:
-        raise ValueError("a string has at most 255 octets")
+        raise ValueError("a string has at most 255 bytes")
     return bytes([len(octets)]) + octets
 
 
@@ -84,7 +84,7 @@ def _bitmap(types: list[str]) -> bytes:
     found = bytearray(max(numbers, default=0) // 8 + 1)
     for number in numbers:
         if number >= _NXT_TYPES:
-            raise ValueError("NXT knows no such type")
+            raise ValueError("NXT cannot list this type")
         found[number // 8] |= 0x80 >> number % 8
     return bytes(found)
 
@@ -96,7 +96,7 @@ def _a6(words: list[str], name: Callable[[str], Name]) -> bytes:
         raise ValueError(f"a prefix has at most {_BITS} bits")
     wanted = 1 + (length < _BITS) + (length > 0)
     if len(words) != wanted:
-        raise ValueError(f"after this prefix length come {wanted - 1} fields")
+        raise ValueError(f"this prefix length must be followed by {wanted - 1} fields")
     suffix = b""
     if length < _BITS:
         kept = int(IPv6Address(words[1])) & ((1 << _BITS - length) - 1)

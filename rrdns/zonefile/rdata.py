@@ -40,9 +40,7 @@ def parse_rdata(rrtype: int, text: str, origin: Name) -> bytes:
     try:
         wire = read_rdata(rrtype, text, origin)
     except Exception as error:
-        raise ValueError(
-            f"not the data of a {type_text(rrtype)} record: {in_words(error)}"
-        ) from error
+        raise ValueError(f"invalid {type_text(rrtype)} record data: {in_words(error)}") from error
     if rrtype in LOOSE and not _is_whole(rrtype, wire):
         raise ValueError(f"the data of this {type_text(rrtype)} record is cut off, or too long")
     return wire
@@ -63,10 +61,10 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
         found = read_any(rrtype, text, origin)
     except Exception:
         if rrtype in _ADDRESSES:
-            raise ValueError(f"this is no {_ADDRESSES[rrtype]} address") from None
+            raise ValueError(f"this is not an {_ADDRESSES[rrtype]} address") from None
         raise
     if len(found) > _MAX_OCTETS:
-        raise ValueError(f"the data of a record has at most {_MAX_OCTETS} octets")
+        raise ValueError(f"the data of a record has at most {_MAX_OCTETS} bytes")
     return found
 
 

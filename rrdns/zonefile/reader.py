@@ -201,7 +201,7 @@ class _Reader:
         for line, owner, kind in in_comments(text, apex):
             if not any((owner, rrtype) in self.sets for rrtype in LEAD_ON):
                 self._line = line
-                self._leave_out(owner, kind, "no DNS type")
+                self._leave_out(owner, kind, "not a DNS type")
 
     def _is_read_without_comment(self, text: str) -> bool:
         """Retry an entry without its `#` or `//` style comment; return whether that worked."""
@@ -213,7 +213,7 @@ class _Reader:
                 self._entry(rest)
         except Exception:
             return False
-        self._warn_once("has a comment of another kind: in zone files, comments begin with a ;")
+        self._warn_once("uses the wrong comment marker: in zone files, comments begin with a ;")
         return True
 
     def _problem(self, message: str, severity: Severity = Severity.ERROR) -> None:
@@ -236,7 +236,7 @@ class _Reader:
         if text[0].isspace():
             self._owner = self._origin.name if self._owner is None else self._owner
             if not self._owner:
-                raise ValueError("no owner stands before this record")
+                raise ValueError("this record has no owner name")
         else:
             word, text = first_word(text)
             # If the name is invalid, later records must not inherit the previous owner.
@@ -259,7 +259,11 @@ class _Reader:
             elif not is_annotation(word):
                 break
         if upper in SPECIAL_TYPES or is_page(f"{word}{text}"):
-            what = "no DNS type" if upper in SPECIAL_TYPES else "a page of GoDaddy, and no address"
+            what = (
+                "not a DNS type"
+                if upper in SPECIAL_TYPES
+                else "a GoDaddy placeholder, not an address"
+            )
             self._leave_out(owner, upper, what)
             return
         try:
@@ -295,7 +299,7 @@ class _Reader:
             if ttl > _MAX_NUMBER:
                 self._problem(message)
                 return
-            self._problem(f"{message}, so it counts as 0", Severity.WARNING)
+            self._problem(f"{message}, so it is treated as 0", Severity.WARNING)
             ttl = 0
         if owner != self._last_owner:
             self._last_owner, self._block = owner, self._block + 1
@@ -380,7 +384,7 @@ class Origin:
         if self.name is not None or word.endswith("."):
             return self
         if "." not in word:
-            raise NamelessError("the file does not say what its names are relative to")
+            raise NamelessError("the file has relative names but no $ORIGIN")
         return Origin(ROOT, ROOT)
 
     def at_soa(self, owner: Name) -> "Origin":
@@ -451,9 +455,9 @@ def remark(rrtype: int, text: str) -> str | None:
     """Return a warning if a record's data is valid but probably a mistake, else None."""
     if rrtype == TXT:
         if _CUT_TEXT.fullmatch(text):
-            return "has a text without quotes, which ends at a ; and is cut at each blank"
+            return "has an unquoted TXT value, which ends at a ; and is split at each space"
         if not text.isascii() and _MACHINE_READ.match(text):
-            return "has characters that receivers of mail do not read: type it anew"
+            return "has non-ASCII characters, which mail receivers cannot parse: retype it"
     elif rrtype in _OF_HOSTS and _NO_HOST.fullmatch(text):
-        return "has something else where the name of a host belongs"
+        return "has a URL, port or IP address where a host name belongs"
     return None

@@ -32,46 +32,36 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             f"{{server1: {{primary: 192.0.2.11, secondry: 192.0.2.12}}, {BOTH}}}",
             HOSTS,
             [
-                "nodes: server1: no address for the role secondary: mx2.example.com. cannot answer"
-                " with it",
-                "nodes.server1.secondry: no host answers with the role secondry: did you mean"
-                " secondary?",
+                "nodes: server1: no address for the role secondary: mx2.example.com. cannot return"
+                " such a node",
+                "nodes.server1.secondry: no host uses the role secondry: did you mean secondary?",
             ],
         ),
         (
             "{a: {primary: 192.0.2.11, secondary: 192.0.2.12, port: 192.0.2.13}}",
             HOSTS,
-            [
-                "nodes.a.port: no host answers with the role port: settings of checks belong"
-                " under health"
-            ],
+            ["nodes.a.port: no host uses the role port: health check settings belong under health"],
         ),
         (
             "{a: {x: 192.0.2.1, one: 192.0.2.11}, b: {x: 192.0.2.2, one: 192.0.2.12},"
             " c: {x: 192.0.2.3, one: 192.0.2.13}}",
             "{mx1: {role: one}}",
-            [
-                "nodes.a.x: no host answers with the role x: the hosts ask for one (and 2 more"
-                " nodes like this)"
-            ],
+            ["nodes.a.x: no host uses the role x: the hosts use one (and 2 more nodes like this)"],
         ),
         (
             "{a: {one: 192.0.2.11, pool: north}, b: {one: 192.0.2.12, pool: nort}}",
             "{mx1: {role: one, pool: north}}",
-            ["nodes.b.one: no host answers with the pool nort: did you mean north?"],
+            ["nodes.b.one: no host uses the pool nort: did you mean north?"],
         ),
         (
             "{a: {one: 192.0.2.11}, b: {one: 192.0.2.12, tier: 3}}",
             "{mx1: {role: one, tiers: 2}}",
-            ["nodes.b.one: no host answers with the tier 3: raise tiers at a host, or lower this"],
+            ["nodes.b.one: no host uses the tier 3: raise a host's tiers, or lower this tier"],
         ),
         (
             "{a: {one: 192.0.2.11, two: 192.0.2.12}}",
             "{mx1: {role: [two, one]}}",
-            [
-                "nodes.a.one: no host answers with the role one: they prefer another role of this"
-                " node"
-            ],
+            ["nodes.a.one: no host uses the role one: the hosts prefer another role of this node"],
         ),
         (
             "{a: {one: 192.0.2.1, two: 192.0.2.2}, b: {one: 192.0.2.3}, c: {one: 192.0.2.4},"
@@ -79,7 +69,7 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             "{mx1: {role: one}, mx2: {role: two}}",
             [
                 "nodes: b, c, d and 1 more: no address for the role two: mx2.example.com. cannot"
-                " answer with it"
+                " return such a node"
             ],
         ),
         ("{a: {one: 192.0.2.11}}", "{mx1: {addresses: 192.0.2.12}}", []),
@@ -98,7 +88,7 @@ def test_a_role_that_nobody_has_yet_may_stand_first(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("value", "said"),
     [
-        ("3000", "3000 are seconds, which is 50m: write 3000ms for milliseconds, or 3000s"),
+        ("3000", "3000 means 3000 seconds, which is 50m: write 3000ms for milliseconds, or 3000s"),
         ("99", None),
         ("3000s", None),
     ],
@@ -111,15 +101,15 @@ def test_milliseconds_without_a_unit_are_told(tmp_path: Path, value: str, said: 
 
 def test_addresses_left_from_an_example_are_told_among_real_ones(tmp_path: Path) -> None:
     nodes = "{a: {primary: 11.0.0.1, secondary: 11.0.0.2}}"
-    words = "can belong to nobody (RFC 5737, RFC 3849)"
+    words = "reserved for documentation (RFC 5737, RFC 3849)"
     assert _advice(tmp_path, nodes) == [
-        f"zones.example.com.nameservers.ns1: left from an example: 198.51.100.53 {words}"
+        f"zones.example.com.nameservers.ns1: left over from an example: 198.51.100.53: {words}"
     ]
     assert _advice(tmp_path, nodes, server="11.0.0.3") == []
     many = '{a: {primary: [192.0.2.1, 192.0.2.2, "2001:db8::1"], secondary: [11.0.0.1, 127.0.0.1]}}'
     assert _advice(tmp_path, many) == [
-        "nodes.a.primary[0]: left from an example: 192.0.2.1, 192.0.2.2, 2001:db8::1 and 1 more"
-        f" {words}"
+        "nodes.a.primary[0]: left over from an example: 192.0.2.1, 192.0.2.2, 2001:db8::1 and"
+        f" 1 more: {words}"
     ]
 
 

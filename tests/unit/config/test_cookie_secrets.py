@@ -50,7 +50,7 @@ def test_a_bad_line_is_told_by_its_number_and_nothing_of_it(
     with caplog.at_level(logging.DEBUG), pytest.raises(ConfigError) as caught:
         secrets_of(tmp_path, f"{SECOND.hex()}\n\n{line}\n".encode())
     told = str(caught.value)
-    assert "secrets:3:1: a secret has 32 hexadecimal digits" in told
+    assert "secrets:3:1: a secret must be 32 hexadecimal digits" in told
     assert line[:8] not in told + caplog.text
 
 

@@ -47,18 +47,18 @@ def test_a_chain_of_hosts_with_a_common_family_is_fine() -> None:
 @pytest.mark.parametrize(
     ("hosts", "expected"),
     [
-        ({"a": "a 192.0.2.1"}, "error: a host cannot stand in for itself: name another host"),
+        ({"a": "a 192.0.2.1"}, "error: a host cannot be its own fallback: name another host"),
         (
             {"a": "b 192.0.2.1"},
             "error: no host is named b.example.com.: name one of the hosts",
         ),
         (
             {"a": "b 192.0.2.1", "b": "- 2001:db8::2"},
-            "warning: b.example.com. has no IPv4 address: it cannot stand in",
+            "warning: b.example.com. has no IPv4 address, so it cannot serve as fallback",
         ),
         (
             {"a": "b 2001:db8::1 192.0.2.1", "b": "-"},
-            "warning: b.example.com. has no IPv4 or IPv6 address: it cannot stand in",
+            "warning: b.example.com. has no IPv4 or IPv6 address, so it cannot serve as fallback",
         ),
     ],
 )
@@ -74,5 +74,6 @@ def test_a_cycle_is_told_once_and_not_for_hosts_that_lead_to_it() -> None:
     (told,) = check(a="b 192.0.2.1", b="c 192.0.2.2", c="b 192.0.2.3")
     names = [to_text(from_text(f"{label}.example.com.")) for label in "bc"]
     assert told == (
-        f"error: a cycle, {names[0]} falls back to {names[1]}, then {names[0]}: remove one fallback"
+        f"error: fallback loop: {names[0]} falls back to {names[1]}, then {names[0]}:"
+        " remove one fallback"
     )

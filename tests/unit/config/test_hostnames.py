@@ -54,8 +54,8 @@ def test_a_value_is_relative_unless_it_has_a_dot() -> None:
 @pytest.mark.parametrize(
     ("written", "expected"),
     [
-        ("192.0.2.1", "is no name but an address, or a part of one"),
-        ("2001:db8::1", "is no name but an address"),
+        ("192.0.2.1", "is an IP address or part of one, not a name"),
+        ("2001:db8::1", "is an IP address, not a name"),
         ("@", "the name is empty: write an absolute name"),
         ("mx", "'mx' has no dot: write the name in full"),
     ],
@@ -90,7 +90,7 @@ def test_a_recipient() -> None:
     assert hostnames.recipient(text("a.b@MX.test")) == "a.b@mx.test"
     assert hostnames.recipient(text(f"{'a' * 64}@mx.test")) == f"{'a' * 64}@mx.test"
     for written in ("someone", "a b@mx.test", ".a@mx.test", "@mx.test", f"{'a' * 65}@mx.test"):
-        with pytest.raises(ValueError, match="is no mail address"):
+        with pytest.raises(ValueError, match="is not a mail address"):
             hostnames.recipient(text(written))
 
 

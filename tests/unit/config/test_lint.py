@@ -106,7 +106,7 @@ def test_two_exchanges_and_two_name_servers_are_fine() -> None:
 
 
 ONE_MX = "warning: fewer than two MX hosts: mail waits while this one is down"
-ONE_NS = "warning: one name server: while it is down, nobody finds these names"
+ONE_NS = "warning: one name server: while it is down, these names do not resolve"
 
 
 def test_single_ones_are_told_unless_others_may_have_been_left_out() -> None:
@@ -117,7 +117,10 @@ def test_single_ones_are_told_unless_others_may_have_been_left_out() -> None:
 @pytest.mark.parametrize(
     ("exchange", "expected"),
     [
-        (".", "error: a null MX stands alone: remove it, or all others (RFC 7505, section 3)"),
+        (
+            ".",
+            "error: a null MX must be the only MX: remove it, or all others (RFC 7505, section 3)",
+        ),
         ("192.0.2.1.", "error: an MX must name a host, not the address 192.0.2.1"),
         (
             "MX.other.test.",
@@ -168,7 +171,7 @@ def test_name_servers_need_addresses_here_if_their_names_are_here() -> None:
         (
             "*.a NS ns.other.test.\n",
             [
-                "warning: NS at a wildcard delegate nothing:"
+                "warning: NS records at a wildcard do not delegate:"
                 " write out the names (RFC 4592, section 4.2)"
             ],
         ),

@@ -18,7 +18,7 @@ EVERY_V4, EVERY_V6 = Endpoint("0.0.0.0", 53), Endpoint("::", 53)
     [
         ([EVERY_V4, EVERY_V6], Endpoint("0.0.0.0", 8053), []),
         ([V4, Endpoint("192.0.2.2", 53), Endpoint("192.0.2.1", 54)], None, []),
-        ([V4, V4], None, ["error: 192.0.2.1:53 stands twice: remove one"]),
+        ([V4, V4], None, ["error: 192.0.2.1:53 appears twice: remove one"]),
         (
             [V4, EVERY_V4],
             None,
@@ -27,7 +27,7 @@ EVERY_V4, EVERY_V6 = Endpoint("0.0.0.0", 53), Endpoint("::", 53)
         (
             [V4],
             EVERY_V4,
-            ["error: 0.0.0.0:53 is taken by DNS over TCP at 192.0.2.1:53: give it another port"],
+            ["error: 0.0.0.0:53 conflicts with DNS over TCP at 192.0.2.1:53: give it another port"],
         ),
         ([V4], EVERY_V6, []),
     ],

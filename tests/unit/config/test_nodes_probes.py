@@ -192,7 +192,10 @@ def test_a_node_can_be_checked_at_other_addresses(tmp_path: Path) -> None:
     ("checked", "said"),
     [
         ("{secondary: 10.0.0.1}", "this node has no role secondary: it has primary"),
-        ("{primary: [10.0.0.1, 10.0.0.2]}", "primary has 1 addresses: name one to check for each"),
+        (
+            "{primary: [10.0.0.1, 10.0.0.2]}",
+            "primary has 1 addresses: list one check address for each",
+        ),
     ],
 )
 def test_addresses_to_check_belong_to_roles(tmp_path: Path, checked: str, said: str) -> None:

@@ -42,19 +42,19 @@ def test_every_role_has_a_host_and_every_host_its_addresses() -> None:
 @pytest.mark.parametrize(
     ("unused", "expected"),
     [
-        (node("two", "primry"), "no host answers with the role primry: did you mean primary?"),
-        (node("two", "x"), "no host answers with the role x: the hosts ask for primary"),
+        (node("two", "primry"), "no host uses the role primry: did you mean primary?"),
+        (node("two", "x"), "no host uses the role x: the hosts use primary"),
         (
             node("two", "port"),
-            "no host answers with the role port: settings of checks belong under health",
+            "no host uses the role port: health check settings belong under health",
         ),
         (
             node("two", "primary", pool="defualt"),
-            "no host answers with the pool defualt: did you mean default?",
+            "no host uses the pool defualt: did you mean default?",
         ),
         (
             node("two", "primary", tier=2),
-            "no host answers with the tier 2: raise tiers at a host, or lower this",
+            "no host uses the tier 2: raise a host's tiers, or lower this tier",
         ),
     ],
 )
@@ -67,7 +67,7 @@ def test_a_role_that_no_host_uses(unused: Node, expected: str) -> None:
 def test_a_role_beside_one_that_is_preferred_is_told_once_for_all_nodes() -> None:
     nodes = [node(name, "first", "second") for name in ("one", "two", "three")]
     told = findings(nodes, "{mx: {role: [first, second]}}", mx="one/first two/first three/first")
-    reason = "no host answers with the role second: they prefer another role of this node"
+    reason = "no host uses the role second: the hosts prefer another role of this node"
     assert told == [f"warning: {reason} (and 2 more nodes like this)"]
 
 
@@ -78,5 +78,5 @@ def test_nodes_without_an_address_for_a_role() -> None:
     hosts = "{a: {role: primary}, b: {role: primary}}"
     assert findings(nodes, hosts, a="one/primary", b="one/primary") == [
         "warning: two, three, four and 1 more: no address for the role primary:"
-        " a.test., b.test. cannot answer with it"
+        " a.test., b.test. cannot return such a node"
     ]

@@ -127,7 +127,7 @@ def test_a_long_value_is_told_in_short() -> None:
 
 @pytest.mark.parametrize("source", ["bad name", "-a", "a/b", '""', "a."])
 def test_what_is_no_word(source: str) -> None:
-    with pytest.raises(ValueError, match="is no name"):
+    with pytest.raises(ValueError, match="is not a valid name"):
         scalars.word(_scalar(source))
 
 

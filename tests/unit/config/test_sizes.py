@@ -18,7 +18,7 @@ def test_a_size_is_octets(text: str, wanted: int) -> None:
     ("text", "why"),
     [
         ("256MB", "must be a size such as 512KiB, 256MiB or 1GiB, not '256MB'"),
-        ("1023", "must be from 1024 to 1073741824 octets, not 1023"),
+        ("1023", "must be from 1024 to 1073741824 bytes, not 1023"),
         ("2GiB", "must be from"),
     ],
 )

@@ -43,13 +43,13 @@ def test_what_is_shown_has_no_secret(url: str, shown: str, password: bool) -> No
     ["db.example", "ftp://db.example/secret", "postgresql://", "sqlite:///", "mysql://a\tb/secret"],
 )
 def test_a_refusal_does_not_repeat_the_address(url: str) -> None:
-    with pytest.raises(ValueError, match="must be an address such as") as caught:
+    with pytest.raises(ValueError, match="must be a URL such as") as caught:
         urls.database(Scalar(url, "str"))
     assert "secret" not in str(caught.value)
 
 
 def test_a_space_has_to_be_encoded() -> None:
-    with pytest.raises(ValueError, match="write %20"):
+    with pytest.raises(ValueError, match="write a space as %20"):
         urls.page(Scalar("https://panel.example/a b", "str"))
 
 

@@ -22,7 +22,7 @@ ZONE = "  z: {nameservers: {ns.test.: []}}\n"
         ("limits: [3]\n", "limits", "must be a mapping of keys and values, not a list"),
         ("domains: {a: b}\n", "domains", "must be a list, not a mapping"),
         # An address alone stands for a mapping.
-        ("alerts: {url: chat.example}\n", "alerts.url", "must be an address such as"),
+        ("alerts: {url: chat.example}\n", "alerts.url", "must be a URL such as"),
     ],
 )
 def test_a_finding_has_its_place_and_says_what_to_do(text: str, path: str, message: str) -> None:

@@ -28,39 +28,39 @@ def test_without_a_slip_there_is_nothing_to_say() -> None:
 @pytest.mark.parametrize(
     ("written", "typo", "advice"),
     [
-        ("server1: {", "server1:{", "put a blank after the colon of each key"),
-        ("listen: ", "listen:", "put a blank after the colon of each key"),
-        ("http: ", "http:", "put a blank after the colon of each key"),
-        ("profile: d", "profile:d", "put a blank after the colon: profile: default"),
+        ("server1: {", "server1:{", "put a space after the colon of each key"),
+        ("listen: ", "listen:", "put a space after the colon of each key"),
+        ("http: ", "http:", "put a space after the colon of each key"),
+        ("profile: d", "profile:d", "put a space after the colon: profile: default"),
         ('127.0.0.1:53"', "127.0.0.1:53", "close the quote that begins on line 2"),
         ('mx1.example.com"', "mx1.example.com", "close the quote"),
         ('mx2.example.com"', "mx2.example.com", "close the quote"),
-        ('", "', '" "', "close it, or put a comma between its items"),
-        ("192.0.2.12}", "192.0.2.12", "close it, or put a comma between its items"),
-        ("192.0.2.21}", "192.0.2.21}}", "remove this }, or open it before"),
+        ('", "', '" "', "close the bracket, or put a comma between its items"),
+        ("192.0.2.12}", "192.0.2.12", "close the bracket, or put a comma between its items"),
+        ("192.0.2.21}", "192.0.2.21}}", "remove this }, or add its opening bracket"),
         ("server:", "```yaml\nserver:", "remove this line"),
         ("  server2", "server2", "did you mean server?"),
         ("  server2", "   server2", "indent it like the lines around it"),
         ("  server2", "\tserver2", "indent with spaces, not with tabs"),
         ("  - {profile: default, file", "  -{profile: default, file", "begin each item"),
-        ("nodes:", "nodes", "write KEY: VALUE, with a colon and a blank"),
+        ("nodes:", "nodes", "write KEY: VALUE, with a colon and a space"),
         ("null", "a: b", "put a value that contains ': ' in quotes"),
         ("null", "@home", "put a value that starts with @ in quotes"),
         ("customer.test", "*.customer.test", "put a value that starts with * in quotes"),
         ('"127.0.0.1:53"', "[::]:53", "write addresses with colons in quotes"),
         ('"127.0.0.1:53"', "“127.0.0.1:53”", "these are typographic quotes: write straight ones"),
-        ("server:\n", "server:\xa0\n", "a no-break space is here"),
+        ("server:\n", "server:\xa0\n", "there is a no-break space here"),
         ("  http", "\xa0 http", "a key has a no-break space"),
-        ("http", "http\u200b", "unknown key: it has the character U+200B"),
+        ("http", "http\u200b", "unknown key: it contains the invisible character U+200B"),
         ("  http", "  “http”", "these are typographic quotes"),
         ("[customer.test]", "\n    • customer.test\n    • b.test", "with '- ', a plain dash"),
-        ("[customer.test]", "[customer.test,, b.test]", "there is a comma too many"),
-        ("server:\n", "$ cat rrdns.yaml\nserver:\n", "line 1 is no KEY: VALUE, so remove it"),
-        ("server:", "> server:", "remove the sign before this text"),
+        ("[customer.test]", "[customer.test,, b.test]", "there is an extra comma"),
+        ("server:\n", "$ cat rrdns.yaml\nserver:\n", "line 1 is not KEY: VALUE, so remove it"),
+        ("server:", "> server:", "remove the symbol before this text"),
         ("server:", "  server:", "indent it like the first line of the file"),
-        ('"127.0.0.1:53"', '"C:\\lists"', "take single quotes for a text with a backslash"),
+        ('"127.0.0.1:53"', '"C:\\lists"', "use single quotes for text that contains a backslash"),
         ("null", "&quot;x&quot;", "put a value that starts with & or * in quotes"),
-        ("nodes:\n", "=======\nnodes:\n", "and line 4 marks where they differ"),
+        ("nodes:\n", "=======\nnodes:\n", "line 4 is a merge conflict marker"),
     ],
 )
 def test_the_advice_fits_the_typo(written: str, typo: str, advice: str) -> None:
@@ -73,7 +73,7 @@ def test_the_advice_fits_the_typo(written: str, typo: str, advice: str) -> None:
 def test_an_item_needs_a_plain_dash_and_a_blank(dash):
     text = f"{GOOD[: GOOD.index('  - ')]}  {dash}names: [customer.test]\n"
     (problem,) = check("rrdns.yaml", text).problems
-    assert problem.message.endswith("begin each item of a list with '- ', a plain dash and a blank")
+    assert problem.message.endswith("begin each item of a list with '- ', a plain dash and a space")
 
 
 @pytest.mark.parametrize(

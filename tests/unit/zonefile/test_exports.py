@@ -39,7 +39,7 @@ def test_a_page_of_the_provider_is_left_out_alone(page: str) -> None:
     found = read_zone(f"@ 60 IN A {page}\nb 60 A 192.0.2.1", "f.zone", from_text("shop.test"))
     ((owner, problem),) = found.specials
     assert to_text(owner) == "shop.test."
-    assert "is a page of GoDaddy, and no address" in problem.message
+    assert "is a GoDaddy placeholder, not an address" in problem.message
     assert len(found.rrsets) == 1
 
 

@@ -43,14 +43,14 @@ def test_it_has_the_octets_that_bind_makes(rrtype: str, text: str, wire: str) ->
 @pytest.mark.parametrize(
     ("rrtype", "text", "why"),
     [
-        ("MINFO", "a", "there are 1 fields, and it has 2"),
-        ("MINFO", "a b c", "there are 3 fields, and it has 2"),
-        ("NXT", "@ A TYPE128", "NXT knows no such type"),
+        ("MINFO", "a", "expected 2 fields, found 1"),
+        ("MINFO", "a b c", "expected 2 fields, found 3"),
+        ("NXT", "@ A TYPE128", "NXT cannot list this type"),
         ("HTTPS", "1 . ech=AAA", "Incorrect padding"),
         ("TA", "65536 8 2 01", "65536 is too large"),
-        ("DOA", f"0 1 2 {'a' * 256} aHR0", "a string has at most 255 octets"),
+        ("DOA", f"0 1 2 {'a' * 256} aHR0", "a string has at most 255 bytes"),
         ("A6", "129 ::1 a", "a prefix has at most 128 bits"),
-        ("A6", "64 ::1", "after this prefix length come 2 fields"),
+        ("A6", "64 ::1", "this prefix length must be followed by 2 fields"),
     ],
 )
 def test_what_it_is_not_has_a_reason(rrtype: str, text: str, why: str) -> None:

@@ -38,16 +38,16 @@ def test_rdata(rrtype: str, text: str, wire: bytes) -> None:
 @pytest.mark.parametrize(
     ("rrtype", "text", "message"),
     [
-        ("A", "192.0.2", "not the data of a A record: "),
-        ("A", "192.0.2.1 192.0.2.2", "not the data of a A record: "),
-        ("A", "", "not the data of a A record: "),
-        ("MX", "mx1", "not the data of a MX record: "),
-        ("MX", "70000 mx1", "not the data of a MX record: "),
-        ("TXT", '"open', "not the data of a TXT record: "),
-        ("NS", "a..b", "not the data of a NS record: "),
-        ("TYPE65280", "4 0A000001", "not the data of a TYPE65280 record: "),
-        ("TYPE65280", "\\# 5 0A000001", "not the data of a TYPE65280 record: "),
-        ("A", "\\# 5 C000020101", "not the data of a A record: "),
+        ("A", "192.0.2", "invalid A record data: "),
+        ("A", "192.0.2.1 192.0.2.2", "invalid A record data: "),
+        ("A", "", "invalid A record data: "),
+        ("MX", "mx1", "invalid MX record data: "),
+        ("MX", "70000 mx1", "invalid MX record data: "),
+        ("TXT", '"open', "invalid TXT record data: "),
+        ("NS", "a..b", "invalid NS record data: "),
+        ("TYPE65280", "4 0A000001", "invalid TYPE65280 record data: "),
+        ("TYPE65280", "\\# 5 0A000001", "invalid TYPE65280 record data: "),
+        ("A", "\\# 5 C000020101", "invalid A record data: "),
         ("OPT", "", "OPT is not a type that a zone can hold"),
         ("ANY", "x", "ANY is not a type that a zone can hold"),
         ("AXFR", "x", "AXFR is not a type that a zone can hold"),
@@ -67,7 +67,7 @@ def test_rdata_has_a_largest_size() -> None:
     assert len(parse_rdata(16, text[: 258 * 255 - 1], ORIGIN)) == 255 * 256
     with pytest.raises(
         ValueError,
-        match="not the data of a TXT record: the data of a record has at most 65535 octets",
+        match="invalid TXT record data: the data of a record has at most 65535 bytes",
     ):
         parse_rdata(16, text, ORIGIN)
 

@@ -76,7 +76,8 @@ OUTSIDE = "www.other. is outside the zone zone.test."
         ("$ORIGIN other.\nwww A 192.0.2.1", [(2, OUTSIDE)]),
         ("a OPT \\# 0", [(1, "OPT is not a type that a zone can hold")]),
         ("a 2147483648 A 192.0.2.1",
-         [(1, "the TTL 2147483648 is over 2147483647 (RFC 2181, section 8), so it counts as 0")]),
+         [(1, "the TTL 2147483648 is over 2147483647 (RFC 2181, section 8),"
+              " so it is treated as 0")]),
         ("a 4294967296 A 192.0.2.1",
          [(1, "the TTL 4294967296 is over 2147483647 (RFC 2181, section 8)")]),
         ("a 60 A 192.0.2.1\nb A 192.0.2.1\na 61 A 192.0.2.2",
@@ -86,12 +87,12 @@ OUTSIDE = "www.other. is outside the zone zone.test."
         ("$generate 1-3 a$ A 192.0.2.$",
          [(1, "$GENERATE is not supported: write the records out")]),
         ("$TTL soon", [(1, "$TTL needs a number of seconds, or a time such as 1h: $TTL soon")]),
-        ("$ORIGIN", [(1, "something is missing at the end: $ORIGIN")]),
+        ("$ORIGIN", [(1, "the line is incomplete: $ORIGIN")]),
         ("$BIND x",
          [(1, "no such directive: there are $TTL, $ORIGIN, $INCLUDE and $GENERATE: $BIND x")]),
         ("a CH TXT x", [(1, "the class CH is not served: only IN is: a CH TXT x")]),
-        ("bad A 192.0.2.256", [(1, "this is no IPv4 address: bad A 192.0.2.256")]),
-        (f"a A {'b' * 80}", [(1, f"this is no IPv4 address: a A {'b' * 56}...")]),
+        ("bad A 192.0.2.256", [(1, "this is not an IPv4 address: bad A 192.0.2.256")]),
+        (f"a A {'b' * 80}", [(1, f"this is not an IPv4 address: a A {'b' * 56}...")]),
         ("a A 192.0.2.1 (", [(1, None)]),
         ('a TXT "open', [(1, None)]),
         # Where a line begins with what cannot be read: the reading ends, or goes on behind it.
@@ -179,9 +180,9 @@ def test_the_zone_is_the_owner_of_the_soa(text: str, apex: str) -> None:
 
 def test_a_file_that_names_nothing_is_told_of_once() -> None:
     (problem,) = whole(f"@ 60 {SOA}\nwww A 192.0.2.1\n").problems
-    assert problem.message.startswith("the file does not say what its names are relative to: @ 60")
+    assert problem.message.startswith("the file has relative names but no $ORIGIN: @ 60")
     (problem,) = whole(" A 192.0.2.1\n").problems
-    assert problem.message == "no owner stands before this record: A 192.0.2.1"
+    assert problem.message == "this record has no owner name: A 192.0.2.1"
 
 
 @pytest.mark.parametrize(
@@ -223,8 +224,8 @@ def test_of_several_ttls_one_counts_with_a_warning(text: str, ttl: int, warnings
     assert [each.severity for each in found.problems] == [Severity.WARNING] * warnings
 
 
-COMMENT = "this line has a comment of another kind: in zone files, comments begin with a ;"
-CUT = "this line has a text without quotes, which ends at a ; and is cut at each blank"
+COMMENT = "this line uses the wrong comment marker: in zone files, comments begin with a ;"
+CUT = "this line has an unquoted TXT value, which ends at a ; and is split at each space"
 
 
 @pytest.mark.parametrize(
@@ -233,7 +234,7 @@ CUT = "this line has a text without quotes, which ends at a ; and is cut at each
         ("# The zone (old\n#a. A x\n// \"y\na. A 192.0.2.1", [f"1:1: warning: {COMMENT}"]),
         ("#. A 192.0.2.1", []),
         ("a. A 192.0.2.1 # web\na. A 192.0.2.2 // web", [f"1:1: warning: {COMMENT}"]),
-        ("a. A 192.0.2 # web", ["1:1: this is no IPv4 address: a. A 192.0.2 # web"]),
+        ("a. A 192.0.2 # web", ["1:1: this is not an IPv4 address: a. A 192.0.2 # web"]),
         ('a. TXT "x" # web', []),
         ("The. zone\na. A 192.0.2.1",
          ["1:1: 'zone' is not a record type, and a comment begins with a ;: The. zone"]),
@@ -291,7 +292,7 @@ def test_what_is_of_no_dns_type_is_told_apart() -> None:
     assert to_text(owner) == "a.test."
     assert special in found.problems
     assert special.message.startswith("ALIAS at ")
-    assert special.message.endswith("is no DNS type: give the name A and AAAA records")
+    assert special.message.endswith("is not a DNS type: give the name A and AAAA records")
     assert [type_text(each.rrset.rrtype) for each in found.rrsets] == ["SOA", "A"]
     # An export of Route 53.
     found = whole(f"a.test. {SOA}\n@ 300 AWS ALIAS A d1.cdn.test. Z2FDTNDATAQYW2 false\n")
@@ -299,7 +300,9 @@ def test_what_is_of_no_dns_type_is_told_apart() -> None:
     # One of GoDaddy.
     found = whole(f"$ORIGIN a.test.\n@ {SOA}\n@\t600\t IN \tA\tParked\nwww A 192.0.2.1\n")
     ((owner, special),) = found.specials
-    assert special.message.startswith("A at a.test. is a page of GoDaddy, and no address: give ")
+    assert special.message.startswith(
+        "A at a.test. is a GoDaddy placeholder, not an address: give "
+    )
     assert [type_text(each.rrset.rrtype) for each in found.rrsets] == ["SOA", "A"]
 
 
@@ -308,8 +311,8 @@ def test_what_is_of_no_dns_type_is_told_apart() -> None:
     [
         (b"\0\0\0\2\0\0\0\1rest\n", "this is BIND's raw format: set masterfile-format text in "),
         (b"\0\0\0\3\0\0\0\1rest\n", "this is BIND's map format: convert the file with "),
-        (b"\0\0\0\0\0\0", "this file has only zeros, as a machine leaves one that fails while"),
-        (b";BIND LOG V9.2\n", "this is a journal of BIND, not a zone: leave it out"),
+        (b"\0\0\0\0\0\0", "this file begins with zero bytes: was there a crash while"),
+        (b";BIND LOG V9.2\n", "this is a BIND journal, not a zone file: leave it out"),
         (b"\x1f\x8b\x08rest\n", "this file is compressed: unpack it"),
     ],
 )
@@ -377,7 +380,7 @@ def test_the_minimum_is_the_default_of_a_soa_without_ttl() -> None:
 
 # --- warnings about probable mistakes -----------------------------------------------------------
 
-CUT, ODD, WEB = "without quotes", "do not read", "something else"
+CUT, ODD, WEB = "unquoted TXT value", "cannot parse", "URL, port or IP address"
 
 
 @pytest.mark.parametrize(

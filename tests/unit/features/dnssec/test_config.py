@@ -115,4 +115,4 @@ def test_a_host_has_tlsa_records_of_texts_and_certificates(tmp_path: Path) -> No
     assert (found[TLSA].rdatas[1][:3], len(found[TLSA].rdatas[1])) == (b"\3\1\1", 35)
     assert not loaded.problems
     path.write_text(path.read_text().replace("    dnssec: true\n", ""))
-    assert "TLSA records count in signed zones only" in str(load(path).problems[0])
+    assert "senders ignore TLSA records in an unsigned zone" in str(load(path).problems[0])

@@ -136,7 +136,7 @@ def test_an_alias_an_earlier_delegation_and_an_unusable_address():
         (["other.test"], [], 1, "has no MX host"),
         (["example.com"], ["mx2.example.com."], 2, "cannot look up mx2.example.com."),
         (["example.com", "--nameserver", "mx1.example.com"], [], 1, "at or below an MX host"),
-        (["example.com", "--nameserver", "192.0.2.53"], [], 2, "but an address"),
+        (["example.com", "--nameserver", "192.0.2.53"], [], 2, "is an IP address or part of one"),
     ],
 )
 def test_a_failure_writes_no_file(path, words, failing, exit_code, message):
