@@ -72,7 +72,7 @@ def _check_durations(report: Report) -> None:
 
 
 def _check_examples(report: Report, root: RootModel) -> None:
-    """Warn about documentation addresses (RFC 5737, RFC 3849) left among real ones."""
+    """Warn if documentation addresses (RFC 5737, RFC 3849) are mixed with real addresses."""
     addresses = list(_addresses(root))
     examples = [(path, address) for path, address in addresses if is_example(address)]
     if examples and any(not is_example(address) for _, address in addresses):

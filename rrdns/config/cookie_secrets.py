@@ -11,7 +11,7 @@ _SECRET = re.compile(rb"[0-9A-Fa-f]{32}")
 def read_secrets(report: Report, place: Place, file: SourceFile) -> tuple[bytes, ...]:
     """Return the secrets in a file; the first one signs cookies, and '#' starts a comment.
 
-    Errors give the line number but not the text, which may contain part of a secret.
+    Errors give a line's number but do not quote the line, because it may contain a secret.
     """
     if file.failure is not None:
         report.error(place, f"cannot read {file.shown}: {file.failure}")

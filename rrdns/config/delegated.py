@@ -28,7 +28,7 @@ def _zone(delegated: DelegatedModel, name: str, host: DelegatedHostModel) -> Zon
         host = host.model_copy(update={"role": [DEFAULT_ROLE]})
     soa, parent = delegated.soa, name.removesuffix(".").partition(".")[2]
     if soa.rname is None and "." in parent:
-        # A zone's default, hostmaster@mx1.example.com, is a mailbox that nobody has.
+        # The usual default would be hostmaster@mx1.example.com, which is rarely a real mailbox.
         soa = soa.model_copy(update={"rname": f"hostmaster@{parent}"})
     return ZoneModel(
         nameservers={to_text(server): [] for server in delegated.nameservers},

@@ -23,7 +23,7 @@ MAX_DEPTH = 32
 MAX_CHARACTERS = 32 << 20
 MAX_VALUES = 2_000_000
 MAX_ALIASED = 1_000_000
-# In an alias, a long text counts as one value for each so many characters.
+# For MAX_ALIASED, a long scalar counts as one more value per this many characters.
 _VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
@@ -41,7 +41,7 @@ class Scalar:
 
 @dataclass(frozen=True, slots=True)
 class Broken:
-    """Replaces a value whose error has been reported, so that later checks do not repeat it."""
+    """A placeholder for an invalid value, so that later checks do not report its error again."""
 
 
 Tree = Any
@@ -51,7 +51,8 @@ Tree = Any
 class Document:
     """A parsed YAML file: its tree of values, and their positions in the text.
 
-    `unsure` has the top-level keys under which a value could not be read; ``""`` means all keys.
+    `unsure` is the set of top-level keys whose sections contain an unreadable value. If it
+    contains ``""``, every section may be affected.
     """
 
     def __init__(self, file: str, root: yaml.Node | None) -> None:
@@ -64,8 +65,7 @@ class Document:
     def locate(self, path: Path) -> tuple[int, int, Path]:
         """Return the 1-based line and column of a path, and its longest prefix that exists.
 
-        The position of a scalar is its own; that of a mapping or list is its key's, if it has a
-        key.
+        For a mapping or a list, the position is that of its key, if it has a key.
         """
         node = mark = self._root
         existing: list[str | int] = []
@@ -172,7 +172,7 @@ class _Extent:
 
 
 def _exceeded_limit(file: str, text: str) -> Problem | None:
-    """Return an error for the first limit that a text exceeds; no alias is expanded for this."""
+    """Return an error for the first size limit that a text exceeds, without expanding aliases."""
     parents = [_Extent()]
     anchors: dict[str | None, _Extent] = {}
     written = aliased = 0
@@ -189,7 +189,7 @@ def _exceeded_limit(file: str, text: str) -> Problem | None:
             extent = parents.pop()
             extent.is_open = False
         elif isinstance(event, yaml.AliasEvent):
-            # The composer reports an alias without an anchor.
+            # An undefined alias is ignored here, because `yaml.compose` reports it later.
             extent = anchors.get(event.anchor, _Extent())
             aliased += extent.values
         else:

@@ -1,4 +1,4 @@
-"""Reads and validates `fallback`: the host that stands in when a host lacks healthy addresses."""
+"""Reads and validates `fallback`: the host to use when a host has too few healthy addresses."""
 
 from collections.abc import Mapping
 
@@ -60,7 +60,7 @@ class Fallbacks:
 
 
 def _cycle(host: Host, hosts: Mapping[Name, Host]) -> list[Name]:
-    """Return the names of the cycle that a host is in, empty if there is none."""
+    """Return the hosts' names in the fallback loop that contains `host`, or [] without a loop."""
     names = [host.name]
     while (following := hosts.get(names[-1])) and following.fallback:
         if following.fallback == host.name:

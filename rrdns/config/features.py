@@ -100,7 +100,7 @@ def read_signed(
     zones: Mapping[Name, Made],
     signed_before: Collection[Name | str],
 ) -> tuple[Collection[Name | str], list[Problem]]:
-    """Return the signed zones and profiles, and an error for each that must not become unsigned."""
+    """Return the zones and profiles to sign, and errors for any that would lose their signing."""
     if not signed_before and not _asks_for_signing(root):
         return (), []
     from rrdns.features.dnssec.config import still_signed
@@ -170,8 +170,8 @@ def read_primaries(
 ) -> PrimarySettings:
     """Return the settings for incoming transfers.
 
-    `taken` maps the names that cannot be domains to the reason. `listed` holds the domains that
-    the configuration file itself names.
+    `taken` maps each name that cannot be used as a domain to the reason why.
+    `listed` holds the domains that are listed in the configuration file itself.
     """
     if not any(entry.primaries or entry.catalog is not None for entry in root.domains):
         limits = root.transfers
@@ -192,7 +192,7 @@ def read_hosted_zones(
     listed: Collection[Name],
     earlier: Earlier,
 ) -> HostedZones:
-    """Return the zones of all `zone_files`, and a placeholder for each zone of a primary."""
+    """Return the zones from `zone_files`, plus a placeholder for each zone to be transferred."""
     if not primaries.feeds and all(entry.zone_files is None for entry in root.domains):
         return HostedZones()
     from rrdns.features.whole_zones.config import read_whole_zones

@@ -18,7 +18,7 @@ def listed(value: Any) -> Any:
 
 
 def some(empty: Any, what: str = "name server") -> Callable[[Any, Read], Any]:
-    """Return a validator that requires at least one item; for a Broken value it gives `empty`."""
+    """Return a validator that rejects an empty collection and turns `Broken` into `empty`."""
 
     @reshapes(lambda schema: schema)
     def validate(value: Any, handler: Read) -> Any:

@@ -1,4 +1,4 @@
-"""Domain names in the configuration, relative or absolute and possibly IDN, to wire format.
+"""Converts the configuration's domain names (relative, absolute or IDN) to wire format.
 
 Only this module imports idna (IDNA 2008; RFC 5890 to 5893, with the lowercasing of UTS 46).
 """
@@ -64,7 +64,7 @@ def absolute(written: str) -> Name:
 
 
 def from_key(written: str, apex: Name) -> Name:
-    """Return the name for a key of `hosts` or `records`: relative unless it ends in a dot.
+    """Parse a key of `hosts` or `records`: it is relative to the zone unless it ends in a dot.
 
     Raises ValueError for a name outside the zone.
     """
@@ -75,7 +75,7 @@ def from_key(written: str, apex: Name) -> Name:
 
 
 def from_value(written: str, apex: Name | None) -> Name:
-    """Return the name for a value: relative to the zone if it has no dot, else absolute.
+    """Parse a name in a YAML value: it is relative to the zone unless it contains a dot.
 
     In a profile (`apex` is None) every value is absolute. A value without a dot is refused there,
     because it would be a top-level domain.
@@ -149,8 +149,8 @@ def prefix(name: Name, apex: Name) -> Prefix:
 def check_hostname(name: Name) -> Name:
     """Return the name if its labels have only letters, digits, hyphens and underscores.
 
-    RFC 1123, section 2.1, plus the underscore, which some hosts have. Capitals stay. Raises
-    ValueError.
+    Raises ValueError otherwise. The rule is that of RFC 1123, section 2.1, except that real host
+    names sometimes contain underscores. Letter case is preserved.
     """
     if name == ROOT:
         raise ValueError("the root is not a host name")

@@ -26,7 +26,7 @@ _ReadTlsa = Callable[[tuple[str, ...], Sequence[str | CertificateFile]], tuple[b
 
 
 class HostMaker:
-    """Builds the hosts of all zones, and ranks them in the order of the configuration."""
+    """Builds the hosts of all zones; a host's `rank` is its position in the configuration."""
 
     def __init__(
         self, report: Report, targets: Targets, nodes: tuple[Node, ...], read_tlsa: _ReadTlsa
@@ -147,8 +147,8 @@ class HostMaker:
                 continue
             message = f"no node{among} has the role {role}: the roles are {', '.join(known)}"
             place = self.report.at(*path, "role", index)
-            # No node may have the first role yet; the host then returns the addresses of the next
-            # role.
+            # A role that no node has yet is allowed if another listed role exists. It is still an
+            # error if it looks like a typo, or if only nodes in other pools or tiers have it.
             taken = any(role in node.roles for node in self.nodes)
             near = near_names(role, known, likeness=0.7)
             if taken or near or not any(other in known for other in roles):

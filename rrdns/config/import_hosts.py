@@ -12,7 +12,7 @@ _LIKE_MX = re.compile(rb".(?:mx|mail|smtp|mta|relay|filter|inbound|spam)[0-9-]*[
 
 
 def has_several(zones: Sequence[ImportedZone], host: Name) -> bool:
-    """Return whether a name is a possible host with more than one A or AAAA record."""
+    """Return whether a name can become a host and has several A or several AAAA records."""
     return any(
         zone.may_be_host(host)
         and any(
@@ -28,8 +28,8 @@ def chosen_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
     """Return the names whose addresses most likely belong to filtering nodes.
 
     Normally these are the MX exchanges. But a provider's own mail may go to a single server, while
-    its customers use other hosts. So if no exchange has several addresses, names like mx1 that have
-    several are preferred.
+    its customers use other hosts. So if no exchange has several addresses, the result is the names
+    that look like MX hosts (such as mx1) and do have several addresses, if there are any.
     """
     exchanges = mail_hosts(zones)
     if any(has_several(zones, host) for host in exchanges):
@@ -39,7 +39,7 @@ def chosen_hosts(zones: Sequence[ImportedZone]) -> list[Name]:
 
 
 def unchecked_hosts(zones: Sequence[ImportedZone], hosts: Sequence[Name]) -> list[Name]:
-    """Return the MX exchanges and names with several addresses that are not among `hosts`."""
+    """Return the names outside `hosts` that are MX exchanges or have several addresses."""
     names = dict.fromkeys((*mail_hosts(zones), *(name for zone in zones for name in zone.rrsets)))
     exchanges = set(mail_hosts(zones)).difference(hosts)
     return [

@@ -1,7 +1,7 @@
 """Generates the YAML of a configuration that serves the same records as imported zones.
 
-The addresses of MX hosts become nodes; everything else becomes static records. The RRsets are
-parsed already, and the function that writes RDATA is an argument.
+The addresses of MX hosts become nodes; everything else becomes static records. The caller
+supplies the parsed RRsets, and the function that formats RDATA as text.
 """
 
 import ipaddress
@@ -38,7 +38,7 @@ class ImportedZone:
     source: str
 
     def may_be_host(self, name: Name) -> bool:
-        """Return whether a name has only valid unicast addresses here, and is not delegated."""
+        """Return whether a name has addresses in this zone, all unicast, and is not delegated."""
         types = self.rrsets.get(name, {})
         above = [name[offset:] for offset in suffix_offsets(name)]
         cuts = above[: above.index(self.apex)] if self.apex in above else above
@@ -204,7 +204,8 @@ def _takes_addresses(
 ) -> bool:
     """Return whether a name server's addresses can be written under `nameservers`.
 
-    It must be inside the zone and not a host, and its addresses must have the TTL of the NS RRset.
+    The name server must be inside the zone, and must not be one of `hosts`. Its address records
+    must have the same TTL as the zone's NS records.
     """
     rrsets = [zone.get(name, {}).get(rrtype) for rrtype in (A, AAAA)]
     ttl_seconds = zone[apex][NS].ttl_seconds
@@ -242,7 +243,7 @@ def _record(rrset: RRset, rdata_text: RdataText) -> dict[str, object]:
 
 
 def joined(rrtype: int, rdata: bytes) -> bytes:
-    """Return TXT RDATA split again into strings of 255 bytes, as the configuration splits it.
+    """Rejoin the strings of TXT RDATA and split them every 255 bytes, like configured values.
 
     Only SPF, DKIM and DMARC records ("v=...") are changed. Receivers concatenate their strings (RFC
     7208, section 3.3; RFC 6376, section 3.6.2.2), and key generators split them anywhere.

@@ -76,12 +76,12 @@ def _of_validators(
 
 
 def _or_short_form(schema: JsonSchema) -> JsonSchema:
-    """Allow a single value or a list as well, for a validator that does not declare its forms."""
+    """Extend a schema to allow any scalar or list, for a validator that lacks `reshapes`."""
     return {"anyOf": [schema, {"type": ["string", "number", "boolean", "array"]}]}
 
 
 def _or_null(schema: JsonSchema) -> JsonSchema:
-    """Allow null as well; without nesting where possible, so that validators name the bad key."""
+    """Extend a schema to allow null. Avoids `anyOf` if possible, which obscures error messages."""
     if "type" in schema:
         types = schema["type"] if isinstance(schema["type"], list) else [schema["type"]]
         return {**schema, "type": list(dict.fromkeys([*types, "null"]))}

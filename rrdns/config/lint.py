@@ -1,4 +1,4 @@
-"""Warns about valid configurations that break mail, and rejects an MX without an address.
+"""Warns about records that would break mail delivery, and rejects an MX without an address.
 
 It checks the finished zone contents, so records from all sources get the same checks.
 """
@@ -24,8 +24,9 @@ UNKNOWN = "unknown"
 class World:
     """All zones and domains that this server serves, for looking up MX and NS targets.
 
-    `whole` has the hosted zones, from zone files or primaries. `written` has the domains that are
-    listed in the configuration file itself; None means all of them.
+    `whole` holds the hosted zones, which come from zone files or zone transfers.
+    `written` holds the domains that are listed in the configuration file itself. If it is None,
+    every domain counts as listed there.
     """
 
     zones: Mapping[Name, Contents]
@@ -55,8 +56,8 @@ class World:
     def is_written(self, name: Name) -> bool:
         """Return whether the zone or domain that contains a name is defined in the YAML itself.
 
-        Otherwise a finding is only a warning: an external list or zone file must not be able to
-        invalidate the configuration.
+        Problems with other names are only warnings, because an external list or zone file must
+        not be able to invalidate the configuration.
         """
         apex = self._apex_of(name)
         if apex in self.zones:
@@ -93,7 +94,7 @@ def lint(
 ) -> None:
     """Report all findings in zones, profiles and nodes."""
     node_names = {node.name.lower().encode() for node in nodes}
-    # After errors some records are missing, so skip the warnings about too few MX or NS.
+    # Invalid records were dropped, so after an error a count of MX or NS records would be too low.
     complete = not report.failed
     for made in (*zones, *profiles):
         for places, rdatas in _exchanges(report, made):

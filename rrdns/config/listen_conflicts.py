@@ -27,8 +27,11 @@ def check_families(
 ) -> None:
     """Warn if name servers have addresses of a family that the server does not listen on.
 
-    `nameservers` has the addresses of each name server. Missing IPv4 is reported if any of them has
-    an IPv4 address, because all resolvers use IPv4; missing IPv6 only if all have IPv6.
+    `nameservers` holds one list of addresses for each name server.
+
+    A missing IPv4 listener is reported if any name server has an IPv4 address, because all
+    resolvers use IPv4. A missing IPv6 listener is reported only if every name server has an IPv6
+    address.
     """
     families = {":" in endpoint.address for endpoint in listen}
     server_families = [
@@ -55,7 +58,7 @@ def check_families(
 
 
 def _overlap(one: Endpoint, other: Endpoint) -> bool:
-    """Return whether two endpoints have an address in common; IPv6 sockets take no IPv4."""
+    """Return whether two listen addresses conflict; `::` does not include IPv4 addresses."""
     same_family = (":" in one.address) == (":" in other.address)
     every = {"0.0.0.0", "::"}  # noqa: S104 - only compared, never bound
     same_address = one.address == other.address or bool({one.address, other.address} & every)

@@ -86,7 +86,7 @@ def _check_record(report: Report, path: Path, model: Tree) -> None:
 
 
 def _check_spf(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
-    """Warn of SPF records that receivers refuse (RFC 7208)."""
+    """Warn about SPF records that mail receivers would reject as invalid (RFC 7208)."""
     from rrdns.model.spf import read_spf, spf_records
 
     is_second = False
@@ -103,7 +103,7 @@ def _check_spf(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
 
 
 def _check_name(report: Report, path: Path, word: str, name: str | None = None) -> None:
-    """Warn if `word`, or its substring `name` if given, contains more than a host name."""
+    """Warn if a host name has extra text, such as a port; `name` is the part of `word` to check."""
     meant = _meant(word if name is None else name)
     if meant not in (word, name):
         message = f"{word!r} is not a host name: write {meant}"

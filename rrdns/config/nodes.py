@@ -61,7 +61,7 @@ def probe_settings(base: ProbeSettings, model: ProbeModel | None) -> ProbeSettin
 
 
 def _for_node(settings: ProbeSettings, name: str) -> ProbeSettings:
-    """Return the settings with a node's name in the arguments of the command check."""
+    """Return the settings with `{node}` replaced by `name` in the command check's arguments."""
     if settings.command is None:
         return settings
     arguments = tuple(each.replace("{node}", name) for each in settings.command.arguments)
@@ -75,7 +75,7 @@ def _may_greet(helo: str) -> bool:
 class Targets:
     """Builds and validates the nodes and targets of a configuration.
 
-    It is an error to use the same address, port and check with different settings.
+    Targets with the same address, port and type of check must agree in all other settings too.
     """
 
     def __init__(self, report: Report, health: HealthModel) -> None:

@@ -19,8 +19,8 @@ _GENERIC = re.compile(r"\\# [0-9]+( [0-9A-Fa-f]+)*")  # RFC 3597, section 5
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|\S+')
 _BARE = re.compile(r'[^\s;()"]+')
 # Matches SPF, DKIM, DMARC and similar records, which must be ASCII (RFC 7208, section 4.5).
-# `_TYPED` undoes the typographic spaces, dashes, quotes and invisible characters that word
-# processors and web pages put into them.
+# Word processors and web pages add typographic spaces, dashes, quotes and invisible characters to
+# such records. The table `_TYPED` replaces or removes these characters.
 _MACHINE_READ = re.compile(r"\W*v=(?:spf1|dkim1|dmarc1|stsv1|tlsrptv1|bimi1)\b", re.IGNORECASE)
 _TYPED = str.maketrans(
     {
@@ -31,8 +31,8 @@ _TYPED = str.maketrans(
     }
 )
 _STRING = re.compile(r'"((?:[^"\\]|\\.)*+)"', re.DOTALL)
-# Quoted strings as opendkim-genkey, rspamadm, dig and Route 53 print them: perhaps after an owner
-# and type, in parentheses, and with a comment after those.
+# Matches a TXT record pasted from opendkim-genkey, rspamadm, dig or Route 53: an optional owner and
+# type, then quoted strings, which may be in parentheses followed by a comment.
 _PASTED = re.compile(
     r"\s*+(?:(?:\S++\s++){0,3}TXT\s*+)?(?:\(\s*+)?"
     rf"(?P<strings>(?:{_STRING.pattern}\s*+)++)(?:\)\s*+(?:;.*+)?)?",
@@ -132,7 +132,7 @@ def _parameters(value: Tree, apex: Apex) -> str:
 
 @dataclass(frozen=True, slots=True)
 class _Field:
-    """One field: its possible keys (octoDNS's first), its reader and its default."""
+    """One field of a record value. `keys` are its accepted YAML keys; the first is octoDNS's."""
 
     keys: tuple[str, ...]
     read: Callable[[Tree, Apex], str] = _bare
@@ -178,7 +178,7 @@ _SHAPES: dict[str, tuple[_Field, ...]] = {
     ),
 }
 _ADDRESSES = {"A": _ipv4, "AAAA": _ipv6}
-# The positions of names among the words of a value in presentation format.
+# For each record type: the indexes of the RDATA fields that are domain names, and their parsers.
 _NAMES_AT: dict[str, dict[int, Callable[[Tree, Apex], str]]] = {
     **{rrtype: {0: _name} for rrtype in ("NS", "CNAME", "PTR", "DNAME")},
     "MX": {1: _exchange},

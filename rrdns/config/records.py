@@ -1,4 +1,4 @@
-"""Collects the RRsets of a zone or profile from several sources; each set has one source."""
+"""Collects the RRsets of a zone or profile, and checks that each is defined in only one place."""
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -27,7 +27,7 @@ from rrdns.model.zones import RRset
 
 RdataParser = Callable[[int, str, Name], bytes]
 
-# The types of which a name may have only one record.
+# A name may have at most one record of each of these types.
 _SINGLE = {CNAME: "CNAME", DNAME: "DNAME"}
 
 
@@ -40,7 +40,7 @@ class Rrsets:
     places: dict[tuple[Prefix, int], Place] = field(default_factory=dict)
 
     def add(self, owner: Prefix, rrset: RRset, place: Place) -> None:
-        """Add one RRset; report an error if another source has it already."""
+        """Add one RRset; report an error if its name and type are already defined elsewhere."""
         first = self.places.setdefault((owner, rrset.rrtype), place)
         if first is not place:
             message = (
@@ -73,7 +73,7 @@ class Rrsets:
         self._check_redirections(hosts)
 
     def _check_redirections(self, hosts: Mapping[Prefix, Host]) -> None:
-        """Report names below a DNAME, and NS beside one (RFC 6672, sections 2.3 and 2.4)."""
+        """Report names below a DNAME, and delegations at a DNAME (RFC 6672, sections 2.3, 2.4)."""
         redirections = {owner for owner, rrtype in self.places if rrtype == DNAME}
         for (owner, rrtype), place in self.places.items():
             above = _nearest(redirections, owner)

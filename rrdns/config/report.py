@@ -1,4 +1,4 @@
-"""Collects the problems of a configuration, each with its place."""
+"""Collects the errors and warnings of a configuration, each with its position in the file."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -24,8 +24,10 @@ class Place:
 class Report:
     """Collects the problems found in a configuration.
 
-    `unsure` has the top-level sections from which an invalid value was dropped. A problem that
-    `needs` such a section is suppressed, because it may only be a consequence of that first error.
+    `unsure` is the set of top-level sections from which an invalid value was dropped.
+
+    Callers pass `needs`, the sections that a check depends on. If one of those sections is in
+    `unsure`, the problem is not reported, because the dropped value may have caused it.
     """
 
     def __init__(self, document: Document, unsure: Iterable[str] = ()) -> None:
@@ -48,7 +50,7 @@ class Report:
         return Place(self.document.file, line, column, path_text(path))
 
     def error(self, place: Place, message: str, *, needs: Iterable[str] = ()) -> None:
-        """Add an error, unless it `needs` a section in `unsure`."""
+        """Add an error, unless an invalid value was dropped from one of the sections in `needs`."""
         self._add(place, message, Severity.ERROR, needs)
 
     def warning(self, place: Place, message: str, *, needs: Iterable[str] = ()) -> None:
@@ -75,5 +77,5 @@ class Report:
         order = {self.document.file: 0}
         for problem in self.problems:
             order.setdefault(problem.file, len(order))
-        # All zones of `delegated` share their settings, and would each repeat a problem there.
+        # Remove duplicates: each zone of `delegated` reports any problem in the shared settings.
         return sorted(dict.fromkeys(self.problems), key=lambda p: (order[p.file], p.line, p.column))

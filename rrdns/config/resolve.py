@@ -44,10 +44,12 @@ from rrdns.model.zones import Profile, Zone
 class Inputs:
     """The files of a configuration, and the parsers for them.
 
-    `path` is the configuration's absolute path and `mtime` its modification time in unix seconds.
-    `files` maps the file names in the configuration to their contents. `signed_before` holds the
-    zones (apexes) and profiles (names) that this server already signs. `zone_files` finds the files
-    of whole zones by pattern. `earlier` is the previous load's result, which a reload reuses.
+    - `path` is the absolute path of the configuration file.
+    - `mtime` is that file's modification time, in Unix seconds.
+    - `files` maps the file names in the configuration to their contents.
+    - `signed_before` holds the zones (by apex) and profiles (by name) that are already signed.
+    - `zone_files` is a function that finds the zone files that match a pattern.
+    - `earlier` is the result of the previous load, which a reload reuses.
     """
 
     path: str
@@ -66,13 +68,15 @@ class Inputs:
 class Resolved:
     """A resolved configuration and its problems; `config` is None if there is any error.
 
-    A tolerant caller may overlook two kinds of errors: `bad_lines` (in domain files and whole
-    zones) and `unsigned` (zones that must not become unsigned). `lenient` is the configuration
-    without those lines and with those zones still signed, or None if there are other errors.
-
-    `advice` holds warnings that only `rrdns check-config` prints. `lists` maps each source's name
-    to its domains. `broken_zones` maps each faulty zone file to its first error. `zone_files` holds
-    the state of each pattern. `earlier` is passed to the next load.
+    - `bad_lines` holds the errors in domain list files and hosted zones.
+    - `unsigned` holds an error for each signed zone that would become unsigned.
+    - `lenient` is the configuration for callers that tolerate these two kinds of errors: bad lines
+      are skipped, and the zones stay signed. It is None if there is any other error.
+    - `advice` holds the warnings that only `rrdns check-config` prints.
+    - `lists` maps the name of each domain source to its domains.
+    - `broken_zones` maps each invalid zone file to its first error.
+    - `zone_files` maps each zone file pattern to its state.
+    - `earlier` holds the results that the next load can reuse.
     """
 
     lenient: Config | None
@@ -264,7 +268,7 @@ def _serial(*mtimes: float) -> int:
 
 
 def _taken(report: Report, zones: Mapping[Name, Made]) -> dict[Name, str]:
-    """Return the names that cannot be apexes of domains, each with the reason."""
+    """Map each name that cannot be used as a domain to the reason why."""
     contents = {apex: made.contents for apex, made in zones.items()}
     for name, why in hiding_names(contents).items():
         if name in zones:

@@ -56,7 +56,7 @@ def _check_roles(
 
 
 def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
-    """Return the reason why no host uses a node's role; `asking` are the hosts with roles."""
+    """Return why no host uses a node's role; `asking` lists the hosts that set `role`."""
     of_role = [host for host in asking if role in (host.role or ())]
     if not of_role:
         if role in ProbeModel.model_fields:

@@ -23,7 +23,7 @@ _DURATION = re.compile(r"((?:0|[1-9][0-9]{0,9})(?:\.[0-9]{1,6})?)(ms|s|m|h|d)?")
 _UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 _PERCENT = re.compile(r"(0|[1-9][0-9]{0,2})%")
 _ENDPOINT = re.compile(r"(?:\[([^\]]*)\]|([^:\[\]]*)):([0-9]{1,5})")
-# Wildcards and names that other programs accept, and the address to suggest for each.
+# Listen addresses that other programs accept, each with the IP address to suggest instead.
 _MEANT = {"": "0.0.0.0", "*": "0.0.0.0", "localhost": "127.0.0.1"}  # noqa: S104
 _WORD = re.compile(r"[A-Za-z0-9_](?:[A-Za-z0-9._-]*[A-Za-z0-9_])?")
 
@@ -165,7 +165,7 @@ def whole_number(low: int, high: int) -> Reader:
 
 
 def one_of(word_: str, otherwise: Reader) -> Reader:
-    """Return a reader that yields None for the keyword `word_`, and else calls `otherwise`."""
+    """Return a reader that reads the keyword `word_` as None, and other values with `otherwise`."""
 
     @accepts({"anyOf": [{"const": word_}, getattr(otherwise, "json_schema", {})]})
     def read(value: Tree) -> Any:
@@ -219,7 +219,7 @@ def _seconds(value: Tree) -> float:
 
 
 def duration_text(seconds: float) -> str:
-    """Return seconds in the configuration's notation, in the largest unit that divides them."""
+    """Format a duration as in the configuration, using the largest exact unit: 120 gives `2m`."""
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60), ("s", 1)):
         if seconds >= size and seconds % size == 0:
             return f"{seconds / size:g}{unit}"
@@ -228,7 +228,7 @@ def duration_text(seconds: float) -> str:
 
 @accepts({**_STRING, "pattern": f"^{_PERCENT.pattern}$"})
 def percentage(value: Tree) -> int:
-    """Read a percentage from 0% to 100%; returns its number."""
+    """Read a percentage from 0% to 100%, and return it as an integer from 0 to 100."""
     percent = _PERCENT.fullmatch(value.text) if isinstance(value, Scalar) else None
     if percent is None or int(percent[1]) > 100:
         raise _wanted("a percentage (0% to 100%)", value)
@@ -250,7 +250,7 @@ def min_healthy(value: Tree) -> MinHealthy:
 
 
 def address(value: Tree) -> str:
-    """Read the address of one machine, IPv4 or IPv6; returns canonical text."""
+    """Read a unicast IPv4 or IPv6 address, and return it in canonical form."""
     return checked_address(_scalar("an IP address", value))
 
 
@@ -285,7 +285,7 @@ def _scalar(wanted: str, value: Tree) -> str:
 
 
 def source_address(version: int) -> Reader:
-    """Return a reader of an address of one family."""
+    """Return a reader that accepts only addresses of the given IP version (4 or 6)."""
 
     def read(value: Tree) -> str:
         written = address(value)

@@ -70,7 +70,7 @@ class LogModel(Model):
 
 
 class ServerModel(Model):
-    """`server`: sockets, files, the process."""
+    """The section `server`: listen addresses, file paths and process settings."""
 
     listen: Annotated[list[Listen], BeforeValidator(listed)] = list(DEFAULT_LISTEN)
     http: Listen | None = Endpoint("127.0.0.1", 9353)
@@ -91,7 +91,7 @@ class ServerModel(Model):
 
 
 class LimitsModel(Model):
-    """`limits`: how much one client may use."""
+    """The section `limits`: rate limits, the UDP payload size and TCP connection limits."""
 
     responses_per_second: Count = _LIMITS.responses_per_second
     all_per_second: Count = _LIMITS.all_per_second
@@ -139,7 +139,7 @@ class ProbeModel(Model):
 
 
 class NodeProbeModel(ProbeModel):
-    """A node's `health`; `check_address` redirects the checks of a role, such as behind a NAT."""
+    """A node's `health`. `check_address` gives other addresses to probe, for example behind NAT."""
 
     check_address: dict[str, Addresses] = {}
 
@@ -165,7 +165,7 @@ class DnssecModel(Model):
 
 
 class NodeModel(Model):
-    """One of `nodes`: every key that is not named here is a role."""
+    """One entry of `nodes`. Any key other than the fields below is the name of a role."""
 
     others: ClassVar[Any] = Addresses
 
@@ -181,7 +181,10 @@ class NodeModel(Model):
 
 
 class SoaModel(Model):
-    """`soa` of a zone or profile; None is ``auto`` for `serial`, and the zone's TTL for `ttl`."""
+    """The `soa` of a zone or profile.
+
+    If `serial` is None, the serial is automatic. If `ttl` is None, the zone's TTL is used.
+    """
 
     mname: Text | None = None
     rname: Text | None = None
@@ -215,7 +218,7 @@ class HostModel(Model):
 
 
 class RecordModel(Model):
-    """One static record set in octoDNS's shape; `records` reads the values."""
+    """One static RRset in octoDNS's format. The module `records` parses its values."""
 
     type: Text
     ttl: Ttl | None = None

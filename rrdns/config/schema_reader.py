@@ -19,8 +19,12 @@ _NO_KEY: Any = ClassVar
 class Finding(NamedTuple):
     """One validation error: its path, its kind, and the offending value.
 
-    `kind` is ``value`` (a reader rejected it, and `message` says why), ``mapping`` or ``list``
-    (that type was expected), ``missing`` or ``unknown`` (a key).
+    `kind` is one of:
+
+    - ``value``: a reader rejected the value, and `message` says why.
+    - ``mapping`` or ``list``: a value of that type was expected.
+    - ``missing``: a required key is absent.
+    - ``unknown``: the schema has no such key.
     """
 
     path: tuple[str | int, ...]
@@ -30,7 +34,7 @@ class Finding(NamedTuple):
 
 
 class ValidationError(Exception):
-    """All errors of a tree."""
+    """Carries all validation errors found in a YAML tree."""
 
     def __init__(self, findings: Iterable[Finding]) -> None:
         self.findings = tuple(findings)
@@ -115,12 +119,13 @@ class Field(NamedTuple):
 class Model:
     """The base class of schemas: each annotated attribute is a YAML key, with its default.
 
-    `others` is the type of the values of undeclared keys; if it is None, such keys are errors.
-    `model_fields_set` has the keys that are present in the file. Instances are treated as
-    immutable.
+    `others` is the value type for undeclared keys. If it is None, undeclared keys are errors.
+    `model_fields_set` holds the keys that are present in the file.
+    Instances are treated as immutable.
 
-    A null leaves an optional key out, unless the key's type has None: then None is its value, which
-    may differ from the default (``http: null``) or override an inherited value.
+    Setting an optional key to null is normally the same as omitting it. The exception is a key
+    whose type allows None: there null sets the value to None, which overrides a default
+    (``http: null``) or an inherited value.
     """
 
     model_fields: ClassVar[Mapping[str, Field]] = {}

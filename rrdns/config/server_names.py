@@ -1,8 +1,8 @@
 """Gives each `starttls` target the names and TLSA records of the hosts that return its address.
 
-The first of these hosts is the TLS server name of the health check's main connection. With
-`verify`, the check also covers the other hosts, including those that return the address through
-`fallback`.
+The health check's main connection sends the first host's name as TLS server name (SNI). With
+`verify`, the certificate is also checked for the other hosts, including hosts that return the
+address only as a `fallback`.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""The short forms: a node that is only its addresses, and `delegated`.
+"""Reads two shorthands: a node written as bare addresses, and the section `delegated`.
 
 `delegated` is expanded into `zones` before anything else reads the configuration, so all later
 checks use the paths of the long form. `WrittenPaths` maps those paths back to the file's lines.
@@ -28,7 +28,8 @@ def node_forms(value: Any, read: Read) -> Any:
     try:
         return read({DEFAULT_ROLE: value})
     except ValidationError as error:
-        # The file has no key for the role, and no list around a single address.
+        # Remove the steps that the shorthand omits from the error paths: the role's key, and the
+        # list index of a single address.
         start = 1 if isinstance(value, list) else 2
         findings = (each._replace(path=each.path[start:]) for each in error.findings)
         raise ValidationError(findings) from None
@@ -65,7 +66,7 @@ def _new_name(item: Any, hosts: dict[str, Any]) -> str:
 
 
 class WrittenPaths:
-    """Maps paths of the long form to the paths at which a file has their values."""
+    """Maps YAML paths of the expanded configuration back to the shorthand used in the file."""
 
     def __init__(self, tree: Tree) -> None:
         self._nodes = _section(tree, "nodes")
@@ -81,7 +82,7 @@ class WrittenPaths:
         self._delegated_zones = self.delegated_hosts.keys() - zones.keys()
 
     def __call__(self, path: Path) -> Path:
-        """Return the path as the file has it."""
+        """Return the path under which the value is written in the file."""
         match path:
             case ("nodes", name, "primary", *rest) if isinstance(
                 self._nodes.get(name), Scalar | list

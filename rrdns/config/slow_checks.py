@@ -79,9 +79,9 @@ class CommandModel(Model):
 
 @reshapes(lambda schema: {"anyOf": [scalars.BOOLEAN, schema]})
 def switchable(value: Any, read: Read) -> Any:
-    """Read a mapping, or true for its defaults, or false (as None) to turn the check off."""
+    """Read a check's settings. True selects the defaults; false disables it and returns None."""
     if value is None:
-        # Refusing null makes the model leave the key out; None would turn the check off.
+        # Null must mean "key omitted", which `Model` does on an error. None would mean "off".
         raise ValueError("is empty")
     if isinstance(value, Scalar) and value.kind == "bool":
         return read({}) if scalars.boolean(value) else None
@@ -90,7 +90,7 @@ def switchable(value: Any, read: Read) -> Any:
 
 @reshapes(lambda schema: {"anyOf": [scalars.FALSE, {"type": "array", "items": _ARGUMENT}, schema]})
 def command_forms(value: Any, read: Read) -> Any:
-    """Read a list of arguments, the long form, or false (as None)."""
+    """Read `command`: a list of arguments or a mapping. False disables it and returns None."""
     if isinstance(value, Scalar):
         if value.kind == "bool" and not scalars.boolean(value):
             return None
@@ -105,7 +105,7 @@ def command_forms(value: Any, read: Read) -> Any:
 
 
 def overridden(base: Settings, model: Model | None) -> Settings | None:
-    """Return `base` with the keys that are written in `model`; None for a check that is off."""
+    """Return `base` updated with the keys set in `model`, or None if the check is disabled."""
     if model is None:
         return None
     values = {_FIELDS.get(key, key): getattr(model, key) for key in model.model_fields_set}

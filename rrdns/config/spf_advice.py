@@ -14,7 +14,7 @@ from rrdns.model.settings import Config
 from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Contents, RRset
 
-# Stands for any filtered domain of a profile.
+# A placeholder name that represents any domain that uses a profile.
 _ANY_DOMAIN = from_text("domain.invalid.")
 _MAX_CNAMES = 8
 
@@ -42,7 +42,7 @@ def _check(report: Report, section: Path, apex: Name, records: "_Records") -> No
 
 
 def _path_of(report: Report, section: Path, record: str) -> Path:
-    """Return the YAML path of a record; for one from a zone file, that of the key `file`."""
+    """Return the YAML path of a record, or the path of `file` if it comes from a zone file."""
     tree = report.document.tree.get(section[0], {}).get(section[1], {})
     paths = (path for path, scalar in scalars(tree, section) if scalar.text.strip('"') == record)
     return next(paths, (*section, "file"))
@@ -59,7 +59,7 @@ class _Records:
         self._profile = profile
 
     def locate(self, name: Name) -> tuple[Contents | None, bytes]:
-        """Return the zone that has a name, if it is ours, and the name relative to it."""
+        """Return our zone that contains a name (or None), and the name relative to that zone."""
         for offset in suffix_offsets(name):
             apex = name[offset:]
             contents = self._profile if apex == _ANY_DOMAIN else self._zones.get(apex)
@@ -113,7 +113,7 @@ class _Records:
         return [mechanism.name] if mechanism.kind == "a" else []
 
     def _allowed(self, record: str, owner: Name, seen: set[Name]) -> list[spf.Network]:
-        """Return the networks that pass whichever nodes are in rotation."""
+        """Return the networks that always pass SPF, regardless of which nodes are in rotation."""
         seen.add(owner)
         return spf.allowed(
             [
@@ -134,7 +134,10 @@ class _Records:
 
 
 def _always_matched(mechanism: spf.Mechanism, host: Host) -> list[spf.Network]:
-    """Return the network of a term such as mx/24, if all addresses of a family give the same."""
+    """Return the networks that a term such as mx/24 matches regardless of node health.
+
+    A network qualifies if it contains all of the host's addresses of that address family.
+    """
     networks = {mechanism.around(member.target.address) for member in host.members}
     versions = [network.version for network in networks]
     return [

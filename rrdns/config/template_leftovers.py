@@ -30,7 +30,7 @@ _COMMANDS = ("command", "run")
 
 
 def template_leftovers(document: Document) -> Iterator[Problem]:
-    """Yield a warning for each such key or value; it quotes only the match, never a secret."""
+    """Yield a warning for each template leftover, quoting only the match to keep secrets out."""
     for path, text in _texts(document.tree, ()):
         for pattern, cause in _CAUSES[:1] if _is_passed_on(path) else _CAUSES:
             if match := pattern.search(text):
@@ -43,7 +43,7 @@ def template_leftovers(document: Document) -> Iterator[Problem]:
 
 
 def blank_switches(document: Document, source: str) -> Iterator[Problem]:
-    """Warn where a blank, which Helm writes for an unset variable, turns a default off."""
+    """Warn if an empty value disables a default; Helm renders unset variables as empty values."""
     server = document.tree.get("server")
     for key in ("http", "state_directory"):
         if isinstance(server, dict) and server.get(key, "") is None:

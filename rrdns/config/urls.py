@@ -10,8 +10,8 @@ DATABASES = ("postgresql", "mysql", "mariadb", "sqlite")
 PAGES = ("https", "http")
 # Matches a well-formed [USER@]HOST[:PORT]; any later "@" belongs to the path.
 _USUAL = re.compile(r"((?:[^/?#]*@)?)(?:\[[^]/?#@]*\]|[^:/?#@]*)(?::\d+)?(?:/|[?#]|$)")
-# Matches USER[:PASSWORD]@ with unescaped characters in the password. An "@" before the query string
-# is preferred.
+# Matches USER[:PASSWORD]@ even if the password has unescaped characters. If there are several "@",
+# the match ends at the last one before the query string, if possible.
 _ANY_USER = re.compile(r"([^:/]*(?::(?:[^?]*|.*))?)@")
 # HOST[:PORT]/DATABASE, which follows the user in a database URL and precedes options such as
 # ?charset=utf8.
@@ -74,7 +74,7 @@ def _place_of_database(rest: str) -> int:
 def shown_before(url: str) -> tuple[str, ...]:
     """Return the forms in which older releases displayed a URL, if they differ from `shown`.
 
-    Those releases named the saved copy of a domain list after that form.
+    They are needed to find domain lists that those releases saved under names derived from them.
     """
     scheme, _, rest = url.partition("://")
     place, slash, path = rest.partition("/")

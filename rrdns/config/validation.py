@@ -85,7 +85,7 @@ def _without(tree: Any, path: Path) -> Any:
 
 
 def _written(tree: Any, path: Path) -> Path:
-    """Shorten a path to where the file has a shorthand, such as a bare address, for a mapping."""
+    """Truncate a path where the file uses a shorthand (such as an address) instead of a mapping."""
     here = tree
     for place, step in enumerate(path):
         if isinstance(here, dict):

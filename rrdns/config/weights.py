@@ -11,7 +11,7 @@ _SHOWN = 3
 
 
 def check_weights(report: Report, nodes: Sequence[Node], hosts: Sequence[Host]) -> None:
-    """Warn if `weighted` only orders the addresses, or if a host's policy ignores weights."""
+    """Warn if a host's policy ignores weights, or uses them only to order its addresses."""
     ordering = [host for host in hosts if host.policy == Policy.WEIGHTED and host.max_answers > 1]
     if ordering:
         message = (

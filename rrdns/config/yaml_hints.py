@@ -113,7 +113,7 @@ def odd_dash(first: str) -> str:
 
 
 def lone_address(written: str) -> str:
-    """Suggest the bare form of an address that has a port, prefix, brackets or leading zeros."""
+    """Return a hint to write an IP address without port, prefix, brackets or leading zeros."""
     plain = _LEADING_ZEROS.sub("", written.strip("[. "))
     for sign in "/]:":
         with suppress(ValueError):
@@ -122,7 +122,7 @@ def lone_address(written: str) -> str:
 
 
 def _open_quote(text: str, loader: type, line: int) -> int | None:
-    """Return the line of an unclosed quote whose string runs on to the error's `line`, or None."""
+    """Return the first line of a multi-line quoted string that ends on `line`, or None."""
     try:
         for token in yaml.scan(text, Loader=loader):
             if token.start_mark.line > line:

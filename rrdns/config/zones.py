@@ -20,7 +20,7 @@ from rrdns.model.rrtypes import AAAA, MX, NS, SOA, TLSA, A
 from rrdns.model.zones import Contents, RRset, Soa
 
 _HOSTMASTER = b"\x0ahostmaster"
-# The default SOA expire of signed zones; their signatures last for a week or longer.
+# The default SOA expire time of signed zones. It must not outlast their signatures.
 _SIGNED_EXPIRE_SECONDS = 7 * 86400
 
 
@@ -50,7 +50,7 @@ class ZoneFile:
 
 @dataclass(frozen=True)
 class Made:
-    """The contents of a zone or profile, with the positions in the file that lint reports."""
+    """The contents of a zone or profile, and each RRset's position in the file for messages."""
 
     path: tuple[str, ...]
     apex: Apex
@@ -210,7 +210,7 @@ class ZoneMaker:
             except ValueError as error:
                 self.report.error(place, str(error))
                 continue
-            # The audit and `rrdns records` compare and print these names.
+            # Lowercase the MX name, because the audit and `rrdns records` compare and print it.
             rdata = written[:2] + written[2:].lower()
             if rdata in rdatas:
                 self.report.error(place, "this MX appears twice: remove one")

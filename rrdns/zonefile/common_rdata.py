@@ -26,7 +26,7 @@ _FORMS: Final = {
 
 
 def plain_rdata(rrtype: int, text: str, origin: Name) -> bytes | None:
-    """Return the uncompressed RDATA of a common record, None for whatever is unusual."""
+    """Return the uncompressed RDATA of a common record, or None if it needs the full parser."""
     form = _FORMS.get(rrtype)
     found = None if form is None else form.fullmatch(text)
     if found is None:

@@ -19,12 +19,12 @@ LEAD_ON: Final = (A, AAAA, CNAME)
 # Ignorable tokens between owner and type: the class of a Route 53 ALIAS, and the record age that
 # Windows DNS writes.
 _ANNOTATION = re.compile(r"AWS|\[(?:AGE|Aging):[0-9]+\]", re.IGNORECASE)
-# GoDaddy exports its hosted pages as A records with text: "Parked", "WebsiteBuilder Site".
+# GoDaddy exports hosted sites as A records with a text value: "Parked", "WebsiteBuilder Site".
 _PAGE = re.compile(r"A\s+(?:parked|[a-z]+(?:\s+[a-z]+)+)\s*", re.IGNORECASE)
 # `knotc zone-read` writes the zone before each record.
 _ZONE = re.compile(r"\[[^\s\[\]]+\.\]\s+(?=\S)")
-# DNSimple and dnscontrol export ALIAS and URL records as comments. The fast reader of whole zones
-# looks for the same marks.
+# DNSimple and dnscontrol export ALIAS and URL records as comments. The fast parser for hosted
+# zones searches for the same pattern.
 _IN_COMMENT = re.compile(
     r"^;+[ \t]*([^\s;]\S*)[ \t]+(?:[0-9]+[ \t]+)?IN[ \t]+(ALIAS|URL(?:301)?)[ \t]+\S", re.MULTILINE
 )

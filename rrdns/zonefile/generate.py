@@ -32,8 +32,12 @@ def numbers(text: str) -> range:
 def generate(text: str) -> Iterator[str]:
     """Yield the lines that ``RANGE OWNER [TTL] [CLASS] TYPE RDATA`` makes.
 
-    RANGE is START-STOP or START-STOP/STEP; ``$`` is the number, ``${OFFSET,WIDTH,BASE}`` the same
-    in another form, ``\\$`` a dollar sign. Raises ValueError.
+    - RANGE is START-STOP or START-STOP/STEP.
+    - ``$`` is replaced by the counter.
+    - ``${OFFSET,WIDTH,BASE}`` is replaced by the counter plus OFFSET, in the given format.
+    - ``\\$`` is a literal dollar sign.
+
+    Raises ValueError for invalid syntax.
     """
     counter = numbers(text)
     line = text.split(None, 1)[1]

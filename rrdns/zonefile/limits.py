@@ -1,8 +1,8 @@
 """The limits of a zone file, which docs/limits.md lists.
 
-Parsing a million records takes most of a minute, and a short file can expand to many more. So the
-totals of a file are counted first, with its `$INCLUDE` and `$GENERATE`, and without parsing a
-record.
+Parsing a million records takes most of a minute, and a short file can expand to many more. So a
+file's lines, records and characters are counted before any record is parsed. The counts include
+everything that `$INCLUDE` and `$GENERATE` add.
 """
 
 import re
@@ -69,9 +69,9 @@ class IncludedFiles:
 
 
 def exceeded_limit(text: str, file: str, included: IncludedFiles | None) -> Problem | None:
-    """Return an error for the first total that a zone file exceeds, or None.
+    """Return an error for the first size limit that a zone file exceeds, or None.
 
-    Without `included`, the file may use neither `$INCLUDE` nor `$GENERATE`.
+    If `included` is None, `$INCLUDE` and `$GENERATE` are not expanded.
     """
     is_short = len(text) <= MAX_RECORDS
     if is_short and not _EXPANDING.search(text):

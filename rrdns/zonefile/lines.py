@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from rrdns.model.texts import in_utf_8
 
-# The longest RDATA, 65,535 bytes, takes about 263,000 characters if each is written as \DDD.
+# The longest RDATA (65,535 bytes) takes about 263,000 characters if every byte is written as \DDD.
 MAX_ENTRY_CHARACTERS: Final = 300_000
 TOO_LONG: Final = f"the line or record exceeds the limit of {MAX_ENTRY_CHARACTERS:,} characters"
 MAX_FOREIGN_BYTES: Final = 1_000_000
@@ -58,9 +58,9 @@ class Entry(NamedTuple):
 
 
 def decode(data: bytes) -> str:
-    r"""Return a zone file's text; an octet that is not UTF-8 becomes ``\DDD``, as in BIND.
+    r"""Return a zone file's text; a byte that is not UTF-8 becomes ``\DDD``, as in BIND.
 
-    Raises ValueError if there are so many of them that the file is binary.
+    Raises ValueError if more than MAX_FOREIGN_BYTES bytes are not UTF-8, as in a binary file.
     """
     data = in_utf_8(data)
     if data.isascii():
@@ -120,7 +120,7 @@ def entries(text: str) -> Iterator[Entry]:
 
 
 def _lines(text: str) -> Iterator[str]:
-    """Yield the lines of a text; a list of all would take several times the text's memory."""
+    """Yield the lines of a text lazily, because a list of them would use far more memory."""
     # Some DOS editors write a Ctrl-Z at the end of the file.
     text = text.removesuffix("\x1a")
     line_end, start = "\n" if "\n" in text else "\r", 0

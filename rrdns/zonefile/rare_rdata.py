@@ -12,10 +12,10 @@ NXT: Final = 30
 ATMA: Final = 34
 A6: Final = 38
 URI: Final = 256
-# TLSA and SMIMEA: BIND takes a digest of any length.
+# TLSA and SMIMEA. Unlike dnspython, BIND accepts a digest of any length in these types.
 LOOSE: Final = frozenset({52, 53})
-# The fields of each type: "name", "string", an integer's size in bytes, or "hex" or "base64" for
-# the remaining data.
+# The fields of each type. A number is an integer field of that many bytes. "hex" and "base64"
+# consume the rest of the record.
 _FORMS: Final[Mapping[int, tuple[str | int, ...]]] = {
     14: ("name", "name"),  # MINFO
     31: ("hex",),  # EID

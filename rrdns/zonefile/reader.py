@@ -49,9 +49,9 @@ from rrdns.zonefile.lines import (
 )
 from rrdns.zonefile.rdata import in_words, name_from_text, read_rdata
 
-# Of a zone that exceeds a limit, this many entries are read: enough to find its name.
+# If a zone exceeds a size limit, only this many entries are read, to find the zone's name.
 _ENTRIES_OVER_LIMIT: Final = 1000
-# The TTL, the class and annotations, with room to spare.
+# A generous limit on the words between owner and type: TTL, class and vendor annotations.
 _MAX_WORDS_BEFORE_TYPE: Final = 16
 _MAX_SHOWN: Final = 60
 _MAX_NUMBER: Final = 0xFFFFFFFF
@@ -65,7 +65,11 @@ _UNSUPPORTED: Final = {
 
 @dataclass(frozen=True, slots=True)
 class FileRRset:
-    """An RRset and the line of its first record, or of a surplus CNAME or similar (from 1)."""
+    """An RRset and its position in a zone file.
+
+    `line` counts from 1 and is normally the line of the first record. For types that allow only
+    one record, such as CNAME, it is the line of the last surplus record, if there is any.
+    """
 
     owner: Name
     rrset: RRset
@@ -77,9 +81,10 @@ class FileRRset:
 class ZoneText:
     """A parsed zone file; `apex` is the owner of its first SOA, or None.
 
-    A problem of severity WARNING dropped no record. `nameless` means that reading stopped at a
-    relative name without an origin. `specials` are the problems about pseudo-types such as ALIAS,
-    each with its owner. `remarks` warn about records that are valid but probably mistakes.
+    - `problems` holds errors and warnings. A record with only a warning is still in `rrsets`.
+    - `nameless` is true if parsing stopped at a relative name because the origin was unknown.
+    - `specials` holds the owner and the error of each record of a pseudo-type such as ALIAS.
+    - `remarks` holds warnings about records that are valid but probably mistakes.
     """
 
     apex: Name | None
@@ -109,11 +114,16 @@ def read_zone(
 ) -> ZoneText:
     """Parse a zone file; `origin` is None if the zone's name must come from the file.
 
-    An omitted TTL is taken from `$TTL`, else `default_ttl_seconds`, else the last stated TTL, else
-    the SOA's minimum. Differing TTLs in one RRset (RFC 2181, section 5.2) cause a warning. As in
-    BIND, the first one wins, or the later one if other names come between. `$INCLUDE` and
-    `$GENERATE` are allowed only with `include`. Reading continues after a broken entry. Of a zone
-    that exceeds a total in `limits`, only the first records are returned, with an error.
+    A record without a TTL gets the first available of: `$TTL`, `default_ttl_seconds`, the last
+    explicit TTL, and the SOA's minimum.
+
+    Different TTLs in one RRset cause a warning (RFC 2181, section 5.2). As in BIND, the first TTL
+    wins, unless records of another name come in between; then the later TTL wins.
+
+    `$INCLUDE` and `$GENERATE` are allowed only if `include` is given.
+
+    Parsing continues after an invalid entry. If the zone exceeds a size limit, the result has an
+    error and only the first records.
     """
     why = other_format(data) if isinstance(data, bytes) else None
     if why is not None:
@@ -197,7 +207,7 @@ class _Reader:
                     return
 
     def read_comments(self, text: str, apex: Name) -> None:
-        """Report ALIAS and URL records in comments whose names have no address otherwise."""
+        """Report each commented-out ALIAS or URL record whose owner has no A, AAAA or CNAME."""
         for line, owner, kind in in_comments(text, apex):
             if not any((owner, rrtype) in self.sets for rrtype in LEAD_ON):
                 self._line = line
@@ -220,7 +230,7 @@ class _Reader:
         self.problems.append(Problem(self._file, self._line, 1, "", message, severity))
 
     def _warn_once(self, message: str) -> None:
-        """Add a warning only for the first line that it applies to in this zone."""
+        """Add a warning, unless the same warning was already given for this zone."""
         if message not in self._warned:
             self._warned.add(message)
             found = Problem(self._file, self._line, 1, "", f"this line {message}", Severity.WARNING)
@@ -314,7 +324,7 @@ class _Reader:
             )
             if found.block != self._block:
                 found.ttl_seconds, found.block = ttl, self._block
-        # Equal records count once (RFC 2181, section 5); the first spelling of names is kept.
+        # Drop duplicates (RFC 2181, section 5). If they differ in letter case, keep the first.
         key = canonical_rdata(rrtype, rdata)
         if rrtype in SINGLE_TYPES and key not in found.rdatas:
             # Point at the surplus record, since the later error message is about that one.
@@ -427,7 +437,7 @@ class Ttls:
     _last: int | None = None
 
     def of(self, stated: int | None, rrtype: int, rdata: bytes) -> int:
-        """Return the next record's TTL: stated, default or last seen. Raises ValueError if none."""
+        """Return a record's own TTL, else the default, else the last TTL; or raise ValueError."""
         if stated is not None:
             self._last = stated
             return stated

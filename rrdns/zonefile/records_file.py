@@ -1,4 +1,4 @@
-"""Files of records that belong to a zone of the configuration."""
+"""Parses the file of additional records that a configured zone names with its key `file`."""
 
 from typing import TYPE_CHECKING
 
@@ -18,8 +18,8 @@ def parse_zone_file(
 ) -> tuple[list["FileRRset"], list[Problem]]:
     """Return the RRsets that a file adds to the zone `origin`, and all problems.
 
-    The reader's warnings count as errors here, except its `remarks`. `$INCLUDE` and `$GENERATE` are
-    not allowed.
+    All `problems` from `read_zone` become errors, even warnings; its `remarks` stay warnings.
+    `$INCLUDE` and `$GENERATE` are not allowed.
     """
     # Imported late, because most configurations have no records file.
     from rrdns.zonefile.reader import read_zone
