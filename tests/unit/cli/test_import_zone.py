@@ -217,7 +217,7 @@ def test_types_that_only_some_servers_have_are_left_out_and_told(
     zone_file.write_text(f"{ZONE}@ 300 IN ALIAS shop.other.test.\n{windows}")
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 1
-    told = "is no DNS type: give the name A and AAAA records"
+    told = "is not a DNS type: give the name A and AAAA records"
     assert result.stderr.splitlines() == [
         f"left out: {zone_file}:10:1: ALIAS at example.com. {told}",
         f"left out: {zone_file}:11:1: WINS at example.com. {told}",

@@ -16,7 +16,7 @@ def told(text: str) -> list[str]:
 
 
 TWICE = "means www.a.test.a.test.: keys are relative to the zone; end it in a dot"
-MANY = "'www,ftp' is one name here: write a key of its own for each name"
+MANY = "'www,ftp' is read as a single name: write a separate key for each name"
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ MANY = "'www,ftp' is one name here: write a key of its own for each name"
     ],
 )
 def test_a_target_is_the_name_of_a_host(records: str, message: str | None) -> None:
-    expected = [] if message is None else [f"{message!r} is no name of a host: write www.b.test"]
+    expected = [] if message is None else [f"{message!r} is not a host name: write www.b.test"]
     for section in ("zones: {a.test: ", "profiles: {default: "):
         assert told(f"{section}{{records: {{{records}}}}}}}") == expected
 
@@ -61,16 +61,16 @@ def test_a_target_is_the_name_of_a_host(records: str, message: str | None) -> No
         ("health: {helo: '[192.0.2.53]'}", []),
         (
             "zones: {a.test: {records: {www: {type: A, ttl: 1, value: 192.0.2.1}}}}",
-            ["1 means automatic at Cloudflare, but here that resolvers ask each second"],
+            ["1 means automatic at Cloudflare, but here it is a TTL of one second"],
         ),
         (
             "audit: {spf_include: 'https://spf.b.test'}",
-            ["'https://spf.b.test' is no name of a host: write spf.b.test"],
+            ["'https://spf.b.test' is not a host name: write spf.b.test"],
         ),
         ("audit: {spf_include: 'include:spf.b.test'}", []),
         (
             "audit: {spf_include: 'v=spf1 mx include:spf.b.test -all'}",
-            ["'v=spf1 mx include:spf.b.test -all' is no name of a host: write spf.b.test"],
+            ["'v=spf1 mx include:spf.b.test -all' is not a host name: write spf.b.test"],
         ),
     ],
 )
@@ -100,5 +100,5 @@ def test_an_spf_record_has_words_that_receivers_know(text: str, odd: str | None)
 def test_a_name_has_one_spf_record():
     values = "[v=spf1 a, x=1, v=spf1 mx]"
     assert told(f"zones: {{a.test: {{records: {{x: {{type: TXT, values: {values}}}}}}}}}") == [
-        "receivers refuse this SPF record: there is one before"
+        "receivers refuse this SPF record: the name already has an SPF record"
     ]
