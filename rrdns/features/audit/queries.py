@@ -21,6 +21,7 @@ from rrdns.model.rrtypes import (
     NXDOMAIN,
     RCODE_MNEMONICS,
     SERVFAIL,
+    SOA,
     A,
 )
 
@@ -129,7 +130,9 @@ class Looker:
         if reply is None:
             return "no answer"
         if reply.rcode == NOERROR:
-            return "no address record"
+            # A name server's empty answer has its SOA (RFC 2308, section 3). Without one it was
+            # made up on the way, such as by a forwarder that filters private addresses.
+            return "no address record" if records(reply, SOA, authority=True) else ""
         return RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")
 
     async def _end_of_chain(self, name: Name) -> tuple[Name, tuple[bytes, ...]]:

@@ -27,7 +27,6 @@ LATE = {
     "rich",
     "rrdns.features.audit.report",
     "rrdns.zonefile.reader",
-    "rrdns.model.spf",
     "rrdns.server.udp",
     "rrdns.features.domain_sources.sql",
     "rrdns.features.domain_sources.url",

@@ -55,8 +55,8 @@ def test_a_whole_zone_shows_what_its_owner_wrote(world: Snapshot) -> None:
     partial = dataclasses.replace(zone.contents, is_partial=True)
     whole = dataclasses.replace(world, zones={apex: dataclasses.replace(zone, contents=partial)})
     assert tell(whole, "other.zone.test.", "A").lines()[0] == (
-        "other.zone.test. A: SERVFAIL, unavailable: zone.test.zone has an error, or provided no zone"
-        " (see domain show)"
+        "other.zone.test. A: SERVFAIL, unavailable: zone.test.zone has an error, or provided no"
+        " zone (see domain show)"
     )
 
 

@@ -91,9 +91,7 @@ def test_records_count_but_not_their_lines_or_comments(monkeypatch):
 
 def test_reading_ends_after_many_errors():
     messages = errors(read("this is a log\n" * 20_000))
-    assert (
-        messages[0].endswith(":10005:1: the zone exceeds the limit of 10,000 lines with errors")
-    )
+    assert messages[0].endswith(":10005:1: the zone exceeds the limit of 10,000 lines with errors")
     assert len(messages) == 10_002
 
 

@@ -13,7 +13,7 @@ from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.observed import Observed, Outcome
 from rrdns.features.audit.queries import Looker, parent_of
 from rrdns.model.names import ROOT, Name, from_text
-from rrdns.model.rrtypes import MX, NOERROR
+from rrdns.model.rrtypes import MX, NOERROR, SOA
 
 MX1 = from_text("mx1.example.com.")
 EXPECTED = Expected((Exchange(10, MX1),), frozenset({MX1}))
@@ -97,3 +97,16 @@ async def test_an_exchange_with_an_address_of_ours_leads_to_us():
 def test_parents() -> None:
     assert parent_of(DOMAIN) == from_text("test.")
     assert parent_of(from_text("test.")) == parent_of(ROOT) == ROOT
+
+
+@pytest.mark.parametrize(
+    ("has_soa", "unresolved"), [(True, {MX1: "no address record"}), (False, {})]
+)
+async def test_an_mx_name_has_no_address_only_if_its_zone_says_so(monkeypatch, has_soa, unresolved):
+    async def answer(_, name, rrtype, **__):
+        if (name, rrtype) == (DOMAIN, MX):
+            return Reply(NOERROR, [Record(DOMAIN, MX, 300, b"\0\x0a" + MX1)], [])
+        return Reply(NOERROR, [], [Record(ROOT, SOA, 60, bytes(22))] * has_soa)
+
+    monkeypatch.setattr(Asker, "ask", answer)
+    assert (await _look()).unresolved == unresolved
