@@ -389,7 +389,7 @@ groups:
             {{ $labels.node }} ({{ $labels.address }}): its certificate expires in {{ $value |
             humanizeDuration }}
           description: "Renew it on the node."
-          runbook: docs/metrics.md#alerts
+          runbook: docs/mx-records.md#a-certificate-is-about-to-expire
 
       - alert: RrdnsRateLimiting
         expr: sum by (instance) (rate(rrdns_rate_limited_total[5m])) > 10
@@ -412,7 +412,7 @@ groups:
           description: >-
             No queries are arriving: check the delegation in the parent zone and the firewall (port
             53, UDP and TCP). Queries for names that are not served here do not count.
-          runbook: docs/operations.md#nobody-asks
+          runbook: docs/operations.md#no-queries-arrive
 
       - alert: RrdnsDelegationBroken
         expr: rrdns_delegation_problem == 1

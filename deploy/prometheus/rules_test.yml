@@ -303,12 +303,12 @@ tests:
             exp_annotations:
               summary: "server1 (192.0.2.11): its certificate expires in 13d 0h 0m 0s"
               description: "Renew it on the node."
-              runbook: docs/metrics.md#alerts
+              runbook: docs/mx-records.md#a-certificate-is-about-to-expire
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server4, role: primary, address: 192.0.2.41, port: "25"}
             exp_annotations:
               summary: "server4 (192.0.2.41): its certificate expires in 23h 0m 0s"
               description: "Renew it on the node."
-              runbook: docs/metrics.md#alerts
+              runbook: docs/mx-records.md#a-certificate-is-about-to-expire
 
   - name: rate limiting
     interval: 1m
@@ -355,12 +355,12 @@ tests:
             exp_annotations:
               summary: "ns3:9353 has answered no query for ten minutes"
               description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
-              runbook: docs/operations.md#nobody-asks
+              runbook: docs/operations.md#no-queries-arrive
           - exp_labels: {severity: page, instance: "ns4:9353"}
             exp_annotations:
               summary: "ns4:9353 has answered no query for ten minutes"
               description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
-              runbook: docs/operations.md#nobody-asks
+              runbook: docs/operations.md#no-queries-arrive
       - eval_time: 35m
         alertname: RrdnsNothingAnswered
         exp_alerts:
@@ -368,7 +368,7 @@ tests:
             exp_annotations:
               summary: "ns1:9353 has answered no query for ten minutes"
               description: "No queries are arriving: check the delegation in the parent zone and the firewall (port 53, UDP and TCP). Queries for names that are not served here do not count."
-              runbook: docs/operations.md#nobody-asks
+              runbook: docs/operations.md#no-queries-arrive
       - {eval_time: 30m, alertname: RrdnsGone, exp_alerts: []}
       - eval_time: 35m
         alertname: RrdnsGone

@@ -284,7 +284,7 @@ RULES: Final = (
         "{{ $labels.node }} ({{ $labels.address }}): its certificate expires in"
         " {{ $value | humanizeDuration }}",
         "Renew it on the node.",
-        "metrics.md#alerts",
+        "mx-records.md#a-certificate-is-about-to-expire",
     ),
     Rule(
         "RrdnsRateLimiting", "ticket", "10m",
@@ -300,7 +300,7 @@ RULES: Final = (
         "{{ $labels.instance }} has answered no query for ten minutes",
         "No queries are arriving: check the delegation in the parent zone and the firewall (port"
         " 53, UDP and TCP). Queries for names that are not served here do not count.",
-        "operations.md#nobody-asks",
+        "operations.md#no-queries-arrive",
     ),
     Rule(
         "RrdnsDelegationBroken", "page", "0s", "rrdns_delegation_problem == 1",
