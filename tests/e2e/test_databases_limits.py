@@ -92,7 +92,7 @@ async def test_a_replica_has_the_list_but_tells_of_no_changes(running: Database)
     with running.replica() as port:
         url = _with_password(running.url).replace(str(running.port), str(port))
         assert await _fetch(url) == ONE
-        with pytest.raises(FetchError, match="a replica passes no notifications on"):
+        with pytest.raises(FetchError, match="a replica does not forward notifications"):
             await _fetcher(url).listen(lambda *_: None)
 
 

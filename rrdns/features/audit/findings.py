@@ -18,7 +18,7 @@ _DIGESTS: Mapping[int, Callable[[bytes], bytes]] = {
     4: lambda data: hashlib.sha384(data).digest(),
 }
 
-_WAY_AROUND = "spam takes that way around the filter"
+_WAY_AROUND = "spam can use it to bypass the filter"
 
 
 def judge(
@@ -32,7 +32,7 @@ def judge(
     if observed.bogus and not any(finding.code is Code.DS_FOREIGN for finding in findings):
         text = (
             f"Resolvers that validate DNSSEC refuse every answer of {shown(domain)}, so senders"
-            " cannot deliver mail. Mend its signatures, or remove its DS record at the registry."
+            " cannot deliver mail. Fix its signatures, or remove its DS record at the registry."
         )
         findings.append(Finding(Code.UNANSWERED, text, "DNSSEC validation fails"))
     findings += _mail(domain, expected, observed)
@@ -48,8 +48,8 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     name = shown(domain)
     if observed.outcome is Outcome.NO_NAME:
         text = (
-            f"The domain {name} does not exist in the DNS: mail to it is refused everywhere."
-            " Renew the registration, or tell us that the domain is given up."
+            f"The domain {name} does not exist in the DNS: mail to it is refused everywhere. Renew"
+            " the registration, or tell us that the domain is no longer used."
         )
         yield Finding(Code.GONE, text, "NXDOMAIN")
     elif observed.outcome is Outcome.FAILED:
@@ -57,7 +57,7 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
         text = f"The name servers of {name} give no answer, so senders cannot deliver mail." + (
             f" Some of them are ours: see whether each has the domain ({names(ours)})."
             if ours
-            else " Ask whoever runs them to look at this domain."
+            else " Ask their operator to check this domain."
         )
         yield Finding(Code.UNANSWERED, text, observed.failure)
     elif (
@@ -68,7 +68,7 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     elif observed.outcome is Outcome.NO_DATA:
         # Without an MX record, the domain's own address takes its place (RFC 5321, section 5.1).
         follows = (
-            "so mail goes to the address of its website and does not pass the filter"
+            "so mail goes to the address of its website and bypasses the filter"
             if observed.has_address
             else "and no address either, so nobody can send mail to it"
         )
@@ -77,12 +77,13 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     elif expected.takes_no_mail:
         if observed.mx != expected.mx:
             text = (
-                f"{name} should take no mail, but has MX records. Replace them by: 0 . (a null MX)."
+                f"{name} should accept no mail, but has MX records. Replace them with: 0 . (a null"
+                " MX)."
             )
             yield Finding(Code.MX_NONE_OF_OURS, text, listed(observed.mx))
     elif all(exchange.name == ROOT for exchange in observed.mx):
         text = (
-            f"{name} says that it takes no mail (a null MX record). If it should, publish:"
+            f"{name} says that it accepts no mail (a null MX record). If it should, publish:"
             f" {listed(expected.mx)}."
         )
         yield Finding(Code.MX_NULL, text, listed(observed.mx))
@@ -111,8 +112,8 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
         return
     if foreign:
         text = (
-            f"{name} has an MX record beside ours, and {typo or _WAY_AROUND}."
-            f" Remove: {listed(foreign).removesuffix('.')}."
+            f"{name} has an MX record in addition to ours, and {typo or _WAY_AROUND}. Remove:"
+            f" {listed(foreign).removesuffix('.')}."
         )
         yield Finding(Code.MX_FOREIGN, text, listed(observed.mx))
     if observed.unresolved:
@@ -131,7 +132,7 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
     if aliases:
         text = (
             f"MX records of {name} lead to us by another name: {listed(aliases)}. Mail servers may"
-            " refuse an alias (RFC 2181, section 10.3), and a copied address stays when ours"
+            " refuse an alias (RFC 2181, section 10.3), and a copied address goes stale when ours"
             f" changes. Name our hosts themselves: {listed(expected.mx)}."
         )
         seen = ", ".join(
@@ -145,11 +146,11 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
 def _likely_typo(exchange: Name, expected: Expected, observed: Observed) -> str:
     """Describe the likely typing mistake behind an unusable MX host name; empty if none."""
     if exchange == ROOT:
-        return "0 . says that the domain takes no mail"
+        return "0 . says that the domain accepts no mail"
     if labels(exchange)[-1].isdigit():
         return "an MX record cannot name an address"
     if any(exchange.startswith(host.removesuffix(ROOT)) for host in expected.ours):
-        return "our name needs a dot at its end there, or the name of the zone follows it"
+        return "our host name needs a trailing dot there, or the zone name is appended to it"
     return f"{shown(exchange)} does not exist" if observed.aliases.get(exchange) == ROOT else ""
 
 
@@ -211,8 +212,8 @@ def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterato
         yield Finding(Code.NS_MISSING, text, seen)
     if observed.ds and not any(matches(domain, ds, observed.dnskeys) for ds in observed.ds):
         text = (
-            f"The registry has a DS record for {name} that fits none of our keys, so resolvers that"
-            " validate DNSSEC refuse every answer. Remove the DS record at the registry."
+            f"The registry has a DS record for {name} that matches none of our keys, so resolvers"
+            " that validate DNSSEC refuse every answer. Remove the DS record at the registry."
         )
         seen = ", ".join(rdata_text(DS, each) for each in observed.ds)
         yield Finding(Code.DS_FOREIGN, text, seen)

@@ -95,7 +95,7 @@ def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
         return _domain(domain), cells[0] if cells[0] in profiles else None
     domain, *words = domain.split() or [""]
     if len(words) > 1:
-        raise ValueError("write one domain a line, and after it its profile if you like")
+        raise ValueError("write one domain per line, optionally followed by its profile")
     profile = next(filter(_may_be_profile, words), None)
     if profile not in (None, *profiles):
         choices = ", ".join(profiles) or "none"
@@ -111,7 +111,7 @@ def _may_be_profile(word: str) -> bool:
 def _domain(word: str) -> Name:
     read = next(parse_domain_file(word.encode("utf-8", "surrogateescape")), None)
     if read is None:
-        raise ValueError("there is no domain at its beginning")
+        raise ValueError("the line does not start with a domain")
     if read.errors:
         raise ValueError(read.errors[0][1])
     return read.names[0]

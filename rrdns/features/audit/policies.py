@@ -65,7 +65,7 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
     term = "" if include is None else f"include:{shown(include)}"
     add = term and f" Add before `all`: {term}"
     if spf.mistake:
-        text = f"Receivers take the SPF record of {name} for broken (RFC 7208). Mend this:"
+        text = f"Receivers reject the SPF record of {name} as invalid (RFC 7208). Fix this:"
         yield Finding(Code.SPF_BROKEN, f"{text} {spf.mistake}.{add}", spf.text)
     elif spf.passes_all:
         is_end = spf.passes_all == "+all"
@@ -75,7 +75,9 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
     elif term and b"" not in spf.names:
         text = f"The SPF record of {name} lacks our servers, whose mail may fail then.{add}"
         if term in spf.text.lower():
-            text += ". Where it stands, or with its sign, it has no effect."
+            text += (
+                ". The record has this term, but its position or qualifier makes it ineffective."
+            )
         elif spf.lookups >= MOST_LOOKUPS:
             text += f", and remove another one: more than {MOST_LOOKUPS} lookups break the record."
         yield Finding(Code.SPF, text, spf.text)
@@ -87,8 +89,8 @@ def _bypasses(name: str, spf: SpfRecord) -> Iterator[Finding]:
         if included not in spf.names:
             continue
         text = (
-            f"The mailboxes of {name} seem to be at {provider}, which takes mail for them from"
-            f" anybody. Let it take mail from our filter alone: {remedy}"
+            f"The mailboxes of {name} seem to be at {provider}, which accepts mail for them from"
+            f" anyone. Make it accept mail only from our filter: {remedy}"
         )
         yield Finding(Code.BYPASS, text, f"include:{shown(included)}")
 

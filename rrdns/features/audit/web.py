@@ -63,7 +63,7 @@ def _state(audit: Audit, now: float) -> str:
         return f"The first audit is not complete yet.{under_way}"
     report = audit.report
     return (
-        f"{report.domains:,} domains were asked about, {age(now - report.completed_at)} ago;"
+        f"{report.domains:,} domains were checked {age(now - report.completed_at)} ago;"
         f" {report.domains_with_findings:,} of them have findings.{under_way}"
     )
 
@@ -121,5 +121,5 @@ FAMILIES = (
     Family("rrdns_audit_domains", "gauge", "Filtered domains with a finding of the last audit.",
            ("code",), _audit_domains),
     Family("rrdns_audit_completed_timestamp_seconds", "gauge",
-           "When the last audit was complete, in unix seconds.", (), _audit_completed),
+           "When the last audit finished, in unix seconds.", (), _audit_completed),
 )  # fmt: skip

@@ -32,6 +32,6 @@ def refusal(number: int) -> str:
     """Return the error message for a key with an unsupported algorithm."""
     name = MNEMONICS.get(number, "an unknown one")
     return (
-        f"algorithm {number} is not supported ({name}): let the old server replace this key by one"
-        " of ECDSAP256SHA256 (13) or ED25519 (15) first, or go on signing"
+        f"algorithm {number} is not supported ({name}): roll the key over to ECDSAP256SHA256 (13)"
+        " or ED25519 (15) on the old server first, or keep signing there"
     )

@@ -25,7 +25,7 @@ def key_changes(old: Mapping[Holder, Signed], new: Mapping[Holder, Signed]) -> I
             for name in now
             if before.get(name, now[name]) != now[name]
         ],
-        "no more signed": [name for name in before if name not in now],
+        "no longer signed": [name for name in before if name not in now],
     }
     for kind, names in kinds.items():
         if names:

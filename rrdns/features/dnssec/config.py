@@ -22,7 +22,9 @@ def read_settings(
     model = root.dnssec
     keys = default_keys if model.keys is None else posixpath.join(directory, model.keys)
     if model.validity - model.refresh <= INCEPTION_SECONDS:
-        message = "must be more than an hour under validity: signatures begin an hour in the past"
+        message = (
+            "must be more than an hour shorter than validity: signatures begin an hour in the past"
+        )
         report.error(report.at("dnssec", "refresh"), message)
     for section, models in (("zones", root.zones), ("profiles", root.profiles)):
         for key, signed in models.items():
@@ -58,7 +60,7 @@ def lint_signatures(
         if holder in signed and each.contents.soa.expire_seconds > settings.refresh_seconds:
             message = (
                 "soa.expire is over dnssec.refresh: without this server, secondaries answer with"
-                " signatures that have ended before they stop, and resolvers refuse those"
+                " expired signatures until the zone expires, and resolvers reject those"
             )
             report.warning(report.at(*each.path, "soa", "expire"), message)
 
@@ -85,7 +87,8 @@ def still_signed(
             name = key if section == "zones" else f"profile:{key}"
             message = (
                 "this was signed, and without signatures it is bogus while the parent has a DS:"
-                f" set it to true, run rrdns dnssec withdraw {name}, and wait until that is through"
+                f" set it to true, run rrdns dnssec withdraw {name}, and wait until that has"
+                " finished"
             )
             place = report.at(section, key, "dnssec")
             problems.append(Problem(place.file, place.line, place.column, place.path, message))

@@ -34,7 +34,7 @@ _SECONDS = 1.5
 # wait this long and query again.
 _TURN_SECONDS = 3.0
 _QUESTIONS_PER_SECOND = 100.0
-_IF_LOST = ". If nobody has them, see rrdns dnssec generate --help"
+_IF_LOST = ". If the key files are lost, see rrdns dnssec generate --help"
 
 
 class FirstKeyError(KeyFileError):
@@ -83,7 +83,7 @@ def first_keys(
                 directory.generate(owner_of(holder), ALGORITHMS[config.dnssec.algorithm], timing),
             )
         except KeyFileError as error:
-            refusals[holder] = FirstKeyError(f"{error}; {name} is not signed before that works")
+            refusals[holder] = FirstKeyError(f"{error}; {name} stays unsigned until that is fixed")
             continue
         line, doubts = "event=key_made zone=%s key=%d file=%s", unasked(holder, each)
         if silent.get(holder):
@@ -200,7 +200,7 @@ def unasked(holder: Holder, found: Company) -> str | None:
         return None
     names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
     return (
-        f"the addresses of {names} are unknown here, so nobody asks them for their keys: each name"
+        f"the addresses of {names} are unknown here, so their keys cannot be checked: each name"
         f" server of {holder_text(holder)} needs the same one. Name the others in other_servers"
     )
 
@@ -217,7 +217,7 @@ def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) ->
             text = "without signatures: sign it there, with the same keys, before the parent has"
             return f"{server.address} answers {name} {text} the DS"
         if old := theirs & ended:
-            text = "which has ended here: copy the key files there, and reload"
+            text = "which is retired here: copy the key files there, and reload"
             return f"{server.address} has the key {tag_of(min(old))} of {name}, {text}"
         if ours & theirs:
             return _partial_mismatch_message(
@@ -255,7 +255,7 @@ def _partial_mismatch_message(
         return f"{server.address} has the key {tag_of(rdata)} of {name}, {where}"
     key = min((key for key in known if key.dnskey in ours), key=lambda key: key.tag)
     if key.timing.sync_delete is not None:
-        text = "has ended: copy the key files of that server here, and reload"
+        text = "is retired: copy the key files of that server here, and reload"
         return f"at {server.address}, the key {key.tag} of {name} {text}"
     text = f"copy {key.file_stem}.* there, and reload"
     return f"{server.address} lacks the key {key.tag} of {name}: {text}"

@@ -134,11 +134,14 @@ class KeyDirectory:
             message = f"none of the keys of {name} signs now: see the times in their files"
             if all(key.timing.activate is None for key in found):
                 # A standby key without an activation time, as from `dnssec-keygen -G`.
-                message = f"no key of {name} is to sign: {self._activation_hint(name, found[0])}"
+                message = (
+                    f"no key of {name} has an activation time:"
+                    f" {self._activation_hint(name, found[0])}"
+                )
             raise KeyFileError(f"{self.path}: {message}")
         if was_signed:
             message = f"the key of {name} is gone: put its files back, the zone is bogus without it"
-            message += ". If nobody has them, see rrdns dnssec generate --help"
+            message += ". If the key files are lost, see rrdns dnssec generate --help"
             raise KeyFileError(f"{self.path}: {message}")
         stray = self._strays.why_not(owner, name)
         if stray is not None:
@@ -200,7 +203,7 @@ class KeyDirectory:
             key_name.algorithm,
             key_name.tag,
         ):
-            raise ValueError(f"the file has another name than its key: {key.file_stem}")
+            raise ValueError(f"the file name does not match its key: {key.file_stem}")
         return key
 
     def write(self, key: Key, state: str | None = None) -> None:
@@ -217,7 +220,7 @@ class KeyDirectory:
             other = read_private(KeyFileName(key.owner, key.algorithm, key.tag), start_of(private))
             if other.private != key.private:
                 text = f"another key has the tag {key.tag}, too, and so the name of this file"
-                message = f"{private}: {text}: let the old server replace one of them first"
+                message = f"{private}: {text}: roll one of them over on the old server first"
                 raise KeyFileError(message)
         texts = {"private": key.private_text(), "key": key.public_text()}
         if state is not None:

@@ -128,13 +128,15 @@ def _text(data: bytes) -> str:
     try:
         return in_utf_8(data).decode()
     except UnicodeDecodeError:
-        raise ValueError("this is no text: restore the file from a backup") from None
+        raise ValueError("this is not a text file: restore the file from a backup") from None
 
 
 def _read_public(text: str) -> tuple[Name, int, int, bytes]:
     owner, flags, algorithm, octets = _public_fields(text)
     if flags not in (KSK, ZSK):
-        raise ValueError(f"a key with the flags {flags} signs no zone: they are 256 or 257")
+        raise ValueError(
+            f"a key with the flags {flags} cannot sign a zone: the flags must be 256 or 257"
+        )
     return owner, flags, algorithm, octets
 
 
@@ -162,7 +164,7 @@ def _private_fields(text: str) -> Mapping[str, str]:
     if "DNSKEY" in text and "PrivateKey" not in found:
         raise ValueError("this is the public part of a key: the secret is in its .private file")
     if not found.get("Private-key-format", "").startswith("v1."):
-        raise ValueError("this is no private key in BIND's format (Private-key-format: v1.3)")
+        raise ValueError("this is not a private key in BIND's format (Private-key-format: v1.3)")
     return found
 
 
@@ -177,8 +179,8 @@ def _private_octets(found: Mapping[str, str]) -> bytes:
     """Return the private key as 32 bytes, restoring the leading zeros that BIND may omit."""
     if "Label" in found and "PrivateKey" not in found:
         raise ValueError(
-            "the secret is in a hardware module (PKCS#11), not in this file: let the old server"
-            " replace this key by one in files first, or go on signing"
+            "the secret is in a hardware module (PKCS#11), not in this file: roll over to a"
+            " file-based key on the old server first, or keep signing there"
         )
     try:
         octets = base64.b64decode(found.get("PrivateKey", ""), validate=True)

@@ -64,7 +64,7 @@ def read_pem(data: bytes) -> tuple[int, bytes]:
         octets = _written_by_gnutls(data)
         if octets is not None:
             return ECDSAP256SHA256, octets
-        raise ValueError("this is no PEM file of a private key without a password") from error
+        raise ValueError("this is not a PEM file with an unencrypted private key") from error
     if isinstance(pair, ed25519.Ed25519PrivateKey):
         return ED25519, pair.private_bytes_raw()
     if isinstance(pair, ec.EllipticCurvePrivateKey) and isinstance(pair.curve, ec.SECP256R1):

@@ -128,7 +128,9 @@ def begin_roll(keys: Sequence[Key], old_seconds: int, now: int) -> tuple[Timing,
     by the old key, or a DNSKEY RRset without the new one. Raises UnsafeError.
     """
     if (current := phase(keys, now)) is not Phase.SIGNED:
-        raise UnsafeError(f"a change is under way ({current}): wait for its end, see dnssec status")
+        raise UnsafeError(
+            f"a change is under way ({current}): wait until it has finished, see dnssec status"
+        )
     ready = now + old_seconds + PUBLISH_SECONDS
     new_timing = Timing(created=now, publish=now, activate=now, sync_publish=ready)
     old = [key for key in keys if key.is_active(now)]
@@ -156,7 +158,9 @@ def postponed(keys: Sequence[Key], old_seconds: int, now: int) -> list[Key]:
 def begin_withdrawal(keys: Sequence[Key], now: int) -> list[Key]:
     """Start a withdrawal: return the keys, updated so that CDS requests removal (RFC 8078)."""
     if (current := phase(keys, now)) is not Phase.SIGNED:
-        raise UnsafeError(f"a change is under way ({current}): wait for its end, see dnssec status")
+        raise UnsafeError(
+            f"a change is under way ({current}): wait until it has finished, see dnssec status"
+        )
     return [_with(key, sync_delete=now) for key in keys if key.is_active(now)]
 
 
@@ -204,7 +208,9 @@ def check_gone(apex: Name, keys: Sequence[Key], parent: Parent, now: int) -> Non
     old = [key.tag for key in keys if key not in wanted and has_ds(apex, key, parent)]
     if old or (parent.rdatas and phase(keys, now) is Phase.WITHDRAWING):
         which = f"the DS of the old key {old[0]}" if old else "a DS"
-        raise UnsafeError(f"the parent still has {which}: this goes on by itself once that is gone")
+        raise UnsafeError(
+            f"the parent still has {which}: rrdns continues automatically once that is gone"
+        )
 
 
 def follow_parent(
@@ -237,17 +243,17 @@ def next_step(keys: Sequence[Key], now: int) -> tuple[str, int | None]:
     if current is Phase.NEW_DS:
         return "give the parent the new DS alone (dnssec ds), then: dnssec roll --ds-seen", None
     if current is Phase.OLD_KEY:
-        return "the old key goes once its DS is in no cache any more", end
+        return "the old key is removed once its DS has expired from caches", end
     if current is Phase.WITHDRAWING:
         return "remove the DS at the parent, then: dnssec withdraw --ds-gone", None
     if current is Phase.LEAVING:
-        return "the zone becomes unsigned once its DS is in no cache any more", end
+        return "the zone becomes unsigned once its DS has expired from caches", end
     return "nothing to do", None
 
 
 def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None:
     """Return advice about the DS at the parent for a zone outside a rollover, or None."""
-    hand_in = "hand in the DS (dnssec ds) once all name servers sign with this key"
+    hand_in = "submit the DS (dnssec ds) once all name servers sign with this key"
     if state is ParentState.FOREIGN:
         return "the parent has the DS of another key: replace it by this one's (dnssec ds)"
     if state is ParentState.MISSING:

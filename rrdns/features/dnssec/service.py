@@ -305,7 +305,9 @@ class Signing(Component):
                 return self._patience.run(
                     _READ_SECONDS, directory.find, holder, now, was_signed=known, may_be_made=True
                 )
-        raise KeyFileError(f"{directory.path}: cannot be read: its disk or file server is silent")
+        raise KeyFileError(
+            f"{directory.path}: cannot be read: its disk or file server is not responding"
+        )
 
     def _withheld(self, troubles: Mapping[Holder, KeyFileError]) -> frozenset[Holder]:
         """Return the zones and profiles that get SERVFAIL, because unsigned answers may be bogus.

@@ -66,7 +66,7 @@ def _parent_ds(scrape: Scrape) -> Rows:
 
 SIGNED_FAMILIES = (
     Family("rrdns_dnssec_signature_expiry_timestamp_seconds", "gauge",
-           "When the first signatures of a zone expire that are given out now, in unix seconds.",
+           "Earliest expiration of the signatures now served for a zone, in unix seconds.",
            ("zone",), _expiry),
     Family("rrdns_dnssec_parent_ds", "gauge",
            "1 for the state of the DS records at the parent of a zone.",
@@ -77,7 +77,7 @@ SIGNED_FAMILIES = (
            ("profile",),
            lambda scrape: [((name,), count) for name, count in scrape.view.signed.pending.items()]),
     Family("rrdns_dnssec_failures_total", "counter",
-           "How often a key could not be used, or a zone not be signed.",
+           "Failures to use a key or to sign a zone.",
            (), lambda scrape: [((), scrape.view.signed.failures)]),
 )  # fmt: skip
 

@@ -105,7 +105,9 @@ class CommandFetcher(Fetcher):
         if last and not printed.strip():
             # Treat this as a failure: a shell pipeline exits with 0 even if its first command
             # failed.
-            raise FetchError(Trouble.REFUSED, f"it printed no domain, and said: {last}")
+            raise FetchError(
+                Trouble.REFUSED, f"it printed no domains; its error output was: {last}"
+            )
         text = in_utf_8(printed)
         check_text(text)
         return {None: text}
@@ -115,7 +117,9 @@ def _why_not(run: Sequence[str], error: Exception) -> str:
     """Return why the program cannot be started."""
     reason = why_not_started(run, error)
     if getattr(error, "errno", None) == errno.ENOENT and len(run) == 1 and " " in run[0]:
-        return f"{reason}; write each argument by itself, as in run: [cat, /srv/domains]"
+        return (
+            f"{reason}; write each argument as a separate list item, as in run: [cat, /srv/domains]"
+        )
     return reason
 
 
@@ -127,7 +131,7 @@ async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -
         if not keep_all:
             del content[:-_PIECE_OCTETS]
         if len(content) > MAX_OCTETS:
-            raise FetchError(Trouble.INVALID, f"it printed more than {MAX_OCTETS} octets")
+            raise FetchError(Trouble.INVALID, f"it printed more than {MAX_OCTETS} bytes")
     return bytes(content)
 
 

@@ -38,9 +38,7 @@ class Here(NamedTuple):
     def warn_of_password(self, url: str, file: str) -> None:
         """Warn if `url` contains a password; `file` is the key that should name a file with it."""
         if urls.has_password(url):
-            message = (
-                f"a password stands in the address: put it into a file, and name that as {file}"
-            )
+            message = f"the URL contains a password: put it into a file, and name that as {file}"
             self.report.warning(self.report.at(*self.path, "url"), message)
 
 

@@ -23,7 +23,7 @@ def read_headers(path: str | None) -> dict[str, str]:
         name, value = name.strip(), value.strip()
         if not colon or not _NAME.fullmatch(name) or not value.isprintable():
             # Do not quote the line in the error: it may contain a secret.
-            text = f"{path}, line {number}: write a header a line, as NAME: VALUE"
+            text = f"{path}, line {number}: write one header per line, as NAME: VALUE"
             raise FetchError(Trouble.LOCAL, text)
         headers[name] = value
     return headers

@@ -36,7 +36,7 @@ async def read_body(response: "ClientResponse") -> bytes:
 
 def too_long() -> FetchError:
     """Return the error for a page that is too long."""
-    return FetchError(Trouble.INVALID, f"the page has more than {MAX_OCTETS} octets")
+    return FetchError(Trouble.INVALID, f"the response is larger than {MAX_OCTETS} bytes")
 
 
 def unpacked(body: bytes, codings: str) -> bytes:
@@ -49,7 +49,7 @@ def unpacked(body: bytes, codings: str) -> bytes:
     """
     for coding in reversed(codings.lower().split(",")):
         if coding.strip() in _NOT_ASKED_FOR:
-            text = f"the page is packed with {coding.strip()}, and only gzip was asked for"
+            text = f"the response is compressed with {coding.strip()}, and only gzip was asked for"
             raise FetchError(Trouble.INVALID, text)
         if coding.strip() == "deflate" and body:
             # Some servers send raw deflate data without the zlib header (RFC 9110, section
@@ -73,10 +73,10 @@ def _inflated(rest: bytes, window: int) -> bytes:
             if output.tell() > MAX_OCTETS:
                 raise too_long()
             if not inflate.eof:
-                raise FetchError(Trouble.INVALID, "the page ends in the middle of its packed text")
+                raise FetchError(Trouble.INVALID, "the compressed response is truncated")
             rest = inflate.unused_data.lstrip(b"\0")
     except zlib.error:
-        raise FetchError(Trouble.INVALID, "the page's packed text is damaged") from None
+        raise FetchError(Trouble.INVALID, "the compressed response is damaged") from None
     return output.getvalue()
 
 

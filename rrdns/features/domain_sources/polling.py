@@ -154,7 +154,9 @@ class ListSource:
             self._fail(error)
         except Exception as error:
             _log.exception("event=source_failed source=%s: please report it", self.source.name)
-            self._fail(FetchError(Trouble.LOCAL, f"a fault of rrdns: {type(error).__name__}"))
+            self._fail(
+                FetchError(Trouble.LOCAL, f"internal error in rrdns: {type(error).__name__}")
+            )
         else:
             if self._failed:
                 _log.info("event=source_works_again source=%s", self.source.name)
@@ -171,7 +173,7 @@ class ListSource:
         said = str(error)
         if said != self.state.trouble:
             _log.error(
-                "event=source_failed source=%s reason=%s: %s; its last good list stays in force",
+                "event=source_failed source=%s reason=%s: %s; its last good list stays active",
                 self.source.name,
                 error.trouble,
                 said,
@@ -191,7 +193,7 @@ class ListSource:
                 self._note_deaf(str(error))
             except Exception as error:
                 _log.exception("event=listen_failed source=%s: please report it", self.source.name)
-                self._note_deaf(f"a fault of rrdns: {type(error).__name__}")
+                self._note_deaf(f"internal error in rrdns: {type(error).__name__}")
             if time.monotonic() - began > _LONGEST_RETRY_SECONDS:
                 pause = _LISTEN_AGAIN_SECONDS
             await asyncio.sleep(pause)
@@ -205,7 +207,7 @@ class ListSource:
 
     def _note_deaf(self, said: str) -> None:
         self._failures[str(Trouble.LISTEN)] += 1
-        text = f"it does not tell of changes: {said}"
+        text = f"change notifications do not work: {said}"
         if text != self._deaf:
             _log.warning("event=listen_failed source=%s: %s", self.source.name, said)
         self._set_deaf(text)

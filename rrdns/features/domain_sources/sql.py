@@ -96,7 +96,7 @@ class SqlQuery(Kind):
         """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "password_file")
         if self.listen is not None and not self.url.startswith("postgresql://"):
-            here.error("listen", "only PostgreSQL tells of changes: remove listen")
+            here.error("listen", "only PostgreSQL sends change notifications: remove listen")
         url = self.url
         if url.startswith(_SQLITE):
             url = _SQLITE + str(Path(here.directory, url.removeprefix(_SQLITE)))
@@ -227,7 +227,7 @@ class SqlFetcher(Fetcher):
 
 def _checked(octets: int) -> int:
     if octets > MAX_OCTETS:
-        raise FetchError(Trouble.INVALID, f"the names have more than {MAX_OCTETS} octets")
+        raise FetchError(Trouble.INVALID, f"the result is larger than {MAX_OCTETS} bytes")
     return octets
 
 

@@ -81,7 +81,7 @@ def read_address(written: str, password_file: str | None) -> "URL":
         # Insert dummy credentials, so that a later "@" in the URL is not parsed as their end.
         url = make_url(f"{_DRIVERS[scheme]}://user:password@{place}")
     except (ValueError, SQLAlchemyError):
-        raise FetchError(Trouble.LOCAL, "its address cannot be understood") from None
+        raise FetchError(Trouble.LOCAL, "its URL is invalid") from None
     host, query = unquote(url.host or "") or None, dict(url.query)
     if len(hosts) > 1:
         query["host"] = tuple(hosts)
@@ -127,7 +127,10 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
     except SQLAlchemyError as error:
         message = reason(error, url)
         if url.password and _REFUSED.search(message) and _NOT_ALONE.match(str(url.password)):
-            message += "; its file has to have the password alone, without quotes, blanks and words"
+            message += (
+                "; the password file must contain only the password, without quotes, spaces or a"
+                " prefix"
+            )
         raise FetchError(Trouble.UNREACHABLE, message) from None
     except Exception as error:
         # For example an unknown option, or a library missing for the authentication method.

@@ -48,9 +48,9 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
                 async with asyncio.timeout(CONNECT_SECONDS):
                     await connection.execute("SELECT 1")
     except TimeoutError:
-        raise FetchError(Trouble.TIMEOUT, "the connection that listens is silent") from None
+        raise FetchError(Trouble.TIMEOUT, "the LISTEN connection is not responding") from None
     except ReadOnlySqlTransaction:
-        text = "a replica passes no notifications on: name the primary, or leave listen out"
+        text = "a replica does not forward notifications: name the primary, or leave listen out"
         raise FetchError(Trouble.REFUSED, text) from None
     except Error as error:
         raise FetchError(Trouble.UNREACHABLE, reason(error, url)) from None

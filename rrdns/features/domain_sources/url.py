@@ -166,7 +166,7 @@ class WebFetcher(Fetcher):
                 break
             link = on_same_host(url, fetched.next.link)
             if link is None:
-                text = "its next page is on another host: give the address of a page that has all"
+                text = "its next page is on another host: use a URL that returns the whole list"
                 raise FetchError(Trouble.INVALID, text)
             url = link
             if len(seen) == _MOST_PAGES:
@@ -208,7 +208,7 @@ class WebFetcher(Fetcher):
         if self._page.format == "json":
             return _from_json(body, self._page.path, headers)
         if is_json(body):
-            raise FetchError(Trouble.INVALID, "the page is JSON: write format: json")
+            raise FetchError(Trouble.INVALID, "the response is JSON: write format: json")
         check_text(body)
         return _Page(body, 0, Next())
 
@@ -256,18 +256,18 @@ def _troubles() -> Iterator[None]:
     try:
         yield
     except TimeoutError:
-        text = f"no whole answer within {_TIMEOUT_SECONDS:g} s"
+        text = f"no complete response within {_TIMEOUT_SECONDS:g} s"
         raise FetchError(Trouble.TIMEOUT, text) from None
     except aiohttp.ClientSSLError as error:
         raise FetchError(Trouble.REFUSED, f"TLS failed: {about_tls(error)}") from None
     except aiohttp.ClientPayloadError:
-        raise FetchError(Trouble.INVALID, "the page ends before its end") from None
+        raise FetchError(Trouble.INVALID, "the response is truncated") from None
     except (aiohttp.InvalidURL, UnicodeError):
-        raise FetchError(Trouble.LOCAL, "its address cannot be understood") from None
+        raise FetchError(Trouble.LOCAL, "its URL is invalid") from None
     except aiohttp.ClientHttpProxyError as error:
         raise FetchError(Trouble.UNREACHABLE, f"the proxy answered {error.status}") from None
     except aiohttp.ClientResponseError:
-        text = "its reply is not HTTP, or too long in its first lines: look at the port"
+        text = "its reply is not HTTP, or its headers are too long: check the port"
         raise FetchError(Trouble.INVALID, text) from None
     except (aiohttp.ClientError, OSError) as error:
         raise FetchError(Trouble.UNREACHABLE, f"cannot be reached: {reason_of(error)}") from None
@@ -280,7 +280,9 @@ def _check_whole(pages: list[_Page]) -> None:
     more_pages = last.pages > len(pages) and last.total != items
     if last.is_more or more_pages or last.total > items > 0:
         has = f"{items} of {last.total} items" if last.total > items else f"{items} items"
-        text = f"the page has {has}, and no link to the others: give the address of one with all"
+        text = (
+            f"the page has {has}, and no link to the others: use a URL that returns the whole list"
+        )
         raise FetchError(Trouble.INVALID, text)
 
 
@@ -305,14 +307,14 @@ def _document(body: bytes) -> Any:
     try:
         return json.loads(body)
     except UnicodeDecodeError:
-        raise ValueError("the page is not UTF-8 text, as JSON has to be") from None
+        raise ValueError("the response is not UTF-8 text, as JSON has to be") from None
     except json.JSONDecodeError:
         with suppress(json.JSONDecodeError):
             if lines := [line for line in body.splitlines() if line.strip()]:
                 return [json.loads(line) for line in lines]
     # Write our own message: the decoder's gives only a position.
     kind = " but HTML, such as a login page" if is_markup(body) else ""
-    raise ValueError(f"the page is not JSON{kind}" if body.strip() else "the page is empty")
+    raise ValueError(f"the response is not JSON{kind}" if body.strip() else "the response is empty")
 
 
 def reason_of(error: Exception) -> str:
@@ -331,6 +333,6 @@ def about_tls(error: Exception) -> str:
     """Return why TLS failed, and what to do."""
     why = getattr(getattr(error, "certificate_error", error), "verify_message", None)
     if why:
-        return f"{why}; if it is right, add its authority to those that this machine trusts"
+        return f"{why}; if it is right, add its CA to this machine's trust store"
     reason = reason_of(error)
     return "the port has no TLS: write http://" if "WRONG_VERSION_NUMBER" in reason else reason

@@ -35,7 +35,7 @@ def listing_of(catalog: Version) -> Listing:
     """
     version = catalog.rrsets.get((VERSION, TXT))
     if version is None or version.rdatas not in _VERSIONS:
-        raise ValueError('it is no catalog of version 2: version TXT "2" is missing')
+        raise ValueError('it is not a version 2 catalog: version TXT "2" is missing')
     labels: dict[Name, bytes] = {}
     handed: dict[bytes, Name] = {}
     for (owner, rrtype), rrset in catalog.rrsets.items():

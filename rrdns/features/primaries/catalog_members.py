@@ -39,7 +39,7 @@ def fitting(
     for name in members:
         zone = put.get(name) or (None if name in drop else config.zones.get(name))
         if len(labels(name)) < 2:
-            refused[name] = f"{to_text(name)} is no domain of a customer"
+            refused[name] = f"{to_text(name)} is not a valid customer domain"
         elif zone is not None and zone.whole is not None and zone.whole.file != feed.name:
             refused[name] = f"{to_text(name)} comes from {zone.whole.file} already"
     _log_refused(feed, refused.values())

@@ -117,7 +117,7 @@ def _zones(
 def given_names(intake: PrimarySettings) -> dict[Name, str]:
     """Return the zones that come from primaries, each with the error for a file of that zone."""
     names = (name for feed in intake.feeds for name in feed.zones)
-    return dict.fromkeys(names, "has primaries, which give its zone")
+    return dict.fromkeys(names, "is transferred from primaries")
 
 
 def waiting_zones(

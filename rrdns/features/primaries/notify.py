@@ -44,4 +44,4 @@ def why_ignored(name: Name, snapshot: Snapshot) -> str:
                 f"the zone's primaries are {shown}: add this address to them, or let it sign with"
                 " their key"
             )
-    return "no primary gives us a zone of this name: see names or catalog in domains"
+    return "this zone is not transferred from any primary: see names or catalog in domains"

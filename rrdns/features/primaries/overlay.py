@@ -24,16 +24,16 @@ def fed_zone(
     merged = overlaid(sets, soa_of(version.soa), profile.contents, feed.overlay)
     remarks = [str(each) for each in left[:_MAX_REMARKS]]
     if len(left) > _MAX_REMARKS:
-        remarks.append(f"{len(left)} sets of records are left out in all")
+        remarks.append(f"{len(left)} RRsets are left out in total")
     # Keep this check cheap: there may be 100,000 zones, most of them without signatures.
     if not is_signed and any(rrtype in OF_SIGNING for _, rrtype in version.rrsets):
         remarks.append(UNSIGNED)
     if NS not in sets.get(b"", {}):
-        remarks.append("the apex has no NS: those of the profile are answered")
+        remarks.append("the apex has no NS: the profile's NS records are served")
     for owner, rrtype in merged.left_out:
         remarks.append(
             f"{to_text(owner + apex)} {type_text(rrtype)} of the profile {profile.name} is left"
-            " out: the owner has other records there, beside or above which it cannot stand"
+            " out: the owner has conflicting records at or below that name"
         )
     whole = Whole(profile.name, feed.name, merged.covered)
     return Zone(apex, merged.contents, whole), tuple(remarks)

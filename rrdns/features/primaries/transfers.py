@@ -142,7 +142,7 @@ class PrimaryTransfer:
             raise _invalid("a message is shorter than a header")
         ident, flags, questions, answers = struct.unpack_from("!4H", message)
         if ident != self._ident or not flags & _QR or flags & _TC or questions > 1:
-            raise _invalid("a message is no answer to the question")
+            raise _invalid("a message is not a response to the query")
         rcode = flags & 15
         if rcode:
             mnemonic = RCODE_MNEMONICS.get(rcode, f"RCODE {rcode}")
@@ -247,7 +247,7 @@ class PrimaryTransfer:
             self._steps.append(_Step())
             self._phase = _Phase.REMOVED
         elif _comparable(soa) != _comparable(self._soa):
-            raise _invalid(f"a SOA with the serial {serial} stands in the middle")
+            raise _invalid(f"a SOA with the serial {serial} appears in the middle of the transfer")
         else:
             self._finish()
 
@@ -264,8 +264,8 @@ class PrimaryTransfer:
             self._phase = _Phase.END
         elif not is_newer(serial, known.serial):
             text = (
-                f"its serial {serial} is older than {known.serial}, which is here: it counts if all"
-                " primaries keep it for some seconds"
+                f"its serial {serial} is older than {known.serial}, the local serial: it is"
+                " accepted if all primaries keep it for some seconds"
             )
             raise TransferError(Fault.SERIAL, text, serial)
 
@@ -276,7 +276,7 @@ class PrimaryTransfer:
             for step in self._steps:
                 rrsets = None if rrsets is None else apply(rrsets, step.removed, step.added)
             if rrsets is None:
-                raise _invalid("the changes do not fit the version that is here")
+                raise _invalid("the changes do not apply to the local version")
         else:
             rrsets = {
                 key: RRset(key[1], ttl_seconds, tuple(rdatas))

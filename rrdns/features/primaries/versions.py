@@ -77,7 +77,7 @@ def unpack(octets: bytes) -> Version:
             rrsets[owner, rrtype] = RRset(rrtype, ttl_seconds, tuple(rdatas))
         soa = rrsets.pop((b"", SOA))
     except (struct.error, KeyError) as error:
-        raise ValueError("these octets are no version of a zone") from error
+        raise ValueError("the data is not a saved zone") from error
     if position != len(octets) or len(soa.rdatas[0]) < 22:
-        raise ValueError("these octets are cut off")
+        raise ValueError("the data is cut off")
     return Version(soa, rrsets)

@@ -41,14 +41,16 @@ def read_transfers(
         place = report.at("transfers", "secondaries", index)
         secondary = _secondary(report, place, entry, keys)
         if secondary is not None and secondary in secondaries:
-            report.error(place, "this secondary stands twice: remove one")
+            report.error(place, "this secondary is listed twice: remove one")
         elif secondary is not None:
             secondaries.append(secondary)
     catalog = None
     if model.catalog is not None:
         catalog = _catalog(report, model.catalog)
         if all(entry.key is None for entry in model.secondaries):
-            message = "a catalog tells all customers' names: give a secondary a key to read it with"
+            message = (
+                "a catalog reveals all customers' domains: give a secondary a key to read it with"
+            )
             report.error(report.at("transfers", "catalog"), message, needs=("transfers",))
     may_update = None
     if acme is not None:
@@ -74,8 +76,8 @@ def _key(report: Report, written: str, model: TsigKeyModel, file: SourceFile) ->
     # Messages never quote the file's text, which may contain most of a secret.
     if not found:
         message = (
-            f"{file.shown} has no secret in Base64 of 16 octets or more:"
-            " openssl rand -base64 32 makes one"
+            f"{file.shown} has no secret in Base64 of 16 bytes or more: openssl rand -base64 32"
+            " makes one"
         )
         report.error(place, message)
         return None
@@ -118,7 +120,9 @@ def _secondary(report: Report, place: Place, model: SecondaryModel, keys: Keys) 
         return None
     if model.network is not None:
         if not model.model_fields_set.isdisjoint(("port", "notify")):
-            message = "only a single address can be told of changes: port and notify belong to it"
+            message = (
+                "only a single address can be notified: port and notify do not apply to a network"
+            )
             report.error(place, message)
             return None
         return Secondary(ipaddress.ip_network(model.network), key)
@@ -149,8 +153,8 @@ def lint_transfers(
         refresh = made.contents.soa.refresh_seconds
         if made.contents.hosts and refresh > _LONG_REFRESH_SECONDS:
             message = (
-                "secondaries that are not told of changes (notify) answer with dead nodes for as"
-                " long as refresh: set it to 5m or less"
+                "secondaries without notify keep returning failed nodes for up to the refresh"
+                " interval: set it to 5m or less"
             )
             report.warning(report.at(*made.path, "soa", "refresh"), message)
 

@@ -230,7 +230,7 @@ class Notifier:
         if not self._is_silent and not is_first and silent_seconds > _SILENT_SECONDS:
             self._is_silent = True
             _log.warning(
-                "event=notify_unanswered secondary=%s zone=%s: it is told again and again",
+                "event=notify_unanswered secondary=%s zone=%s: NOTIFY is repeated until it answers",
                 self.endpoint,
                 to_text(zone),
             )

@@ -147,7 +147,7 @@ def answer(
             )
             signed = (refuse(message, checked, unix_now) for message in refusal.messages)
             if query.opcode == OPCODE_NOTIFY:
-                return Answer(signed, None, None, query.name, f"its key does not fit: {why}")
+                return Answer(signed, None, None, query.name, f"its key does not match: {why}")
             if query.opcode == OPCODE_UPDATE:
                 return Answer(signed, rejected_key=(checked.tsig.key, why))
             return Answer(signed, None, refusal.report)

@@ -77,10 +77,10 @@ def _behind(scrape: Scrape) -> Rows:
 
 FAMILIES = (
     Family("rrdns_transfers_total", "counter",
-           "Zones that secondaries asked for, by what they got and how that ended.",
+           "Zone transfer requests from secondaries, by type of response and result.",
            ("kind", "result"), _transfers),
     Family("rrdns_notifies_total", "counter",
-           "Messages that told a secondary of a change, by how they ended.",
+           "NOTIFY messages sent to a secondary, by result.",
            ("secondary", "result"), _notifies),
     Family("rrdns_secondary_behind", "gauge",
            "Zones of which a secondary may have an older version.", ("secondary",), _behind),

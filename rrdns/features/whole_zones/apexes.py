@@ -21,7 +21,7 @@ def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Na
     if apex is None:
         return "the zone has no name: give the file an SOA, or call it NAME.zone"
     if len(apex) < apex[0] + 3:
-        return f"{to_text(apex)} is no domain of a customer: it needs two labels"
+        return f"{to_text(apex)} is not a valid customer domain: it needs two labels"
     if apex in taken or len(apex) > MAX_DOMAIN_OCTETS:
         return refused_names([apex], taken)[apex]
     if apex in domains:

@@ -150,11 +150,11 @@ def read_whole_zones(
         result.states[entry.zone_files] = SourceState(domains=count, zones=zones)
         if skipped:
             shown = abridged(skipped, _SHOWN)
-            report.info(place, f"no zones of customers, so they are left out: {shown}")
+            report.info(place, f"these files are not customer zones, so they are left out: {shown}")
         if has_others and not count:
-            report.warning(place, "items before this one have its files: put it before them")
+            report.warning(place, "earlier items already match all its files: put it before them")
         elif not count and not unread.failed:
-            report.warning(place, "there is no such file: an export that failed leaves it so")
+            report.warning(place, "there is no such file: did an export fail?")
     report.problems += first_remarks([each for about in result.warnings.values() for each in about])
     result.notes = first_remarks(result.notes)
     return result
@@ -198,7 +198,7 @@ class _Maker:
                 except Exception as error:
                     # A bug triggered by one file must not affect other zones, nor stop this
                     # domain's mail: serve only the profile's records.
-                    what = f"this zone cannot be answered: {type(error).__name__}: {error}"
+                    what = f"this zone cannot be served: {type(error).__name__}: {error}"
                     own.error(Place(file.shown, 1, 1), what)
                     self._make(own, file._replace(rrsets=()), apex)
             else:
@@ -244,7 +244,8 @@ class _Maker:
         report_duplicate = loser_report.warning if is_copy(loser) else loser_report.error
         shown = to_text(apex).removesuffix(".")
         report_duplicate(
-            Place(loser, 1, 1), f"the zone {shown} stands already in {kept}: keep one of the two"
+            Place(loser, 1, 1),
+            f"the zone {shown} is already defined in {kept}: keep one of the two",
         )
         if not is_better:
             return None

@@ -66,7 +66,7 @@ class ZoneFiles:
         except OSError as error:
             # A listing error does not mean that the files are gone, so their zones stay.
             files = sorted(file for file in self._known.files if Path(file).match(found))
-            failure = error.strerror or "the disk gives nothing"
+            failure = error.strerror or "read error"
         if not files and failure is None and Path(found).is_dir():
             raise UnreadableError(f"{found} is a directory: name its files, as in {found}/*")
         whole = [file if file.startswith("/") else self._here + file for file in files]
@@ -276,7 +276,7 @@ def _include_below(directory: Path, read: Callable[[Path], bytes]) -> Include:
 def _octets(path: Path) -> bytes:
     try:
         if path.exists() and not path.is_file():
-            raise ValueError("it is no regular file")
+            raise ValueError("it is not a regular file")
         return read_bytes(path)
     except OSError as error:
         raise ValueError(error.strerror or str(error)) from None

@@ -23,8 +23,8 @@ def remarks(zone: Zone) -> Iterator[str]:
             yield f"the owner's {where} MX {preference} {to_text(host)} is replaced"
             if _has_address(zone, host):
                 yield (
-                    f"{to_text(host)} still has an address: let that server take mail from the"
-                    " filter only, or senders pass the filter by"
+                    f"{to_text(host)} still has an address: make that server accept mail only from"
+                    " the filter, or senders can bypass the filter"
                 )
     if (b"", MX) in zone.whole.replaced and _has_own_policy(zone):
         yield (

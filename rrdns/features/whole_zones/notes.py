@@ -17,7 +17,7 @@ def first_remarks(problems: list[Problem]) -> list[Problem]:
         return problems
     # Put INFO notes last: thousands of zones may each have one, and would hide the warnings.
     problems = sorted(problems, key=lambda problem: problem.severity is Severity.INFO)
-    message = f"{len(problems)} such remarks on zone files in all, the first {MAX_TOLD} are told"
+    message = f"{len(problems)} such remarks on zone files in total, the first {MAX_TOLD} are shown"
     return [*problems[:MAX_TOLD], replace(problems[MAX_TOLD], message=message)]
 
 
@@ -46,6 +46,6 @@ def tell_left_out(
         name = to_text(owner + apex)
         message = (
             f"the {type_text(rrtype)} of the profile {profile} at {name} is left out: the zone has"
-            " other records there, beside or above which it cannot stand"
+            " conflicting records at or below that name"
         )
         own.warning(Place(file, 1, 1), message)

@@ -21,7 +21,7 @@ OF_SIGNING: Final = SIGNING_TYPES | {DNSKEY, CDS, CDNSKEY, ZONEMD}
 
 
 UNSIGNED: Final = (
-    "the owner's signatures are left out, because they do not hold for the profile's records: set"
+    "the owner's signatures are left out, because they do not cover the profile's records: set"
     " dnssec: true at the profile, and before that remove the DS"
 )
 _SHORT: Final = (
@@ -76,7 +76,7 @@ def read_records(
     if soa is None and not own.failed:
         own.error(Place(file, 1, 1), "there is no SOA: a whole zone begins with one")
     elif soa is not None and NS not in found.get(b"", {}):
-        own.warning(Place(file, 1, 1), "the apex has no NS: those of the profile are answered")
+        own.warning(Place(file, 1, 1), "the apex has no NS: the profile's NS records are served")
     if signing and not is_signed:
         own.warning(signing[0], UNSIGNED)
     return found, soa

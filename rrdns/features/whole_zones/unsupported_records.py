@@ -84,11 +84,11 @@ def _unfit(owner: Prefix, types: Mapping[int, RRset]) -> Iterator[tuple[int, str
         if rrtype in _PRIVATE:
             yield rrtype, f"it is {_PRIVATE[rrtype]}"
         elif rrtype == SOA:
-            yield rrtype, "a zone has one SOA, at its top"
+            yield rrtype, "a zone has one SOA, at its apex"
         elif rrtype == CNAME and not owner:
             yield rrtype, "the apex has SOA and NS, so it cannot have a CNAME: use A and AAAA"
         elif owner and CNAME in types and rrtype != CNAME:
-            yield rrtype, "the name has a CNAME, beside which nothing else can stand"
+            yield rrtype, "the name has a CNAME, which allows no other records"
         elif owner and rrtype == DNAME and NS in types:
             yield rrtype, "the name is delegated, so it cannot have a DNAME, too"
 

@@ -93,10 +93,10 @@ def test_an_alias_of_ours_is_ours_but_told() -> None:
 @pytest.mark.parametrize(
     ("wrong", "why"),
     [
-        (ROOT, "takes no mail"),
+        (ROOT, "accepts no mail"),
         (from_text("192.0.2.11."), "cannot name an address"),
-        (from_text("mx1.example.com.customer.test."), "needs a dot at its end"),
-        (FOREIGN, "spam takes that way"),
+        (from_text("mx1.example.com.customer.test."), "needs a trailing dot"),
+        (FOREIGN, "spam can use it to bypass"),
         (from_text("mx9.example.com."), "mx9.example.com does not exist"),
     ],
 )

@@ -41,7 +41,7 @@ def test_a_list_of_domains_may_name_profiles() -> None:
     found, told = _read("customer.test # x\nbücher.test parked\na b c\nshop.test other\n")
     assert found == {CUSTOMER: None, OTHER: "parked"}
     assert told == [
-        "3: write one domain a line, and after it its profile if you like",
+        "3: write one domain per line, optionally followed by its profile",
         "4: there is no profile 'other'; there are: default, parked",
     ]
 
@@ -73,7 +73,7 @@ def test_the_first_column_of_a_table_has_the_domains(text):
 def test_a_heading_is_told_and_the_rest_is_read():
     found, told = _read("Domain;Name\ncustomer.test;x\nhttps://a.test/\n;x\n")
     assert (list(found), len(told)) == ([CUSTOMER], 3)
-    assert told[-1] == "4: there is no domain at its beginning"
+    assert told[-1] == "4: the line does not start with a domain"
 
 
 @pytest.mark.parametrize(
@@ -106,5 +106,5 @@ def test_a_first_column_is_not_said_to_lack_domains():
     found, told = _read("customer.test 3600 MX 10 a\nshop.test 3600 MX 10 a\n")
     assert (found, told) == (
         {},
-        [f"{n}: write one domain a line, and after it its profile if you like" for n in (1, 2)],
+        [f"{n}: write one domain per line, optionally followed by its profile" for n in (1, 2)],
     )

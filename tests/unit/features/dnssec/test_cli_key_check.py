@@ -38,9 +38,12 @@ def _of_nobody(private: Path) -> None:
     [
         (lambda _: None, ""),
         (_readable, "group or others may use this file: run chmod 600"),
-        (_garbled, "no private key in BIND's format"),
+        (_garbled, "not a private key in BIND's format"),
         (_of_another_zone, "there is no key of example.com: put its files there"),
-        (_of_nobody, "its name does not tell whose key this is: run rrdns dnssec import"),
+        (
+            _of_nobody,
+            "the file name does not say which zone this key belongs to: run rrdns dnssec import",
+        ),
     ],
 )
 def test_a_key_that_the_server_cannot_use_is_a_warning(

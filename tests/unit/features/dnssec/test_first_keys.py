@@ -141,7 +141,7 @@ def test_a_server_with_another_key_than_ours_is_told(tmp_path: Path) -> None:
     )
     both = {config.server.listen[0]: frozenset({KEY.dnskey, gone.dnskey})}
     has = told_key(config, ZONE, both, [KEY, gone]) or ""
-    assert "which has ended here: copy the key files there" in has
+    assert "which is retired here: copy the key files there" in has
     lacks = told_key(config, ZONE, seen, [KEY, leaving]) or ""
     assert f"at 127.0.0.9, the key {leaving.tag} of example.com has ended: copy" in lacks
     unsigned = told_key(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""

@@ -75,7 +75,7 @@ def _gone(private: Path, _public: Path) -> None:
     ("harm", "message"),
     [
         (_torn, r"\.private: "),
-        (_binary, "this is no text"),
+        (_binary, "this is not a text file"),
         (_gone, "cannot be read: No such file"),
     ],
 )
@@ -115,7 +115,10 @@ def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDi
 @pytest.mark.parametrize(
     ("timing", "message"),
     [
-        (Timing(created=1, publish=1), "no key of example.com is to sign: run rrdns dnssec import"),
+        (
+            Timing(created=1, publish=1),
+            "no key of example.com has an activation time: run rrdns dnssec import",
+        ),
         (Timing(created=1, publish=90, activate=5), "signs now: see the times in their files"),
     ],
 )
@@ -173,7 +176,7 @@ def test_a_file_has_the_name_of_its_key(directory: KeyDirectory) -> None:
     stem = str(directory.path / directory.generate(ZONE, 13, USED).file_stem)
     for kind in ("key", "private"):
         Path(f"{stem}.{kind}").rename(f"{stem[:-5]}00000.{kind}")
-    with pytest.raises(KeyFileError, match="another name than its key: Kexample"):
+    with pytest.raises(KeyFileError, match="name does not match its key: Kexample"):
         directory.read([ZONE])
 
 

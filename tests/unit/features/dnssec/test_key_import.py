@@ -58,7 +58,7 @@ def test_a_record_may_have_parentheses_and_no_text_is_called_so() -> None:
     key = make_key(ZONE)
     public = key.public_text().replace("DNSKEY 257", "DNSKEY (\n 257").rstrip() + " )\n"
     assert read_key(public.encode(), key.private_text().encode()) == key
-    with pytest.raises(ValueError, match="this is no text"):
+    with pytest.raises(ValueError, match="this is not a text file"):
         read_key(codecs.BOM_UTF8 + b"\xff", b"")
 
 

@@ -42,7 +42,7 @@ def test_signatures_of_ecdsa_are_two_numbers_and_always_the_same() -> None:
 
 def test_another_algorithm_is_refused() -> None:
     with pytest.raises(
-        ValueError, match=r"algorithm 8 is not supported \(RSASHA256\): let the old"
+        ValueError, match=r"algorithm 8 is not supported \(RSASHA256\): roll the key over"
     ):
         open_pair(8, PRIVATE)
 
@@ -61,13 +61,13 @@ def test_a_pem_file_by_gnutls_has_a_number_for_a_key() -> None:
         text = base64.encodebytes(b"\x02\x01\x01\x04" + bytes([len(number)]) + number + octets)
         lines = b"-----BEGIN PRIVATE KEY-----\n%b-----END PRIVATE KEY-----\n"
         assert read_pem(lines % text) == (ECDSAP256SHA256, private)
-        with pytest.raises(ValueError, match="no PEM file"):
+        with pytest.raises(ValueError, match="not a PEM file"):
             read_pem(lines % text[:-12])
 
 
 def test_pem_files_that_cannot_be_used() -> None:
     for data in (b"", pem(open_pair(ED25519, PRIVATE), b"secret")):
-        with pytest.raises(ValueError, match="no PEM file of a private key without a password"):
+        with pytest.raises(ValueError, match="not a PEM file with an unencrypted private key"):
             read_pem(data)
 
 

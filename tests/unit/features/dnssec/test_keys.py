@@ -137,11 +137,11 @@ def test_pem_files_of_others_are_refused() -> None:
     data = other.private_bytes(*form, serialization.NoEncryption())
     with pytest.raises(ValueError, match=r"algorithm 14 is not supported \(ECDSAP384SHA384\)"):
         import_key(data, EXAMPLE, 257, Timing())
-    with pytest.raises(ValueError, match="no PEM file"):
+    with pytest.raises(ValueError, match="not a PEM file"):
         import_key(b"-----BEGIN x", EXAMPLE, 257, Timing())
     secret = serialization.BestAvailableEncryption(b"x")
     locked = ed25519.Ed25519PrivateKey.generate().private_bytes(*form, secret)
-    with pytest.raises(ValueError, match="without a password"):
+    with pytest.raises(ValueError, match="unencrypted private key"):
         import_key(locked, EXAMPLE, 257, Timing())
 
 

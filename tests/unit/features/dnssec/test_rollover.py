@@ -127,7 +127,7 @@ def test_an_operator_can_be_wrong_about_the_parent() -> None:
     with pytest.raises(UnsafeError, match=f"still has the DS of the old key {old.tag}"):
         check_gone(ZONE, keys, parent(keys[0], new), 1100)
     leaving = begin_withdrawal([old], 1000)
-    with pytest.raises(UnsafeError, match="still has a DS: this goes on by itself"):
+    with pytest.raises(UnsafeError, match="still has a DS: rrdns continues automatically"):
         check_gone(ZONE, leaving, parent(make_key(ZONE, Timing(2, 2, 2))), 1100)
 
 
@@ -137,7 +137,7 @@ def test_what_is_left_to_do_at_the_parent() -> None:
     assert parent_step(ParentState.MATCH, new, NOW) is None
     assert parent_step(ParentState.NOT_ASKED, old, NOW) is None
     assert "no DS yet" in (parent_step(ParentState.NOT_ASKED, new, NOW) or "")
-    assert "hand in the DS" in (parent_step(ParentState.MISSING, old, NOW) or "")
+    assert "submit the DS" in (parent_step(ParentState.MISSING, old, NOW) or "")
     assert "another key" in (parent_step(ParentState.FOREIGN, old, NOW) or "")
 
 

@@ -81,7 +81,7 @@ async def test_a_file_server_that_is_silent_holds_nothing_up(
         await world.publisher.revise(lambda config: replace(config, domains={}))
         assert set(world.publisher.table.snapshot.signed) == {ZONE}
     (trouble,) = world.signing.troubles()
-    assert "its disk or file server is silent" in trouble
+    assert "its disk or file server is not responding" in trouble
     monkeypatch.setattr(module, "_READ_SECONDS", 30.0)
     # Whoever waits for it gets what the file has.
     private.write_text(text)
@@ -201,7 +201,7 @@ async def test_a_full_disk_leaves_a_zone_unsigned_that_never_was_signed(
         assert (snapshot.signed, snapshot.withheld) == ({}, frozenset())
         (trouble,) = world.signing.troubles()
         assert "cannot write the key Kexample.com.+013+" in trouble
-        assert "No space left on device; example.com is not signed before that works" in trouble
+        assert "No space left on device; example.com stays unsigned until that is fixed" in trouble
         with pytest.raises(KeyFileError, match="No space left"):
             await world.reload()
     await world.signing.renew()

@@ -19,8 +19,8 @@ def directory(tmp_path: Path) -> KeyDirectory:
 @pytest.mark.parametrize(
     ("place", "message"),
     [
-        ("keys/{}", "is not where it is used: move it to .*/keys/Kexample.com.*private$"),
-        ("{}.bak", "is not where it is used: move it to .*/keys/Kexample.com.*private$"),
+        ("keys/{}", "is in the wrong place: move it to .*/keys/Kexample.com.*private$"),
+        ("{}.bak", "is in the wrong place: move it to .*/keys/Kexample.com.*private$"),
         # Knot's directory, and what PowerDNS exports, under whatever name.
         ("0a1b2c.pem", "run rrdns dnssec import example.com FILE"),
         ("keys/keys/0a1b2c.pem", "run rrdns dnssec import example.com FILE"),

@@ -27,7 +27,9 @@ def test_a_header(tmp_path: Path, text: str) -> None:
 )
 def test_what_is_no_header_is_told_without_it(tmp_path: Path, text: str) -> None:
     (tmp_path / "h").write_text(f"# one\n{text}")
-    with pytest.raises(FetchError, match="line 2: write a header a line, as NAME: VALUE") as caught:
+    with pytest.raises(
+        FetchError, match="line 2: write one header per line, as NAME: VALUE"
+    ) as caught:
         read_headers(str(tmp_path / "h"))
     assert caught.value.trouble is Trouble.LOCAL
     assert "topsecret" not in str(caught.value)

@@ -44,7 +44,7 @@ def test_a_whole_body(body: bytes, packed: str) -> None:
 
 def test_a_part_of_a_packed_body_is_none() -> None:
     for octets in range(2, len(PACKED)):
-        with pytest.raises(FetchError, match="ends in the middle"):
+        with pytest.raises(FetchError, match="compressed response is truncated"):
             unpacked(PACKED[:octets], "gzip")
 
 

@@ -137,7 +137,7 @@ async def test_a_source_that_tells_of_no_changes_is_asked_more_often(
     found = follow(fetcher)
     try:
         await until(lambda: found.state.trouble is not None, "the trouble")
-        assert found.state.trouble == "it does not tell of changes: a pooler"
+        assert found.state.trouble == "change notifications do not work: a pooler"
         assert found.state.failures["listen"] == 1
         await until(lambda: fetcher.fetched > 2, "more fetches")
         await until(lambda: found.state.trouble is None, "the end of it")

@@ -113,7 +113,7 @@ async def test_a_password_in_the_address_is_told_nowhere() -> None:
     for url, said in {
         "postgresql://rrdns:t@op/s%e#c@127.0.0.1:1/panel": "127.0.0.1",
         "mysql://rrdns:t@op/s%e#c@127.0.0.1:1/panel": "127.0.0.1",
-        "mysql://rrdns:t@op/s%e#c@127.0.0.1:port/panel": "cannot be understood",
+        "mysql://rrdns:t@op/s%e#c@127.0.0.1:port/panel": "URL is invalid",
     }.items():
         with pytest.raises(FetchError, match=said) as caught:
             await _ask(url, "select 1")

@@ -76,7 +76,7 @@ def test_a_file_with_more_than_the_password_is_told(monkeypatch: pytest.MonkeyPa
         url = read_address("mysql://panel@db/panel", None).set(password=password)
         with pytest.raises(FetchError) as caught, connected(url, 1):
             pass
-        assert ("has to have the password alone" in str(caught.value)) is (password != "se'cret")
+        assert ("must contain only the password" in str(caught.value)) is (password != "se'cret")
         assert "secret" not in str(caught.value)
 
 

@@ -57,7 +57,7 @@ async def test_a_page_over_tls_is_from_whom_this_machine_trusts_now(
         return web.Response(text="customer.test\n")
 
     async with _serving(handler, context(issued("127.0.0.1"))) as url:
-        with pytest.raises(FetchError, match=r"TLS failed: .*add its authority"):
+        with pytest.raises(FetchError, match=r"TLS failed: .*add its CA"):
             await _page(url).fetch()
         monkeypatch.setenv("SSL_CERT_FILE", trusted(tmp_path))
         assert await _page(url).fetch() == {None: b"customer.test\n"}
@@ -87,7 +87,7 @@ async def test_json_and_headers_from_a_file(tmp_path: Path) -> None:
         ({"status": 403}, Trouble.REFUSED, "it answered 403 Forbidden"),
         ({"status": 302, "headers": {"Location": "http://127.0.0.1:1/"}}, Trouble.REFUSED,
          "it answered 302 Found and leads to http://127.0.0.1:1/: write the address"),
-        ({"text": "<html>log in"}, Trouble.INVALID, "the page is not JSON"),
+        ({"text": "<html>log in"}, Trouble.INVALID, "the response is not JSON"),
         ({"text": "[" * 100_000}, Trouble.INVALID, "nested too deep"),
         ({"text": '{"error": "busy"}'}, Trouble.INVALID, "the page has no key data"),
         ({"text": "x" * 2000}, Trouble.INVALID, "more than 1000 octets"),
@@ -119,7 +119,7 @@ async def test_a_server_that_is_not_there_or_says_nothing(monkeypatch: pytest.Mo
 
     monkeypatch.setattr(module, "_TIMEOUT_SECONDS", 0.2)
     async with _serving(handler) as url:
-        with pytest.raises(FetchError, match=r"no whole answer within 0\.2 s"):
+        with pytest.raises(FetchError, match=r"no complete response within 0\.2 s"):
             await _page(url).fetch()
         with pytest.raises(FetchError, match="cannot be reached: ") as caught:
             await _page("http://127.0.0.1:1/?key=topsecret").fetch()
@@ -130,7 +130,7 @@ async def test_a_server_that_is_not_there_or_says_nothing(monkeypatch: pytest.Mo
 @pytest.mark.parametrize("text", ["Authorization", ": x", "X: a\x07b"])
 async def test_a_file_of_headers_that_is_none(tmp_path: Path, text: str) -> None:
     (tmp_path / "h").write_text(text)
-    with pytest.raises(FetchError, match="write a header a line, as NAME: VALUE") as caught:
+    with pytest.raises(FetchError, match="write one header per line, as NAME: VALUE") as caught:
         await _page("http://127.0.0.1:1", headers=str(tmp_path / "h")).fetch()
     assert caught.value.trouble is Trouble.LOCAL
     with pytest.raises(FetchError, match="cannot read"):
@@ -202,7 +202,7 @@ async def test_a_list_that_changes_between_its_pages_is_read_again() -> None:
         ({"text": '{"data": ["a.test"], "meta": {"last_page": 3}}'}, "has 1 items, and no link"),
         ({"text": '{"data": []}', "headers": {"Link": '<//other.example/>; rel="next"'}},
          "its next page is on another host"),
-        ({"body": b"\x1f\x8b", "headers": {"Content-Encoding": "gzip"}}, "ends in the middle"),
+        ({"body": b"\x1f\x8b", "headers": {"Content-Encoding": "gzip"}}, "is truncated"),
         ({"text": '{"data": []}', "status": 206}, "it answered 206 Partial Content, a part"),
         ({"text": "[" + '"é",' * 4_000_000 + "0]"}, "the JSON is too large"),
     ],
@@ -239,10 +239,10 @@ async def test_a_reply_that_ends_early_and_an_address_that_is_none() -> None:
         return response
 
     async with _serving(handler) as url:
-        with pytest.raises(FetchError, match="the page ends before its end"):
+        with pytest.raises(FetchError, match="the response is truncated"):
             await _page(url).fetch()
     for address in ("http://panel..example/", "http://127.0.0.1:99999/"):
-        with pytest.raises(FetchError, match="its address cannot be understood"):
+        with pytest.raises(FetchError, match="its URL is invalid"):
             await _page(address).fetch()
 
 

@@ -42,7 +42,7 @@ def test_the_catalogs_of_old_bind_are_read_too() -> None:
 @pytest.mark.parametrize(
     ("catalog", "why"),
     [
-        (Version(RRset(SOA, 0, (bytes(22),)), {}), "no catalog of version 2"),
+        (Version(RRset(SOA, 0, (bytes(22),)), {}), "not a version 2 catalog"),
         (_catalog((b"\1a" + ZONES, ["a.test", "b.test"])), "several PTR records"),
         (_catalog((b"\1a" + ZONES, ["a.test"]), (b"\1b" + ZONES, ["a.test"])), "member twice"),
     ],

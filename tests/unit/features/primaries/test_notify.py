@@ -7,4 +7,4 @@ from rrdns.model.snapshot import Snapshot
 
 def test_a_name_that_no_primary_gives_is_told():
     snapshot = Snapshot({}, {}, {}, {})
-    assert "no primary gives us" in why_ignored(from_text("shop.test."), snapshot)
+    assert "this zone is not transferred" in why_ignored(from_text("shop.test."), snapshot)

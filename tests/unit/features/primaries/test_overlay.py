@@ -46,7 +46,7 @@ def test_a_zone_without_name_servers_has_those_of_the_profile() -> None:
     version = Version(START, {(b"", MX): OWN})
     zone, told = fed_zone(APEX, FEED, PROFILE, version, is_signed=False)
     assert zone.contents.rrsets[b""] == PROFILE.contents.rrsets[b""]
-    assert told == ("the apex has no NS: those of the profile are answered",)
+    assert told == ("the apex has no NS: the profile's NS records are served",)
 
 
 def test_what_has_no_place_is_told() -> None:
@@ -59,7 +59,7 @@ def test_what_has_no_place_is_told() -> None:
     _, told = fed_zone(APEX, feed, Profile("default", ours), version, is_signed=False)
     assert len(told) == 12
     assert told[0].startswith("a.shop.test. A is left out")
-    assert told[10] == "13 sets of records are left out in all"
+    assert told[10] == "13 RRsets are left out in total"
     assert told[11].startswith("autodiscover.shop.test. CNAME of the profile default is left out")
 
 

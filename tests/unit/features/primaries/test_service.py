@@ -102,7 +102,9 @@ async def test_a_primary_that_lies_changes_nothing_and_is_told(
     lies = {
         "the connection ended before the last SOA": signed(start),
         "there are records after the last SOA": signed([eight, eight, NS], [eight]),
-        "a SOA with the serial 9 stands in the middle": signed([*start, soa(9)], [eight]),
+        "a SOA with the serial 9 appears in the middle of the transfer": signed(
+            [*start, soa(9)], [eight]
+        ),
         "the answer does not begin with the SOA": signed([NS, eight], [eight]),
         "is of class 3, not IN": signed([*start, 'www.shop.test. 60 CH TXT "x"'], [eight]),
         "over 10 records: see transfers.max_records": signed(start, *many),

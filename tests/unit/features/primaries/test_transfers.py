@@ -99,9 +99,9 @@ def test_the_answer_to_ixfr_may_be_the_whole_or_that_there_is_nothing_new() -> N
     [
         ([NS_LINE, soa(4)], "does not begin with the SOA"),
         ([soa(4), NS_LINE, soa(4), WWW], "records after the last SOA"),
-        ([soa(4), NS_LINE, soa(5), WWW, soa(4)], "serial 5 stands in the middle"),
+        ([soa(4), NS_LINE, soa(5), WWW, soa(4)], "serial 5 appears in the middle of the transfer"),
         ([soa(4), soa(4), NS_LINE, soa(4)], "records after the last SOA"),
-        ([soa(4), soa(3), NS_LINE, soa(4)], "serial 3 stands in the middle"),
+        ([soa(4), soa(3), NS_LINE, soa(4)], "serial 3 appears in the middle of the transfer"),
         (["www.bank.test. 60 IN A 192.0.2.1", soa(4)], "does not begin with the SOA"),
         ([soa(4), 'www.shop.test. 60 CH TXT "x"'], "is of class 3, not IN"),
         ([soa(4), r"www.shop.test. 60 IN TYPE255 \# 0"], "type that no zone can hold"),
@@ -135,7 +135,7 @@ def test_changes_that_do_not_fit_are_refused(lines: list[str]) -> None:
 def test_a_serial_that_goes_back_is_told() -> None:
     fault, text = fault_of(incoming(IXFR, OLD), message(soa(3)))
     assert fault is Fault.SERIAL
-    assert text.startswith("its serial 3 is older than 4, which is here")
+    assert text.startswith("its serial 3 is older than 4, the local serial")
 
 
 def test_what_no_zone_can_have_is_left_out_alone() -> None:
@@ -180,7 +180,7 @@ def test_what_is_no_answer_is_refused() -> None:
     assert fault_of(incoming(), odd)[1] == "it answers RCODE 11"
     for wire, why in (
         (b"short", "shorter than a header"),
-        (message(soa(4), ident=8), "no answer to the question"),
+        (message(soa(4), ident=8), "not a response to the query"),
         (message(question="bank.test."), "answers another question"),
         (message(), "the answer is empty"),
         (good[:-3], "ends inside of a record"),

@@ -41,5 +41,5 @@ def test_other_octets_are_no_version() -> None:
             continue
         # Cut between two sets: the file that holds it has a digest.
         assert found.soa == VERSION.soa
-    with pytest.raises(ValueError, match="no version"):
+    with pytest.raises(ValueError, match="not a saved zone"):
         unpack(b"")

@@ -70,5 +70,5 @@ def test_an_older_serial_counts_once_all_primaries_keep_it() -> None:
 
 
 def test_a_damaged_zone_is_none() -> None:
-    with pytest.raises(ValueError, match="no version"):
+    with pytest.raises(ValueError, match="not a saved zone"):
         PrimaryZone.of(b"\0", 0.0)

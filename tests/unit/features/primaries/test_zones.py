@@ -86,7 +86,7 @@ def test_what_is_refused_changes_nothing(config: Config) -> None:
     zones = PrimaryZones()
     refused: dict[Name, str] = {}
     assert zones.changed(config, {CATALOG: VERSION}, refused) is config
-    assert "no catalog" in refused[CATALOG]
+    assert "not a version 2 catalog" in refused[CATALOG]
     assert zones.held == {}
 
 

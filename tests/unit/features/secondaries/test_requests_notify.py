@@ -48,7 +48,7 @@ def _notify(zone: str, rrtype: str = "SOA") -> dns.message.Message:
         ("catalog.panel.test", "192.0.2.99", None, "NOERROR", None),
         ("catalog.panel.test", ADDRESS, None, "NOTAUTH", "primaries are 192.0.2.99:"),
         ("example.com", "192.0.2.99", None, "NOTAUTH", "add this address"),
-        ("nowhere.test", ADDRESS, None, "NOTAUTH", "no primary gives us"),
+        ("nowhere.test", ADDRESS, None, "NOTAUTH", "this zone is not transferred"),
         ("example.com", "192.0.2.98", None, "REFUSED", "add this address"),
         # It has another address, too.
         ("example.com", "2001:db8::1", FLEET, "NOERROR", None),
@@ -69,7 +69,7 @@ def test_a_key_that_is_not_known_here_is_the_reason() -> None:
     assert query is not None
     asker = Asker(Transport.UDP, ipaddress.ip_address(ADDRESS).packed)
     found = answer(packet, query, _world(), asker, int(time.time()), rotation=lambda *_: 0)
-    assert (found.notified, found.ignored) == (APEX, "its key does not fit: badkey")
+    assert (found.notified, found.ignored) == (APEX, "its key does not match: badkey")
 
 
 def test_another_type_is_not_heard() -> None:

@@ -106,7 +106,7 @@ def test_a_profile_that_is_signed_now_signs_its_whole_zones(path: Path, read: li
 @pytest.mark.parametrize(
     ("failure", "why"),
     [
-        (TimeoutError(), "the disk gives nothing"),
+        (TimeoutError(), "read error"),
         (PermissionError(13, "Permission denied"), "Permission denied"),
     ],
 )
@@ -186,7 +186,10 @@ def test_of_two_files_for_a_zone_the_one_in_force_stays(path: Path) -> None:
     assert first.known.earlier.apexes == {str(zones / "shop.test.db"): from_text("shop.test")}
     told = [each.message.partition(" in /")[0] for each in (*first.problems, *first.advice)]
     assert "the zone shop.test stands already" in told
-    assert any(each.startswith("no zones of customers, so they are left out:") for each in told)
+    assert any(
+        each.startswith("these files are not customer zones, so they are left out:")
+        for each in told
+    )
     # It is the first one in the alphabet.
     (zones / "a").write_text(text)
     again = load(path, tolerant=True, known=first.known)

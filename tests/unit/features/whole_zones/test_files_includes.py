@@ -41,7 +41,7 @@ def test_only_files_below_its_directory_are_included(tmp_path: Path) -> None:
 def test_what_cannot_be_read_is_named(tmp_path: Path) -> None:
     with pytest.raises(UnreadableError, match=r"cannot read the zone file .*: No such file"):
         read_zone_file(tmp_path / "none", APEX)
-    with pytest.raises(UnreadableError, match="it is no regular file"):
+    with pytest.raises(UnreadableError, match="it is not a regular file"):
         read_zone_file(tmp_path, APEX)
 
 

@@ -51,7 +51,7 @@ HIDES = "which hides it"
         # A wildcard does not answer for the name.
         ("www/TYPE65401 @/NS", "www/ @/NS", ["www.shop.test. TYPE65401 is left out: it is ALIAS"]),
         ("@/TYPE65402 @/NS", "@/NS", ["shop.test. TYPE65402 is left out: it is LUA of PowerDNS"]),
-        ("b/SOA b/NS", "b/NS", ["b.shop.test. SOA is left out: a zone has one SOA, at its top"]),
+        ("b/SOA b/NS", "b/NS", ["b.shop.test. SOA is left out: a zone has one SOA, at its apex"]),
         # BIND answers with the delegation.
         ("d/NS d/DNAME x.d/A", "d/NS x.d/A", ["d.shop.test. DNAME is left out: the name is del"]),
         (
