@@ -45,9 +45,11 @@ RANKS: Mapping[str, int] = {code: rank for rank, code in enumerate(Code)}
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One problem of a domain; `text` is for the customer, `seen` is the observed data.
+    """One problem of a domain.
 
-    `is_harmless_yet` downgrades the finding to a warning although its code is an error.
+    - `text`: the explanation for the customer.
+    - `seen`: the observed DNS data.
+    - `is_harmless_yet`: report the finding as a warning, although its code is an error.
     """
 
     code: Code

@@ -11,7 +11,7 @@ from rrdns.model.rrtypes import MX, NS
 from rrdns.model.settings import Config
 from rrdns.model.zones import Contents, Profile, Zone
 
-# Preferences of the MX records where the configuration has hosts, but no profile.
+# The step between the expected MX preferences if the configuration has hosts but no profile.
 PREFERENCE_STEP = 10
 
 
@@ -26,9 +26,11 @@ class Exchange(NamedTuple):
 class Expected:
     """The records that a domain should have.
 
-    `mx` is sorted by preference. `ours` has every MX host name that leads to the filter, including
-    those of other profiles. `nameservers` are checked only if the domain is delegated to one of
-    them. `addresses` maps each node address (as RDATA) to a host that has it.
+    - `mx`: the MX records, sorted by preference.
+    - `ours`: every MX host name that leads to the filter, including those of other profiles.
+    - `nameservers`: our name servers. They are checked only if the domain is delegated to one of
+      them.
+    - `addresses`: maps each node address (as RDATA) to a host that returns it.
     """
 
     mx: tuple[Exchange, ...]

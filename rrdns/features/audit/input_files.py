@@ -104,7 +104,7 @@ def _of_row(row: str, profiles: Collection[str]) -> tuple[Name, str | None]:
 
 
 def _may_be_profile(word: str) -> bool:
-    """Return whether a word can be a profile name, unlike OK or RELAY in a Postfix map."""
+    """Return whether a word may be a profile name; Postfix map values such as OK are not."""
     return is_word(word) and word.upper() not in ("OK", "RELAY")
 
 

@@ -19,13 +19,15 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class SpfRecord:
-    """A domain's SPF policy (RFC 7208); `text` joins all of its SPF records.
+    """A domain's SPF policy (RFC 7208).
 
-    `names` are the domains that it includes or redirects to with a pass result. An empty name
-    stands for targets that are unknown, because they use macros or did not resolve. `lookups` is
-    the number of DNS lookups that a receiver needs. `mistake` says why receivers reject the record
-    or an included one. `passes_all` is the term, if any, that lets anyone send.
-    `allows_ours` means that all addresses of `audit.spf_include` pass, though it is not included.
+    - `text`: all of the domain's SPF records, joined.
+    - `names`: the domains that it includes or redirects to with a pass result. An empty name stands
+      for targets that are unknown, because they use macros or did not resolve.
+    - `lookups`: the number of DNS lookups that a receiver needs.
+    - `mistake`: why receivers reject the record or an included one.
+    - `passes_all`: the term, if any, that lets anyone send.
+    - `allows_ours`: the record passes all addresses of `audit.spf_include` without including it.
     """
 
     text: str
@@ -48,14 +50,15 @@ class StsPolicy:
 class Observed:
     """The public DNS data of one domain.
 
-    `failure` says why the outcome is FAILED. `bogus` means that DNSSEC validation fails, so the
-    records were read without it. `has_address` matters only if there is no MX record.
-
-    `aliases` maps an MX host to the end of its CNAME chain, to our host if it has one of our
-    addresses, or to the root if it does not exist. `delegation` has the NS names in the parent
-    zone, and is empty if the domain is not a zone. `ds` (from the parent) and `dnskeys` (from the
-    domain) are RDATA in wire format. `unresolved` maps each of our hosts that an MX record names
-    and that has no address in the public DNS to the reason.
+    - `failure`: the reason, if the outcome is FAILED.
+    - `bogus`: DNSSEC validation fails, so the records were read with validation turned off.
+    - `has_address`: the domain itself has an address. This matters only if it has no MX record.
+    - `aliases`: maps an MX host to the end of its CNAME chain. An MX host with one of our addresses
+      maps to our host, and one that does not exist maps to the root.
+    - `delegation`: the NS names in the parent zone; empty if the domain is not a zone.
+    - `ds`, `dnskeys`: the RDATA of the parent's DS records and of the domain's DNSKEY records.
+    - `unresolved`: our hosts that the MX records name but that do not resolve, each with the
+      reason.
     """
 
     outcome: Outcome

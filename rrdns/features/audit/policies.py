@@ -9,8 +9,8 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.spf import MOST_LOOKUPS
 
 _DAY_SECONDS = 86_400
-# The SPF include that identifies a mailbox provider -> (its name, how to make it accept mail only
-# from the filter).
+# Mailbox providers, keyed by the SPF include that identifies them. Each value is the provider's
+# name and the instructions for accepting mail only from the filter.
 _PROVIDERS = {
     from_text("spf.protection.outlook.com."): (
         "Microsoft 365",

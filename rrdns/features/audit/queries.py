@@ -25,8 +25,8 @@ from rrdns.model.rrtypes import (
     A,
 )
 
-# A resolver caps TTLs at a day and counts them down, so a TTL above this threshold may really be
-# longer than a day. The authoritative server is then queried for it.
+# A resolver caps TTLs at a day and counts them down. If it returns a TTL above this threshold, the
+# real TTL may be longer than a day, so the audit queries the authoritative server.
 _SHORT_TTL_SECONDS = 14_400
 _SERVERS_TRIED = 2
 # Queries to a parent zone are spread over at most this many server addresses.

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 _log = logging.getLogger("rrdns.audit")
 
 _SURVEY = (sys.executable, "-P", "-m", "rrdns.features.audit")
-# A server that has just started may soon be restarted again.
+# An audit waits at least this long, because a server that has just started may be restarted again.
 _FIRST_SECONDS = 60.0
 _RETRY_SECONDS = 600.0
 _DOMAINS_AT_ONCE = 1000

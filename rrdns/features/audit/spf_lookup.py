@@ -39,8 +39,8 @@ class SpfReader:
     ) -> SpfRecord | None:
         """Return a domain's SPF policy, or None; `exchanges` is its number of MX records.
 
-        `rotating` are our health-checked hosts. Their addresses come and go, so they do not count
-        as allowed.
+        `rotating` are our health-checked hosts. Their addresses change on failover, so SPF terms
+        that name them are skipped.
         """
         published = await self._asker.texts(domain) or ()
         own = spf_records(published) or meant_as_spf(published)
@@ -50,8 +50,9 @@ class SpfReader:
         if len(own) > 1:
             mistakes.append(f"there are {len(own)} records; put all their terms into one")
         asked: list[Term] = []
-        # A work list that grows as includes are found. Each item is (owner, record, whether it can
-        # yield a pass, the term of the domain's own record that led to it).
+        # A work list that grows as includes are found. Each item holds the owner, its record, and
+        # whether that record can yield a pass. The last field is the term in the domain's own
+        # record that led here.
         waiting = [(domain, each, True, "") for each in own]
         for owner, record, passes, way in waiting:
             spf = read_spf(record, owner)
@@ -87,7 +88,7 @@ class SpfReader:
         )
 
     async def _allows_ours(self, record: str, domain: Name, rotating: Collection[Name]) -> bool:
-        """Return whether a record, such as a flattened one, passes all that our include passes."""
+        """Return whether a record, such as a flattened one, passes all our SPF addresses."""
         if self._include is None:
             return False
         ours = _Evaluation(self._texts, self._rdatas, rotating)
@@ -101,7 +102,8 @@ class SpfReader:
         """Return errors for `mx` terms with too many hosts, and for too many void lookups."""
         others = [each for each in asked if each.name and each.rrtype in (MX, A)]
         if len(others) <= MOST_VOID_LOOKUPS:
-            # So few terms cannot exceed the void lookup limit, so skip the queries for `a` terms.
+            # With this few terms, the void lookup limit cannot be exceeded. Skip the queries for
+            # `a` terms.
             others = [each for each in others if each.rrtype == MX]
         mistakes, void = [], []
         for written, name, rrtype, _ in others:

@@ -71,10 +71,11 @@ def still_signed(
     zones: Mapping[Name, Made],
     signed_before: Collection[Name | str],
 ) -> tuple[Collection[Name | str], list[Problem]]:
-    """Return the zones (apexes) and profiles (names) to sign, and errors for those turned off.
+    """Return the zones and profiles to sign, and an error for each whose signing was turned off.
 
-    A zone that was signed is bogus without signatures while its parent has a DS. So `dnssec: false`
-    is an error for it, and a tolerant start continues to sign it.
+    Zones are identified by apex, and profiles by name. A zone that loses its signatures is bogus
+    while its parent has a DS. So `dnssec: false` is an error for a zone that was signed. A start
+    that tolerates errors continues to sign it.
     """
     signed: set[Name | str] = {name for name, model in root.profiles.items() if model.dnssec}
     signed |= {apex for apex, made in zones.items() if root.zones[made.path[1]].dnssec}

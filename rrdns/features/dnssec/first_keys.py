@@ -27,7 +27,7 @@ from rrdns.model.settings import Config, Endpoint
 
 _log = logging.getLogger("rrdns")
 
-# Timeouts for querying peers: a short one that delays a start, and a longer one otherwise.
+# Timeouts for querying peers. The one at startup is short, because the server waits for it.
 _START_SECONDS = 0.5
 _SECONDS = 1.5
 # If several servers start signing at once, the first in `nameservers` generates the key. The rest
@@ -60,8 +60,9 @@ def first_keys(
 ) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
     """Create first keys for zones and profiles; return the keys, and an error for each refusal.
 
-    `known` has the existing keys, because profiles and their whole zones start with a shared key. A
-    profile gets its key with its first domain: until then there is no name to query peers for.
+    `known` holds the existing keys. They are needed because profiles and their whole zones start
+    with a shared key. A profile gets its key only with its first domain, because until then there
+    is no name to query the peers for.
     """
     keys: dict[Holder, Keys] = {}
     found = ChainMap(keys, dict(known or {}))

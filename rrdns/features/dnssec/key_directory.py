@@ -41,9 +41,10 @@ class KeyFileError(RrdnsError):
 
 
 class KeyDirectory:
-    """The key files of one directory. `read` lists it on every call, `find` only once.
+    """The key files of one directory.
 
-    `known` caches parsed keys by path, each with the stat data of its files.
+    `read` lists the directory on every call, while `find` lists it only once. `known` caches the
+    parsed keys by path, each with the stat data of its files.
     """
 
     def __init__(self, path: Path, known: "dict[str, tuple[object, Key]] | None" = None) -> None:
@@ -111,9 +112,10 @@ class KeyDirectory:
     def find(
         self, holder: Holder, now: int, *, was_signed: bool, may_be_made: bool
     ) -> tuple[Key, ...] | None:
-        """Return the keys of a zone or profile: () if withdrawn, None if it needs a first key.
+        """Return the keys of a zone or profile; raises KeyFileError.
 
-        With `was_signed`, a missing key is an error. Raises KeyFileError.
+        Returns () if signing was withdrawn, and None if a first key is needed. With `was_signed`, a
+        missing key is an error.
         """
         owner, name = owner_of(holder), holder_text(holder)
         read = self._read(self._listed.get(owner, {}), now)

@@ -113,9 +113,10 @@ def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:
 
 
 def import_file(name: str, data: bytes, owner: Name, timing: Timing, *, zsk: bool) -> Key:
-    """Parse a private key file; a BIND file name overrides `zsk` if its tag shows the role.
+    """Parse a private key file; raises ValueError.
 
-    Raises ValueError.
+    If the file has a BIND-style name, the key tag in that name may show whether the key is a KSK or
+    a ZSK. That then overrides `zsk`.
     """
     key, key_name = import_key(data, owner, ZSK if zsk else KSK, timing), read_file_name(name)
     if key_name is not None and key_name.tag != key.tag:

@@ -31,7 +31,7 @@ def lasting(keys: Sequence[Key], now: int) -> tuple[Key, ...]:
 
 
 def too_early(keys: Sequence[Key], now: int) -> Key | None:
-    """Return the first key to activate if all activate in the future (a slow clock), or None."""
+    """If every key activates in the future (a slow clock), return the earliest; otherwise None."""
     coming = [key for key in keys if key.timing.activate is not None]
     if len(coming) < len(keys) or any(_since(key) <= now for key in coming):
         return None

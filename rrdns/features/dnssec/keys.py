@@ -24,11 +24,12 @@ _PLAIN = frozenset(b"abcdefghijklmnopqrstuvwxyz0123456789-_")
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """The times of a key, in unix seconds; None means never. The names are those of BIND.
+    """The times of a key, in unix seconds; None means never. The field names follow BIND.
 
-    From `publish` to `delete` it is in the DNSKEY RRset, from `activate` to `inactive` it
-    signs, from `sync_publish` to `sync_delete` it is in CDS and CDNSKEY. `ds_publish` is when
-    its DS was seen at the parent.
+    - `publish` to `delete`: the key is in the DNSKEY RRset.
+    - `activate` to `inactive`: the key signs.
+    - `sync_publish` to `sync_delete`: the key is in the CDS and CDNSKEY RRsets.
+    - `ds_publish`: when the key's DS was seen at the parent.
     """
 
     created: int | None = None

@@ -45,8 +45,8 @@ class Series(Protocol):
 class Signer(Protocol):
     """Signs the RRsets of a zone. Its results never change, and all threads may use it.
 
-    `asked` holds the apexes that were recently signed on demand for a query, each with its
-    precomputed signatures if those were made too. The consumer removes the entries.
+    `asked` holds the apexes that were recently signed on demand for a query. The value is the
+    domain's precomputed signatures, if those were made too. `Task.take_asked` removes the entries.
     """
 
     asked: dict[Name, bytes | None]
@@ -102,11 +102,12 @@ class Link:
 class Signed:
     """Everything that signing adds to a zone, or to all domains of a profile.
 
-    `links` is the NSEC chain in canonical order, the apex first. `delegations` has an entry for
-    each child zone on this server, with its DS RRset if the child is signed.
+    - `links`: the NSEC chain in canonical order, the apex first.
+    - `delegations`: an entry for each child zone on this server, with the child's DS RRset if it is
+      signed.
 
-    An instance is immutable and is reused while keys, names and validity stay the same, so it is
-    compared by identity.
+    An instance is immutable, and is reused while keys, names and validity stay the same. It is
+    therefore compared by identity.
     """
 
     signer: Signer

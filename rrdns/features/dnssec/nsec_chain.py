@@ -13,9 +13,11 @@ def make_links(
 ) -> tuple[Link, ...]:
     """Return the NSEC chain of a zone in canonical order (RFC 4034, sections 4 and 6.1).
 
-    `keys` are the types that signing adds to the apex. `delegations` maps the apex of each child
-    zone on this server to its DS RRset, if any. Names below a delegation are left out. TTLs follow
-    RFC 9077, capped at a health-checked host's TTL because its types change on failover.
+    - `keys`: the record types that signing adds to the apex.
+    - `delegations`: maps the apex of each child zone on this server to its DS RRset, if any.
+
+    Names below a delegation are left out. TTLs follow RFC 9077. The NSEC of a health-checked host
+    is capped at the host's TTL, because its record types can change on failover.
     """
     cuts = {*contents.cuts, *delegations}
     owners = {b"", *contents.rrsets, *contents.hosts, *delegations}

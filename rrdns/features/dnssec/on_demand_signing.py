@@ -72,7 +72,7 @@ class _PresignaturesOnDemand(Presignatures):
 
 
 class _UncachedExecutor(PythonExecutor):
-    """An executor without a reply cache: the regular ones soon get the presignatures too."""
+    """An executor that caches no replies: the regular executors soon get these presignatures."""
 
     def _keep(
         self, packet: bytes, slot: int, plan: Plan, entry: Entry, body: bytes, end: int

@@ -43,9 +43,10 @@ _QUESTIONS_PER_SECOND = 2.0
 class Parents(Component):
     """Tracks the DS records last seen at the parent of each signed zone.
 
-    `parents` has the results by zone, and `unknown` the error of each failed lookup. After a
-    lookup, `follow` is called with the zone, the result, and the seconds for which the previous DS
-    records may stay cached.
+    - `parents`: the result of the last lookup, by zone.
+    - `unknown`: the error of each failed lookup.
+    - `follow`: called after a lookup. It gets the zone, the result, and the number of seconds for
+      which the previous DS records may stay cached.
     """
 
     def __init__(
@@ -155,7 +156,10 @@ class Parents(Component):
     async def _poll_zone(
         self, asker: Asker | None, apex: Name, counts: dict[str, Counter[ParentState]]
     ) -> bool:
-        """Poll a parent, tally whole zones in `counts`; return whether the keys are changing."""
+        """Poll a zone's parent, and return whether the zone's keys are changing.
+
+        A whole zone is also counted in `counts`.
+        """
         before = self.old_ds_seconds(apex)
         parent = await self._fetch_ds(asker, apex)
         if parent is None:
@@ -182,7 +186,8 @@ class Parents(Component):
 
     async def _count(self, asker: Asker, profile: str) -> None:
         found: Counter[ParentState] = Counter()
-        # Publish the first count while it is in progress; later ones only when complete.
+        # During the first pass over the domains, publish the DS counts as they grow. Later passes
+        # replace the counts only when they are complete.
         self._of_domains.setdefault(profile, found)
         for apex, own in self._publisher.config.domains.items():
             keys = self._signing.current.keys.get(profile)

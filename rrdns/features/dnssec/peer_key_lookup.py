@@ -21,16 +21,18 @@ _PORT = 53
 _TRY_SECONDS = 0.4
 _MOST_AT_ONCE = 200
 
-# By server of the zone: the RDATA of its DNSKEY records; None if it did not answer.
+# Maps each name server of a zone to the RDATA of its DNSKEY records, or to None if it did not
+# answer.
 Seen = Mapping[Endpoint, frozenset[bytes] | None]
 
 
 class Company(NamedTuple):
     """The peers to query for the keys of a zone or profile, and the apex to query for.
 
-    A profile without domains has no `apex`. `place` is the number of peer addresses listed before
-    ours, or 0 if ours is unknown. `unknown` are name servers whose addresses are in no zone of this
-    server, so they cannot be queried.
+    - `apex`: None for a profile without domains.
+    - `place`: the number of peer addresses listed before ours, or 0 if ours is unknown.
+    - `unknown`: name servers that cannot be queried, because no zone of this server has their
+      addresses.
     """
 
     apex: Name | None
@@ -112,7 +114,10 @@ async def ask_keys(asked: Iterable[Company], seconds: float) -> list[Seen]:
 
 
 async def _ask(apex: Name, server: Endpoint, until: float, at_once: asyncio.Semaphore) -> Seen:
-    """Return {server: its DNSKEYs}; {server: None} on failure, {} if it lacks the zone."""
+    """Query one server for a zone's DNSKEY records, and return {server: records}.
+
+    The value is None if the query failed. The dict is empty if the server does not serve the zone.
+    """
     now = asyncio.get_running_loop().time
     async with at_once:
         while (left := until - now()) > 0:

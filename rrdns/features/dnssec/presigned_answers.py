@@ -35,7 +35,10 @@ class Kind(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """Constant bytes and the field after them; for OWN, `apexes` precede the pointer's target."""
+    """One step of a template: constant bytes, followed by a per-domain field.
+
+    For the kind OWN, `apexes` is the number of copies of the apex before the pointer's target.
+    """
 
     octets: bytes
     kind: Kind

@@ -31,13 +31,14 @@ from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")
 
-# Signing uses at most this share of a core, in batches of this many domains. A subprocess signs
-# them; starting it costs as much as signing half a batch.
+# Background signing uses at most this share of a CPU core. A subprocess signs the domains in
+# batches; starting it costs as much as signing half a batch.
 _SHARE = 0.44
 _PIECE = 1024
-# Publishing copies the existing signatures, so wait for one new per this many existing.
+# Publishing copies all existing signatures. To limit that cost, wait until the new signatures
+# amount to 1/_GROWTH of the existing ones.
 _GROWTH = 8
-# The file is rewritten when it lacks one in this many precomputed signatures.
+# The file is rewritten when it lacks 1/_LACKING of the precomputed signatures.
 _LACKING = 100
 _HOUR = 3600
 _RETRY_SECONDS = 60
@@ -47,7 +48,8 @@ _SHOWN = 10
 class PresigningService(Component):
     """Owns the precomputed signatures of the filtered domains.
 
-    `pending` counts the domains that have none yet, by profile. It is empty until the first count.
+    `pending` counts, for each profile, the domains that have no precomputed signatures yet. It is
+    empty until the domains have been counted once.
     """
 
     def __init__(

@@ -28,8 +28,8 @@ def signed_lookup(snapshot: Snapshot, name: Name, rrtype: int, rotation: Rotatio
             record.owner: record.rdata for record in outcome.authority if record.rrtype == NSEC
         }
         if any(denials.get(owner, rdata) != rdata for owner, rdata in found.items()):
-            # A zone and its parent both have an NSEC at its apex, and one message cannot have both:
-            # the chain ends here, and the resolver follows it.
+            # A zone and its parent each have an NSEC record at the zone's apex, and one message
+            # cannot hold both. End the CNAME chain here; the resolver follows the rest itself.
             break
         denials.update(found)
         outcomes.append(outcome)

@@ -267,6 +267,7 @@ def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None
 def _with(key: Key, **times: int) -> Key:
     timing = key.timing
     if timing == Timing():
-        # A key without any times is always active. Setting one would end that, so set the start.
+        # A key without any times is always active. That default ends once any time is set, so set
+        # explicit start times too.
         timing = Timing(created=0, publish=0, activate=0)
     return replace(key, timing=replace(timing, **times))

@@ -44,7 +44,8 @@ from rrdns.web.view import SignedView
 
 _log = logging.getLogger("rrdns")
 
-# Returns the keys of a zone or profile that change at a time (unix seconds); raises UnsafeError.
+# One rollover step. It takes a zone or profile, its keys and the time (unix seconds), and returns
+# the keys that change. Raises UnsafeError.
 Step = Callable[[Holder, Sequence[Key], int], Sequence[Key]]
 
 # A profile has the worst state of any of its domains.
@@ -177,7 +178,7 @@ class Rollovers(Component):
         *,
         is_for_all: bool = False,
     ) -> dict[str, Any]:
-        """Continue on the operator's word about the parent's DS, unless a lookup contradicts it."""
+        """Continue once the operator confirms the parent's DS, unless a lookup disagrees."""
         holder, _ = self._find(name)
         parent = await self.looking.look_again(holder) if isinstance(holder, bytes) else None
 

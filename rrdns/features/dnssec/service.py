@@ -54,10 +54,13 @@ _CLOCK_SECONDS = 5
 class Signings:
     """The signing state of one configuration at one time; see `model.snapshot.Snapshot`.
 
-    `keys` has the keys of each signed zone (by apex) and profile (by name), and `remarks` has
-    warnings about them. `refusals` says why others are not signed; of these, the ones in `withheld`
-    get SERVFAIL. `ended` lists those whose signing was withdrawn. The state was computed at
-    `made_at` and next changes at `until` (unix seconds).
+    - `keys`: the keys of each signed zone (by apex) and profile (by name).
+    - `remarks`: warnings about those keys.
+    - `refusals`: the reason for each zone or profile that should be signed but is not.
+    - `withheld`: the refused zones and profiles that get SERVFAIL.
+    - `ended`: the zones and profiles whose signing was withdrawn.
+    - `made_at`: when this state was computed, in unix seconds.
+    - `until`: when this state next changes, in unix seconds.
     """
 
     signed: Mapping[Holder, Signed] = field(default_factory=dict)
@@ -209,7 +212,7 @@ class Signing(Component):
         """
         if self._config is None:
             return snapshot
-        # Only a reload may be refused for a key problem, not a change of the domain lists.
+        # A key problem may cause a reload to be refused, but never a change of the domain lists.
         is_reload = config.dnssec is not self._config.dnssec
         made = self._make(config, index, tolerant=not is_reload)
         self._prepared = config, made
@@ -345,7 +348,8 @@ class Signing(Component):
 
     async def _keep_renewing(self) -> None:
         while True:
-            # A changed clock is noticed within seconds, and keys with new times at once.
+            # Wake every few seconds to notice a clock change, and at once when the key times
+            # change.
             self._adopted.clear()
             seconds = min(max(self.current.until - time.time(), 0.1), _CLOCK_SECONDS)
             with suppress(TimeoutError):

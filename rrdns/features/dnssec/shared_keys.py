@@ -88,7 +88,10 @@ def following(
 
 
 def _ends(key: Key) -> int:
-    """Return the stage of a key's retirement: 0 none, 1 CDS removal set, 2 deletion set too."""
+    """Return how far a key's retirement has been scheduled.
+
+    0 means not at all, 1 that its removal from CDS is scheduled, and 2 that its deletion is too.
+    """
     return (key.timing.sync_delete is not None) + (key.timing.delete is not None)
 
 

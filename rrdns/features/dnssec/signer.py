@@ -170,9 +170,10 @@ class Signer:
 class Series:
     """Signs the same RRsets for many domains, preparing the shared data only once.
 
-    `rrsets` are in canonical form, with owners relative to the apex and with `APEX` as a
-    placeholder in RDATA. `count` is the number of signatures for each domain. `description`
-    identifies the RRsets and key tags.
+    - `rrsets`: the RRsets in canonical form, with owners relative to the apex. In RDATA, `APEX` is
+      a placeholder for the domain's apex.
+    - `count`: the number of signatures for each domain.
+    - `description`: identifies the RRsets and key tags.
     """
 
     def __init__(self, signer: Signer, rrsets: Sequence[tuple[Prefix, RRset]]) -> None:

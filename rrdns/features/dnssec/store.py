@@ -16,7 +16,8 @@ class SignedFile:
     def load(self) -> frozenset[bytes | str]:
         """Return the signed zones and profiles.
 
-        If the file is unreadable, there are none, and `save` raises until a later load succeeds.
+        If the file is unreadable, the result is empty, and `save` raises until a later load
+        succeeds.
         """
         signed = guard(self.path).load(
             lambda: memory.read_memory(self.path.read_bytes()),

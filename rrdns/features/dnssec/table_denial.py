@@ -1,8 +1,9 @@
 """Precompiles the answers, with NSEC proofs, for names that do not exist in a signed zone.
 
 Such an answer depends on the gap in the NSEC chain that covers the name (RFC 4034, section 4.1.1),
-and on its closest encloser, which may have a wildcard. The responder is queried once for each such
-pair, or once for each type of the wildcard.
+and on its closest encloser, which may have a wildcard. The responder is queried once for each pair
+of gap and encloser. If the encloser has a wildcard, it is queried once for each of the wildcard's
+types.
 """
 
 from collections.abc import Callable, Iterator

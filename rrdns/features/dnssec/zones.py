@@ -33,7 +33,7 @@ def contents_of(config: Config, holder: Holder) -> Contents:
 class World:
     """All zones, profiles and domains of a server, signed or not.
 
-    `above` has every name with an apex below it.
+    `above` holds every name that is an ancestor of some apex.
     """
 
     zones: Mapping[Name, Zone]

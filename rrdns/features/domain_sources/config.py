@@ -109,8 +109,9 @@ def read_sources(
 def former_lists(before: Mapping[str, str], sources: Sequence[Source]) -> dict[str, str]:
     """Map the name of each source to the name under which its list was saved, if any.
 
-    `before` maps saved lists to their digests. A source gets the list with its digest. Failing
-    that, it gets the unclaimed list with its name, because its query may only have been corrected.
+    `before` maps the names of saved lists to their digests. A source gets the saved list that has
+    the same digest. If there is none, it gets the unclaimed list of the same name, because the
+    operator may only have corrected the query.
     """
     names = {digest: name for name, digest in reversed([*before.items()]) if digest}
     found = {source.name: names[source.digest] for source in sources if source.digest in names}

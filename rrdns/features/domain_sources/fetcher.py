@@ -67,7 +67,10 @@ class OnChange(Protocol):
 
 
 class Fetcher(ABC):
-    """One source of domains. Its methods are called on the event loop, one at a time each."""
+    """One source of domains.
+
+    Its methods are called on the event loop. No method is called again while it is still running.
+    """
 
     refresh_seconds: float
 

@@ -36,9 +36,12 @@ _RELATIONS = re.compile(r""";\s*rel\s*=\s*("[^"]*"|'[^']*'|[^\s;,]*)""", re.IGNO
 
 
 class Next(NamedTuple):
-    """A response's pagination: the `link` to the next page, or the `total` items and `pages`.
+    """The pagination data of a response.
 
-    `is_more` means that more pages exist but no link is given. `pages` is 0 on the last page.
+    - `link`: the link to the next page.
+    - `total`: the number of items on all pages together.
+    - `pages`: the number of pages, or 0 on the last page.
+    - `is_more`: more pages exist, but no link is given.
     """
 
     link: str | None = None

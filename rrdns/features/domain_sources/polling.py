@@ -15,7 +15,7 @@ from rrdns.process.threads import in_background, run_in_thread
 
 _log = logging.getLogger("rrdns.sources")
 
-# A pause between fetches: several changes are fetched together.
+# The minimum pause between fetches, so that changes in quick succession share one fetch.
 _PAUSE_SECONDS = 0.1
 _LONGEST_PAUSE_SECONDS = 10.0
 # The first retry after a failure comes within this time, and later ones back off. The longest pause
@@ -36,10 +36,12 @@ TakeSome = Callable[[Source, Texts], Awaitable[bool]]
 class ListSource:
     """Fetches a source's domain list and applies it through `take`; `state` has the status.
 
-    `good_at` is when the list was last known to be current, in unix seconds. `heard` is set after
-    the source's first response or failure, and `tried` once that response is also applied. `take`
-    returns the changes to the state. `take_some` applies a partial update without removals, and
-    returns False if it needs the whole list.
+    - `good_at`: when the list was last known to be current, in unix seconds.
+    - `heard`: set after the source's first response or failure.
+    - `tried`: set once that first response has also been applied.
+    - `take`: applies a whole list, and returns the changes to `state`.
+    - `take_some`: applies a partial update without removals. It returns False if it needs the whole
+      list.
     """
 
     def __init__(self, source: Source, good_at: float, take: Take, take_some: TakeSome) -> None:
@@ -59,7 +61,8 @@ class ListSource:
         self._wait_seconds = 0.0
         # The error that keeps the source's change notifications from working.
         self._deaf: str | None = None
-        # The series have to start at 0, or rate() would miss the first increase.
+        # Each failure counter must start at 0, or Prometheus's rate() would miss its first
+        # increase.
         self._failures: Counter[str] = Counter({str(trouble): 0 for trouble in Trouble})
         self._tasks = [asyncio.create_task(self._run(), name=f"source {source.name}")]
 

@@ -138,9 +138,10 @@ class WebFetcher(Fetcher):
         return {None: pages[0]} if pages else None
 
     async def _settle(self, session: "ClientSession", lines: bytes) -> bytes:
-        """Reread a paginated list until two consecutive reads agree, counting the last fetch.
+        """Reread a paginated list until two consecutive reads agree.
 
-        Removing a domain during a read shifts later ones to other pages, so one could be missed.
+        The previous fetch counts as a read. Removing a domain during a read shifts later domains to
+        other pages, so a single read could miss one.
         """
         self._known = {}
         for _ in range(_MOST_READINGS):

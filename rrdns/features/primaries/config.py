@@ -115,7 +115,7 @@ def _zones(
 
 
 def given_names(intake: PrimarySettings) -> dict[Name, str]:
-    """Return the zones that come from primaries, each with the error for a file of that zone."""
+    """Map each zone from a primary to the error to report if a zone file also defines it."""
     names = (name for feed in intake.feeds for name in feed.zones)
     return dict.fromkeys(names, "is transferred from primaries")
 

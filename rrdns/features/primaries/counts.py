@@ -59,7 +59,8 @@ class PrimaryCounts:
     def _state(self, source: str, offset: float) -> SourceState:
         counts = self._counts.get(source, Counter())
         zones = {str(standing): counts[standing] for standing in Standing}
-        # The series have to start at 0, or rate() would miss the first increase.
+        # Each failure counter must start at 0, or Prometheus's rate() would miss its first
+        # increase.
         failures = {str(fault): 0 for fault in Fault} | self._failures.get(source, Counter())
         troubled = self._troubled.get(source)
         if not troubled:

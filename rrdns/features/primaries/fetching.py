@@ -32,8 +32,8 @@ class PrimaryFetches:
         self._loop_thread: EventLoopThread | None = None
         self._under_way = 0
         self._slots = asyncio.Semaphore(_AT_ONCE)
-        # Primaries -> (time until which they count as unreachable, error). The key is not the
-        # source's name, because a reload may give a source different primaries.
+        # For each set of unreachable primaries: when to try them again, and the error. The key is
+        # not the source's name, because a reload may give a source different primaries.
         self._away: dict[tuple[Primary, ...], tuple[float, str]] = {}
         # Primaries that ignore IXFR, each with the time until which only AXFR is used.
         self._mute: dict[Primary, float] = {}

@@ -50,11 +50,14 @@ class PrimarySettings:
 
 @dataclass(frozen=True, slots=True)
 class WholeState:
-    """The state of one whole zone; `origin` is its file or feed.
+    """The state of one whole zone.
 
-    `serial` is the primary's serial, or None for a file. `good_at` is the unix time at which a
-    primary last confirmed the zone or its file was written; None for a broken file. `trouble` is
-    the error of the last refresh. `remarks` are warnings for the zone's owner.
+    - `origin`: the zone's file or feed.
+    - `serial`: the primary's serial, or None for a file.
+    - `good_at`: when a primary last confirmed the zone, or when its file was written, in unix
+      seconds. None for a broken file.
+    - `trouble`: the error of the last refresh.
+    - `remarks`: warnings for the zone's owner.
     """
 
     origin: str

@@ -82,7 +82,8 @@ class Primaries(Component):
         self._stirred = asyncio.Event()
         self._fetches = PrimaryFetches(self._stirred.set)
         self._tasks: dict[Name, asyncio.Task[None]] = {}
-        # Zones with a pending NOTIFY and the primary's address; and zones still owed a refresh.
+        # The zones with a pending NOTIFY, each with the sender's address. The next field holds the
+        # zones that still need a refresh because of a NOTIFY.
         self._notified: dict[Name, str] = {}
         self._owed: set[Name] = set()
         self._ignored = Ignored(lambda zone: zone in self._feeds)

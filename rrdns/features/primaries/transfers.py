@@ -40,7 +40,8 @@ class Fault(StrEnum):
 class TransferError(Exception):
     """A failed transfer; the message is written for the operator.
 
-    `serial` is the primaries' serial if the cause is that it is older than the local one.
+    If the transfer failed because the primaries' serial is older than the local one, `serial` holds
+    the primaries' serial.
     """
 
     def __init__(self, fault: Fault, text: str, serial: int | None = None) -> None:
@@ -72,10 +73,13 @@ class _Step:
 class PrimaryTransfer:
     """Parses one transfer response; pass each message to `take`, with its TSIG removed.
 
-    `known` is the local version. Once `take` returns True, `version` is the new version, or None if
-    the primary has nothing newer. `is_incremental` says that the response held only changes.
-    `left_out` describes records that were ignored because they do not belong in the zone.
-    `expires_in` is the number of seconds until the primary's copy expires, or None if not sent.
+    - `known`: the local version of the zone.
+    - `version`: the new version, once `take` has returned True. None if the primary has nothing
+      newer.
+    - `is_incremental`: the response held only changes.
+    - `left_out`: describes the records that were ignored because they do not belong in the zone.
+    - `expires_in`: the seconds until the primary's copy expires, or None if the primary did not
+      say.
     """
 
     def __init__(

@@ -27,12 +27,15 @@ class Standing(StrEnum):
 class PrimaryZone:
     """The state of one transferred zone.
 
-    `octets` is the last good version, packed; None before the first transfer. `good_at` is when a
-    primary last confirmed that version, moved back if the primary's own copy expires sooner.
-    `trouble` is the error of the last refresh, and `failures` counts consecutive failed refreshes.
-    `left_out` describes the invalid records of the last transfer, and `remarks` describe other
-    records that are not served. `restart` is set while all primaries report the same lower serial:
-    it holds that serial and the time when it was first seen.
+    - `octets`: the last good version, packed. None before the first transfer.
+    - `good_at`: when a primary last confirmed that version. It is set earlier if the primary's own
+      copy expires sooner.
+    - `trouble`: the error of the last refresh.
+    - `failures`: the number of consecutive failed refreshes.
+    - `left_out`: describes the invalid records of the last transfer.
+    - `remarks`: describe other records that are not served.
+    - `restart`: set while all primaries report the same lower serial. It holds that serial and the
+      time when it was first seen.
     """
 
     octets: bytes | None = None

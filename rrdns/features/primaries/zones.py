@@ -38,9 +38,11 @@ _AT_ONCE = 1000
 class PrimaryZones:
     """The state of each transferred zone and catalog, by name; times are monotonic.
 
-    `members` has the served zones of each catalog. A catalog update that removes too many of them
-    waits in `held_back`, with the reason, until the operator has `accepted` it. `anew` has the
-    members to transfer immediately, because the catalog reset them or their primaries changed.
+    - `members`: the served zones of each catalog.
+    - `held_back`: the catalogs whose update removes too many members, each with the reason. Such an
+      update waits until the catalog is in `accepted`, which takes an operator's command.
+    - `anew`: the members to transfer immediately, because the catalog reset them or their primaries
+      changed.
     """
 
     def __init__(self) -> None:

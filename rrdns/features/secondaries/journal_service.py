@@ -22,9 +22,9 @@ class ZoneJournals:
         self.current: Journals = {}
         if self._file is not None and config.transfers is not None:
             self.current = self._file.load()
-        # For the configuration that is being prepared.
+        # The journals of the configuration that is being prepared.
         self._next: Journals = self.current
-        # Also includes the catalog zone's journal.
+        # The journals of the published snapshot, including the catalog zone's.
         self._published: Journals = self.current
         self._saver: Saver[Journals] | None = None
 

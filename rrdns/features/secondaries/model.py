@@ -113,10 +113,12 @@ class Transferred:
 
 @dataclass(frozen=True, slots=True)
 class SecondaryState:
-    """The state of a secondary; `behind` counts the zones of which it may have an old version.
+    """The state of a secondary.
 
-    `late` counts the zones that have been behind for more than a minute, and `results` counts
-    NOTIFY messages by result. `refuses` is true if the secondary seems to serve none of our zones.
+    - `behind`: the number of zones of which it may have an old version.
+    - `late`: the number of zones that have been behind for more than a minute.
+    - `results`: the number of NOTIFY messages, by result.
+    - `refuses`: the secondary seems to serve none of our zones.
     """
 
     address: str

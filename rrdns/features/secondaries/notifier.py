@@ -49,10 +49,11 @@ Soas = Callable[[Name], RRset | None]
 class Notifier:
     """Notifies one secondary of zone changes; use it from a single event loop.
 
-    `results` counts NOTIFY outcomes. `is_open` says whether the secondary has ever reported a
-    serial; some refuse our SOA queries. `source` is the local address to send from, or None for
-    any. `on_other` is called with a zone and the secondary's serial if that is newer than ours, or
-    if the secondary reached our serial without a transfer from this server.
+    - `results`: the number of NOTIFY messages, by result.
+    - `is_open`: the secondary has reported a serial at least once. Some refuse our SOA queries.
+    - `source`: the local address to send from, or None for any.
+    - `on_other`: called with a zone and the secondary's serial if that serial is newer than ours.
+      It is also called if the secondary reached our serial without a transfer from this server.
     """
 
     def __init__(

@@ -53,9 +53,10 @@ _SOA_NUMBERS_OCTETS = 20
 class Report:
     """The outcome of a transfer request, for logs and metrics.
 
-    `kind` is the type of response sent, or the type requested if it was refused. `result` is ``ok``
-    or the reason for refusal, and `serial` is the serial sent. `is_question` means that the client
-    received only the SOA and may still have an older version.
+    - `kind`: the type of response sent. For a refused request, it is the type requested.
+    - `result`: ``ok``, or the reason for the refusal.
+    - `serial`: the serial sent.
+    - `is_question`: the client received only the SOA, and may still have an older version.
     """
 
     kind: str
@@ -70,9 +71,11 @@ class Report:
 class Answer:
     """A response as lazily generated messages; `chain` signs them in order.
 
-    For a NOTIFY, `notified` is the zone and `ignored` is the reason if it was rejected. For a
-    dynamic `update` there are no messages: the caller applies it and then calls `updated`.
-    `rejected_key` is the key name and the reason if an update was refused because of its key.
+    - `notified`: the zone, if the request was a NOTIFY.
+    - `ignored`: the reason, if that NOTIFY was rejected.
+    - `update`: a dynamic update. There are no messages then: the caller applies the update and
+      calls `updated`.
+    - `rejected_key`: the key name and the reason, if an update was refused because of its key.
     """
 
     messages: Iterator[bytes]
@@ -186,8 +189,9 @@ def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | Non
 def _refreshes(query: Query, snapshot: Snapshot, asker: Asker, key: TsigKey) -> bool:
     """Return whether this is an authorized secondary's SOA query that needs a special reply.
 
-    That is the case for a signed filtered domain, where secondaries get the serial of the newest
-    signatures instead of the profile's shared serial, and for the EDNS EXPIRE option (RFC 7314).
+    There are two such cases. For a signed filtered domain, secondaries get the serial of the newest
+    signatures instead of the profile's shared serial. A query with the EDNS EXPIRE option (RFC
+    7314) needs that option in the reply.
     """
     if query.rrtype != SOA or query.rrclass != CLASS_IN:
         return False

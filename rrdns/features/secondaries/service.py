@@ -48,7 +48,8 @@ class _Known:
         self.secondary = secondary
         self.notifier = notifier
         self.last: Transferred | None = None
-        # Only for the catalog and our own zones, because there may be a million filtered domains.
+        # Serials are tracked only for the catalog and our own zones, because there may be a million
+        # filtered domains.
         self.serials: dict[Name, int] = {}
 
 

@@ -16,8 +16,9 @@ from rrdns.model.names import Name
 _SHORTEST_SECONDS, _LONGEST_SECONDS = 0.1, 1.5
 _MOST_TRIES = 5
 _FORGET_SECONDS = 60.0
-# Some secondaries transfer from another address than they listen on. Assume so after this many
-# apparent conflicts with one whose address never appeared in a transfer.
+# Some secondaries transfer from an address other than the one they listen on, which looks like a
+# conflict. If a secondary's address has never appeared in a transfer, assume this cause after this
+# many apparent conflicts.
 _MOST_DOUBTS = 3
 
 

@@ -33,8 +33,12 @@ def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Na
 def comes_before(file: str, other: str, apex: Name) -> bool:
     """Return whether `file` takes precedence over `other`, an earlier file for the same zone.
 
-    In this order, it prefers a file that is not a backup copy, is not in a backup or internal
-    directory, is named after the zone, and has the later date in its path.
+    The criteria are, in order:
+
+    - The file is not a backup copy.
+    - It is not in a backup or internal directory.
+    - It is named after the zone.
+    - Its path has the later date.
     """
     return _rank(file, apex) > _rank(other, apex)
 

@@ -34,11 +34,17 @@ _SHOWN: Final = 5
 
 @dataclass(slots=True)
 class WholeZones:
-    """Collects whole zones: `signed` holds Zone objects, and `packed` the unsigned zones as bytes.
+    """Collects the whole zones of a configuration.
 
-    `told` holds all errors with their files, and `broken` the first error of each file. `notes`
-    list the records that profiles replaced. `states` count the files of each pattern. `included`
-    holds the files that other files include. `Earlier` explains the remaining fields.
+    - `signed`: the signed zones, as Zone objects.
+    - `packed`: the unsigned zones, as bytes.
+    - `told`: all errors, each with its file.
+    - `broken`: the first error of each file.
+    - `notes`: the records that profiles replaced.
+    - `states`: the file counts of each pattern.
+    - `included`: the files that other files include.
+
+    `Earlier` explains the remaining fields.
     """
 
     signed: dict[Name, Zone] = field(default_factory=dict)
@@ -110,8 +116,9 @@ def read_whole_zones(
 ) -> WholeZones:
     """Build the zones of all `zone_files`; warnings go to `report`.
 
-    `signed` holds the names of signed profiles, `taken` the names that cannot be filtered domains,
-    and `domains` the domains that the configuration file itself lists.
+    - `signed`: the names of the signed profiles.
+    - `taken`: the names that cannot be filtered domains.
+    - `domains`: the domains that the configuration file itself lists.
     """
     result = WholeZones()
     for index, entry in enumerate(root.domains):

@@ -38,10 +38,14 @@ def pack_plain(
 ) -> tuple[Name, bytes, bool] | None:
     """Return a file's apex, its packed zone, and whether the overlay replaced any records.
 
-    None means that the Python reader must parse the file, as this stand-in always says. `named`
-    derives the zone's name from the file name. `profile` is encoded by `packed_origin`. `sets`
-    replace the zone's RRsets, and `mname` its SOA MNAME. `skips_others` drops out-of-zone records,
-    which have been reported already.
+    None means that the Python reader must parse the file. This fallback for the C extension always
+    returns None.
+
+    - `named`: derives the zone's name from the file name.
+    - `profile`: the profile's name, as encoded by `packed_origin`.
+    - `sets`: the RRsets that replace those of the zone.
+    - `mname`: replaces the MNAME of the zone's SOA.
+    - `skips_others`: drop out-of-zone records, which have been reported already.
     """
     return None
 

@@ -112,7 +112,7 @@ class ZoneFiles:
         return self._digest
 
     def _again(self, shown: str, some: Sequence[str]) -> WholeFile:
-        """Read an unchanged file whose profile changed, and read ahead the rest of its batch."""
+        """Read a file again because its profile changed; also read ahead the rest of its batch."""
         if not self._reader.has(shown):
             self._reader.read_ahead(some)
         return self._file(shown)

@@ -21,12 +21,13 @@ if TYPE_CHECKING:
 class WholeFile(NamedTuple):
     """A zone file, read as far as necessary.
 
-    `shown` is its name in messages, `named` the zone's name according to the file name, and `apex`
-    the owner of its SOA. `bare` lists names that exist although their records were skipped.
-    `includes` lists the files that it includes.
-
-    If `read` is set, the file is not parsed yet: it is either unchanged and unread (`is_known`), or
-    only its `data` is present. Calling `read` returns the next stage.
+    - `shown`: the file's name in messages.
+    - `named`: the zone's name according to the file name.
+    - `apex`: the owner of the file's SOA.
+    - `bare`: names that exist although their records were skipped.
+    - `includes`: the files that this file includes.
+    - `read`: set if the file is not parsed yet. Calling it returns the next stage. Such a file is
+      either unchanged and unread (`is_known`), or has only its `data`.
     """
 
     shown: str
@@ -50,9 +51,11 @@ FindFiles: TypeAlias = Callable[[str], Iterable[WholeFile]]
 class Earlier:
     """The result of the previous load, which lets the next one skip unchanged zones and domains.
 
-    By profile: `terms` holds a digest of the settings that affect its zones, and `covers` its
-    packed records. By file: `apexes` holds the zone's name, and `warnings` its warnings. `patterns`
-    maps each `zone_files` pattern to its profile.
+    - `terms`: for each profile, a digest of the settings that affect its zones.
+    - `covers`: for each profile, its packed records.
+    - `apexes`: for each file, the name of its zone.
+    - `warnings`: for each file, its warnings.
+    - `patterns`: for each `zone_files` pattern, its profile.
     """
 
     zones: Mapping[Name, Zone] = field(default_factory=dict)
@@ -96,9 +99,9 @@ class Earlier:
 class KnownFile(NamedTuple):
     """A zone file that had no errors; `digest` covers its bytes and those of included files.
 
-    `stamps` holds the stamps of these files by absolute path. `is_kept` means that the zone may be
-    cached across restarts: it needed the slow parser, and its files were old enough that a later
-    change cannot have the same stamp.
+    - `stamps`: the stat data of these files, by absolute path.
+    - `is_kept`: the zone may be cached across restarts. That requires that it needed the slow
+      parser, and that its files were old enough for any later change to alter their stamps.
     """
 
     digest: bytes
@@ -130,9 +133,11 @@ class Known:
 class HostedZones:
     """The whole zones of a configuration, with the problems of their files.
 
-    `errors` concern single zones, so a tolerant load may go on. `notes` list the records that
-    profiles replaced. `broken` maps each faulty file to its first error, and `states` holds the
-    counts of each `zone_files` pattern. `earlier` lacks the zones and domains; `resolve` adds them.
+    - `errors`: errors that affect single zones, so a tolerant load may continue.
+    - `notes`: the records that profiles replaced.
+    - `broken`: the first error of each faulty file.
+    - `states`: the file counts of each `zone_files` pattern.
+    - `earlier`: the cache for the next load. `resolve` adds the zones and domains to it.
     """
 
     zones: ZoneMap = field(default_factory=lambda: ZoneMap({}))

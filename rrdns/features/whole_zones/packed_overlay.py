@@ -34,7 +34,7 @@ class Change:
     has_doubts: bool
 
 
-# By the profile's name, as `packed_origin` writes it.
+# The overlay changes, keyed by profile name as `packed_origin` encodes it.
 Changes: TypeAlias = Mapping[bytes, Change]
 
 
@@ -52,10 +52,10 @@ def recovered_by_python(
     told: Collection[Name],  # noqa: ARG001
     /,
 ) -> Made:
-    """Return the zones unchanged, and the apexes of all whose profile changed, for a rebuild.
+    """Return the zones unchanged, plus the apexes to rebuild: all whose profile changed.
 
     This is the fallback for the compiled `recovered`, which restores the original records and
-    applies the new overlay. `told` has the apexes of the zones that had warnings.
+    applies the new overlay. `told` holds the apexes of the zones that had warnings.
     """
     return zones, [
         apex for apex, data in zones.items() if packed_origin(origin_of(data)[0]) in changes
@@ -67,8 +67,9 @@ def renewed_by_python(
 ) -> Made:
     """Return the zones of `new` with the serials that must follow the served versions in `old`.
 
-    `following(serial, last served serial, is given by the file)` returns the serial of a changed
-    zone. The second result lists the zones left to the caller: partial ones and new ones.
+    `following` returns the serial of a changed zone. Its arguments are the zone's serial, the last
+    served serial, and whether the file gave the serial. The second result lists the partial and the
+    new zones, which the caller must handle.
     """
     made, left = new.copy(), []
     for apex, data in new.items():

@@ -30,7 +30,10 @@ _TO_LOOK_AT: Final = frozenset({CNAME, DNAME, SOA, *_PRIVATE})
 
 @dataclass(frozen=True, slots=True)
 class LeftOut:
-    """A dropped RRset and the reason; `is_missed` if the customer's own server may serve it."""
+    """A dropped RRset, and the reason for dropping it.
+
+    `is_missed` means that the customer's own server may serve the RRset.
+    """
 
     owner: Name
     rrtype: int
@@ -52,8 +55,8 @@ def outside(owner: Name, rrtype: int, apex: Name) -> LeftOut:
 def answerable(apex: Name, sets: Sets) -> tuple[Sets, tuple[LeftOut, ...]]:
     """Return a zone's servable RRsets, and those that were dropped.
 
-    `sets` excludes the apex SOA, and is itself returned if nothing is dropped. A name that loses
-    all its records still exists, so no wildcard matches it.
+    `sets` excludes the apex SOA. If nothing is dropped, `sets` itself is returned. A name that
+    loses all its records still exists, so no wildcard matches it.
     """
     # Most names have none of the types that can conflict, and need no further check.
     odd = [owner for owner, types in sets.items() if not _TO_LOOK_AT.isdisjoint(types)]
