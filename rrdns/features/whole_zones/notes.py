@@ -46,6 +46,6 @@ def tell_left_out(
         name = to_text(owner + apex)
         message = (
             f"the {type_text(rrtype)} of the profile {profile} at {name} is left out: the zone has"
-            " conflicting records at or below that name"
+            " records that conflict with it"
         )
         own.warning(Place(file, 1, 1), message)

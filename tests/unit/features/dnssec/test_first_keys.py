@@ -143,6 +143,6 @@ def test_a_server_with_another_key_than_ours_is_told(tmp_path: Path) -> None:
     has = told_key(config, ZONE, both, [KEY, gone]) or ""
     assert "which is retired here: copy the key files there" in has
     lacks = told_key(config, ZONE, seen, [KEY, leaving]) or ""
-    assert f"at 127.0.0.9, the key {leaving.tag} of example.com has ended: copy" in lacks
+    assert f"at 127.0.0.9, the key {leaving.tag} of example.com is retired: copy" in lacks
     unsigned = told_key(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""
     assert "127.0.0.9 answers example.com without signatures: sign it there" in unsigned

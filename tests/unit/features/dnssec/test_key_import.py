@@ -82,7 +82,7 @@ def test_another_algorithm_is_named_and_not_called_damage() -> None:
         (None, "Private-key-format: v1.3\nAlgorithm: 13\nLabel: cGtjczEx\n", "hardware module"),
         (None, "example.com. IN DNSKEY 257 3 13 AAAA", "the secret is in its .private file"),
         ("example.com. IN DNSKEY 257 2 13 AAAA", "", "has the protocol 2, not 3"),
-        ("example.com. IN DNSKEY 385 3 13 AAAA", "", "a key with the flags 385 signs no zone"),
+        ("example.com. IN DNSKEY 385 3 13 AAAA", "", "a key with the flags 385 cannot sign"),
     ],
 )
 def test_what_is_no_key_for_us_is_called_what_it_is(

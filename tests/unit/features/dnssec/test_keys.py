@@ -63,7 +63,7 @@ def test_leading_zero_octets_may_be_left_out() -> None:
         (PUBLIC.replace("DNSKEY", "TXT"), PRIVATE, "needs one DNSKEY record"),
         (PUBLIC.replace(" 3 13 ", " x 13 "), PRIVATE, "damaged"),
         (PUBLIC.replace("AjPk", "!!!!"), PRIVATE, "damaged"),
-        (PUBLIC.replace("257", "0"), PRIVATE, "the flags 0 sign"),
+        (PUBLIC.replace("257", "0"), PRIVATE, "the flags 0 cannot sign"),
         (PUBLIC.replace("AjPk", "BjPk"), PRIVATE, "not of the same key"),
         (PUBLIC, "", "Private-key-format"),
         (PUBLIC, PRIVATE.replace("Algorithm: 13", "Algorithm: 15"), "another algorithm"),

@@ -110,7 +110,7 @@ def test_a_password_in_an_address_is_a_warning(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("item", "said"),
     [
-        ('sql: {url: "mysql://db/p", query: a, listen: b}', "sql.listen: only PostgreSQL tells"),
+        ('sql: {url: "mysql://db/p", query: a, listen: b}', "sql.listen: only PostgreSQL sends"),
         ('url: {url: "https://p.example", path: "[*]"}', "url.path: a path is for format: json"),
         ("command: {run: []}", "command.run: name a program to run"),
         ('command: {run: [""]}', "command.run: name a program to run"),

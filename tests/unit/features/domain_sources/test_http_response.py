@@ -48,7 +48,7 @@ def test_a_part_of_a_packed_body_is_none() -> None:
             unpacked(PACKED[:octets], "gzip")
 
 
-@pytest.mark.parametrize(("packed", "said"), [("br", "packed with br"), ("deflate", "damaged")])
+@pytest.mark.parametrize(("packed", "said"), [("br", "compressed with br"), ("deflate", "damaged")])
 def test_a_body_that_cannot_be_unpacked(packed: str, said: str) -> None:
     with pytest.raises(FetchError, match=said):
         unpacked(b"\x07" + PACKED, packed)
@@ -65,7 +65,7 @@ def test_a_body_in_the_charset_that_its_header_names(written: str, charset: str 
 def test_a_few_octets_that_become_very_many(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(webreply, "MAX_OCTETS", len(TEXT))
     assert unpacked(PACKED, "gzip") == TEXT
-    with pytest.raises(FetchError, match="more than"):
+    with pytest.raises(FetchError, match="larger than"):
         unpacked(gzip.compress(TEXT + b"x"), "gzip")
 
 

@@ -105,7 +105,7 @@ async def test_profiles_are_read_without_blanks_and_long_lists_refused(
     query = f"select * from (values {rows})"
     assert await _fetch(database, query) == {"parked": b"a.test\n\nc.test\n", None: b"b.test\n"}
     monkeypatch.setattr(sql, "MAX_OCTETS", 10)
-    with pytest.raises(FetchError, match="more than 10 octets"):
+    with pytest.raises(FetchError, match="larger than 10 bytes"):
         await _fetch(database, query)
 
 

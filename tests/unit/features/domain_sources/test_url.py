@@ -90,13 +90,13 @@ async def test_json_and_headers_from_a_file(tmp_path: Path) -> None:
         ({"text": "<html>log in"}, Trouble.INVALID, "the response is not JSON"),
         ({"text": "[" * 100_000}, Trouble.INVALID, "nested too deep"),
         ({"text": '{"error": "busy"}'}, Trouble.INVALID, "the page has no key data"),
-        ({"text": "x" * 2000}, Trouble.INVALID, "more than 1000 octets"),
+        ({"text": "x" * 2000}, Trouble.INVALID, "larger than 1000 bytes"),
     ],
 )  # fmt: skip
 async def test_a_failure_is_told(
     monkeypatch: pytest.MonkeyPatch, response: dict[str, object], trouble: Trouble, said: str
 ) -> None:
-    if said.startswith("more"):
+    if said.startswith("larger"):
         monkeypatch.setattr(webreply, "MAX_OCTETS", 1000)
 
     async def handler(_: web.BaseRequest) -> web.StreamResponse:

@@ -120,7 +120,9 @@ def test_a_list_or_zone_file_with_such_a_name_holds_up_nothing(tmp_path: Path) -
     assert config.domain_count == 2
     zone = tmp_path / "a.test.zone"
     zone.write_text("@ 60 SOA ns.panel.test. root.panel.test. 1 2 3 4 5\n")
-    assert f"{zone}:1:1: a.test has primaries, " in _errors(tmp_path, fed, "zone_files: '*.zone'")
+    assert f"{zone}:1:1: a.test is transferred from primaries" in _errors(
+        tmp_path, fed, "zone_files: '*.zone'"
+    )
     loaded = load(tmp_path / "rrdns.yaml", tolerant=True)
     whole = loaded.config.zones[from_text("a.test.")].whole
     assert whole is not None

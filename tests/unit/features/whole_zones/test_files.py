@@ -185,7 +185,7 @@ def test_of_two_files_for_a_zone_the_one_in_force_stays(path: Path) -> None:
     first = load(path, tolerant=True)
     assert first.known.earlier.apexes == {str(zones / "shop.test.db"): from_text("shop.test")}
     told = [each.message.partition(" in /")[0] for each in (*first.problems, *first.advice)]
-    assert "the zone shop.test stands already" in told
+    assert "the zone shop.test is already defined" in told
     assert any(
         each.startswith("these files are not customer zones, so they are left out:")
         for each in told
