@@ -186,7 +186,7 @@ def test_files_are_included_from_below_the_zone_file(
     assert (result.exit_code, "192.0.2.80" in result.stdout) == (0, True)
     for name, said in (
         ("/etc/hostname", "only files there are included"),
-        ("sub", "it is no regular file"),
+        ("sub", "it is not a regular file"),
         ("sub/none", "No such file or directory"),
     ):
         zone_file.write_text(ZONE + f"$INCLUDE {name}\n")

@@ -88,7 +88,7 @@ def test_receivers_take_no_spf_that_is_broken() -> None:
     ):
         (finding,) = judge(DOMAIN, EXPECTED, replace(GOOD, spf=spf), wanted)
         assert finding.code is Code.SPF_BROKEN
-        assert finding.text.endswith(f"Mend this: {end}")
+        assert finding.text.endswith(f"Fix this: {end}")
 
 
 def test_an_include_without_effect_and_plus_all_are_told() -> None:
@@ -101,7 +101,9 @@ def test_an_include_without_effect_and_plus_all_are_told() -> None:
 
     for written in ("-all Include:_spf.example.com", "?include:_spf.example.com -all"):
         without_effect = SpfRecord(f"v=spf1 {written}", frozenset())
-        assert text(without_effect, include).endswith("or with its sign, it has no effect.")
+        assert text(without_effect, include).endswith(
+            "its position or qualifier makes it ineffective."
+        )
     full = SpfRecord("v=spf1 a a a a a a a a a a -all", frozenset(), lookups=10)
     assert text(full, include).endswith(
         "remove another one: more than 10 lookups break the record."

@@ -29,10 +29,10 @@ async def test_what_it_prints_is_the_list() -> None:
         (("false",), Trouble.REFUSED, "it ended with 1"),
         (("/nowhere/list",), Trouble.LOCAL, "cannot run /nowhere/list: No such file or directory"),
         (("a\0b",), Trouble.LOCAL, "embedded null byte"),
-        (("cat /srv/domains",), Trouble.LOCAL, "write each argument by itself"),
+        (("cat /srv/domains",), Trouble.LOCAL, "write each argument as a separate list item"),
         (("sh", "-c", "kill -9 $$"), Trouble.REFUSED, "it was ended by SIGKILL"),
         (("sh", "-c", "cat /nowhere/list | sort"), Trouble.REFUSED,
-         "it printed no domain, and said: cat: /nowhere/list"),
+         "it printed no domains; its error output was: cat: /nowhere/list"),
         (("echo", "<html>"), Trouble.INVALID, "this is HTML"),
     ],
 )  # fmt: skip
@@ -69,7 +69,7 @@ async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) 
 async def test_too_much_output(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "MAX_OCTETS", 1000)
     script = "import sys; print('x' * 2000); sys.stdout.flush(); input()"
-    with pytest.raises(FetchError, match="more than 1000 octets"):
+    with pytest.raises(FetchError, match="more than 1000 bytes"):
         await _fetch(sys.executable, "-c", script)
 
 

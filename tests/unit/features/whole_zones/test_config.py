@@ -134,7 +134,7 @@ def test_a_file_that_nobody_thought_of_harms_no_other(
     contents = _zone(loaded.config, "shop.test").contents
     assert (contents.rrsets[b""].keys(), contents.is_partial) == ({NS, MX}, True)
     (why,) = loaded.broken_zones.values()
-    assert "shop.test.zone:1:1: this zone cannot be answered: OverflowError: too much" in why
+    assert "shop.test.zone:1:1: this zone cannot be served: OverflowError: too much" in why
 
 
 def test_a_text_that_fits_into_no_message_is_an_error_of_its_file(path: Path) -> None:
@@ -152,7 +152,7 @@ def test_the_second_file_of_a_zone_is_refused(path: Path, dnssec: str) -> None:
         _write(path, name, HEAD.replace("@ IN SOA", "shop.test. IN SOA"))
     told = [each.message for each in load(path, tolerant=True).problems]
     first = path.parent / "a.zone"
-    assert f"the zone shop.test stands already in {first}: keep one of the two" in told
+    assert f"the zone shop.test is already defined in {first}: keep one of the two" in told
 
 
 def test_a_cname_alone_at_the_apex_leaves_the_profile(path: Path) -> None:
@@ -235,9 +235,9 @@ def test_a_copy_beside_the_file_is_told_and_does_nothing(path: Path, dnssec: str
     www = _zone(loaded.config, "shop.test").contents.rrsets[b"\3www"][A]
     assert www.rdatas == (b"\xc0\0\x02\x51",)
     first = path.parent / "shop.test.zone"
-    (told,) = [each for each in loaded.problems if "stands already in" in each.message]
+    (told,) = [each for each in loaded.problems if "is already defined in" in each.message]
     assert told.file == str(path.parent / "Copy of shop.test.zone")
-    assert told.message == f"the zone shop.test stands already in {first}: keep one of the two"
+    assert told.message == f"the zone shop.test is already defined in {first}: keep one of the two"
 
 
 def test_files_of_the_name_server_are_no_zones_of_customers(path: Path) -> None:
@@ -275,7 +275,7 @@ def test_the_first_item_that_finds_a_file_has_it(path: Path) -> None:
     path.write_text(text + item)
     told = [str(each) for each in load(path).problems]
     (problem,) = (each for each in told if "zone_files" in each)
-    assert problem.endswith("items before this one have its files: put it before them")
+    assert problem.endswith("earlier items already match all its files: put it before them")
 
 
 def test_files_that_others_include_are_no_zones(path: Path) -> None:
