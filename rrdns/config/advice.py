@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from rrdns.config.document import Document, Path
 from rrdns.config.hostnames import absolute
+from rrdns.config.key_order import check_key_order
 from rrdns.config.mistyped_names import check_handwriting, scalars
 from rrdns.config.report import Report
 from rrdns.config.role_usage import check_usage
@@ -39,6 +40,7 @@ def advise(
     _check_durations(report)
     _check_examples(report, root)
     check_spf(report, config, {absolute(key): key for key in root.zones})
+    check_key_order(report, root, config)
     check_handwriting(report)
     return tuple(report.sorted())
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from ipaddress import ip_address
 from typing import NamedTuple
 
+from rrdns.model.host_order import in_mx_order
 from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, Name, to_text
 from rrdns.model.rrtypes import MX, NS
@@ -94,6 +95,5 @@ def exchanges_of(profile: Profile) -> tuple[Exchange, ...]:
 
 def exchanges_of_hosts(hosts: Iterable[Host]) -> tuple[Exchange, ...]:
     """Return an MX record for each host, with the preferences 10, 20, ..."""
-    return tuple(
-        Exchange(number * PREFERENCE_STEP, host.name) for number, host in enumerate(hosts, start=1)
-    )
+    names = in_mx_order([host.name for host in hosts])
+    return tuple(Exchange(number * PREFERENCE_STEP, name) for number, name in enumerate(names, 1))
