@@ -27,6 +27,8 @@ MAX_ALIASED = 1_000_000
 _VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
+# A line that starts a key or an item of a list, and a line that has both a key and a value.
+_VALUE_LINES = (re.compile(r'\n *+(?:- |[\w"])'), re.compile(r'\n *+[\w."-]++: ++[^\s#]'))
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
 
@@ -173,13 +175,22 @@ class _Extent:
 
 def _exceeded_limit(file: str, text: str) -> Problem | None:
     """Return an error for the first size limit that a text exceeds, without expanding aliases."""
+    too_many = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
+    # Parsing that many values takes seconds, and in block style the lines already show the excess.
+    if sum(1 for pattern in _VALUE_LINES for _ in pattern.finditer(text)) > MAX_VALUES:
+        return Problem(file, 1, 1, "", too_many)
     parents = [_Extent()]
     anchors: dict[str | None, _Extent] = {}
     written = aliased = 0
     for event in yaml.parse(text, Loader=_Loader):
         if isinstance(event, yaml.ScalarEvent):
             written += 1
-            extent = anchors[event.anchor] = _Extent(1 + len(event.value) // _VALUE_CHARACTERS)
+            values = 1 + len(event.value) // _VALUE_CHARACTERS
+            if event.anchor is None and written <= MAX_VALUES:
+                # Nearly all events are such scalars, and they cannot exceed another limit.
+                parents[-1].values += values
+                continue
+            extent = anchors[event.anchor] = _Extent(values)
         elif isinstance(event, yaml.CollectionStartEvent):
             written += 1
             anchors[event.anchor] = _Extent(levels=1, is_open=True)
@@ -205,7 +216,7 @@ def _exceeded_limit(file: str, text: str) -> Problem | None:
         elif aliased > MAX_ALIASED:
             message = f"aliases repeat more than the limit of {MAX_ALIASED:,} keys and values"
         elif written > MAX_VALUES:
-            message = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
+            message = too_many
         else:
             continue
         return Problem(file, *_mark(event), "", message)

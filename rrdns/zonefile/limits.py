@@ -30,6 +30,8 @@ MAX_BAD_LINES: Final = 10_000
 _EXPANDING = re.compile(r"\$(?:INCLUDE|GENERATE)", re.IGNORECASE)
 # The start of a line with an owner name and a second word.
 _OWNER_LINE = re.compile(r"\n[\w@*]\S*[ \t]")
+# Outside parentheses, one word is enough to make a line an entry.
+_ENTRY_LINE = re.compile(r"\n[\w@*]")
 
 Include = Callable[[str, str], tuple[str, bytes]]
 """Loads an `$INCLUDE`: (name, including file) -> (file name for messages, content).
@@ -106,7 +108,11 @@ class _Totals:
         self.lines += text.count("\n") or text.count("\r")
         self._check(file, 1)
         # Most records have an owner, and counting those is much faster than splitting entries.
-        if surplus := next(islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None):
+        ungrouped = _ENTRY_LINE.finditer(text, text.rfind(")") + 1)
+        surplus = next(islice(ungrouped, MAX_RECORDS, None), None) or next(
+            islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None
+        )
+        if surplus:
             line = text.count("\n", 0, surplus.end()) + 1
             raise _LimitError(file, line, f"{MAX_RECORDS:,} records")
         for entry in entries(text):

@@ -41,3 +41,11 @@ def test_the_number_of_values_is_limited(monkeypatch):
     assert errors("a: [x, y, z]") == [
         "rrdns.yaml:1:11: the file exceeds the limit of 5 keys and values"
     ]
+
+
+def test_too_many_lines_with_values_are_refused_without_parsing(monkeypatch):
+    monkeypatch.setattr(document, "MAX_VALUES", 5)
+    assert errors("a:\n- x\n- y\n" + "# key: value\n\n" * 9) == []
+    monkeypatch.delattr(document.yaml, "parse")
+    for text in ("a:\n" + "- x\n" * 6, "a:\n" + "  key: value\n" * 3):
+        assert errors(text) == ["rrdns.yaml:1:1: the file exceeds the limit of 5 keys and values"]

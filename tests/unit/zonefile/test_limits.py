@@ -147,3 +147,10 @@ def test_line_numbers_hold_in_a_large_file():
 def test_each_alias_comment_has_its_line():
     zone = read("; a IN ALIAS x.test.\n\n; b IN ALIAS x.test.\n")
     assert [problem.line for problem in zone.problems] == [4, 6]
+
+
+def test_lines_of_one_word_are_counted_without_splitting_entries(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_RECORDS", 3)
+    assert errors(read("a TXT (\n" + "word\n" * 9 + ")\n")) == []
+    monkeypatch.delattr(limits, "entries")
+    assert errors(read("word\n" * 9))[0].endswith(":6:1: the zone exceeds the limit of 3 records")
