@@ -288,13 +288,13 @@ class Service:
         peers = await self.features.require("peers")
         return dict(await peers.drains.run(body))
 
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
+    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         """Serve ACME challenge TXT records for a host; return the servers that lack them.
 
         Raises RrdnsError.
         """
         acme = await self.features.require("acme")
-        return list(await acme.set_texts(host, texts, seconds))
+        return dict(await acme.set_texts(host, texts, seconds))
 
     async def try_alerts(self) -> Mapping[str, str | None]:
         """Send a test alert to each receiver; return its error, or None on success."""

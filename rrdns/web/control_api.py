@@ -36,7 +36,7 @@ class Control(Backend, Protocol):
         """Compare our answers with those of the given name servers, or of the configured peers."""
         ...
 
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
+    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         """Publish ACME challenge records; return the peers that lack them. Raises RrdnsError."""
         ...
 
@@ -101,10 +101,10 @@ class _Verbs:
             texts, seconds = body.get("texts"), read_seconds(body.get("for", "10m"), _read_short)
             if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
                 raise ValueError('texts must be a list of strings: {"texts": ["..."]}')
-            troubles = await self._backend.set_texts(host, texts, seconds)
+            outcome = await self._backend.set_texts(host, texts, seconds)
         except (ValueError, RrdnsError) as error:
             return error_reply(400, error)
-        return json_reply({"ok": True, "troubles": troubles})
+        return json_reply({"ok": True, **outcome})
 
     async def compare(self, request: Request) -> Reply:
         try:

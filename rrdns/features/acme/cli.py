@@ -42,6 +42,7 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
     from the hook of an ACME client. Clients that support dynamic updates (RFC 2136) do not need it.
 
     Exit 0: all name servers serve the records, 1: at least one does not.
+    A name server that cannot be checked from here causes only a warning.
 
     \b
     Example: rrdns acme mx1.example.com gfj9Xq...Rg85nM --for 10m
@@ -51,12 +52,21 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
     done = client.change(
         client.find_server(path), "PUT", f"/api/v1/acme/{client.quoted(name)}", body
     )
+    # A server of an earlier release does not send this key.
+    unconfirmed = done.get("unconfirmed", [])
     if as_json:
         # Repeating a value extends its lifetime, so every accepted request is a change.
-        print_json({"ok": not done["troubles"], "changed": True, "troubles": done["troubles"]})
+        print_json(
+            {
+                "ok": not done["troubles"],
+                "changed": True,
+                "troubles": done["troubles"],
+                "unconfirmed": unconfirmed,
+            }
+        )
     else:
         click.echo(f"_acme-challenge.{name}: published for {duration}")
-    for trouble in done["troubles"]:
+    for trouble in (*done["troubles"], *unconfirmed):
         click.echo(f"warning: {trouble}", err=True)
     if done["troubles"]:
         raise click.exceptions.Exit(1)

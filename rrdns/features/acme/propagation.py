@@ -8,6 +8,7 @@ import asyncio
 import ipaddress
 import logging
 import secrets
+import socket
 import time
 from collections.abc import Collection, Iterator
 
@@ -16,7 +17,7 @@ from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.dns.tsig import Chain
 from rrdns.features.acme import updates as acme
 from rrdns.features.secondaries.model import Transfers
-from rrdns.model.names import is_below
+from rrdns.model.names import Name, is_below, to_text
 from rrdns.model.rrtypes import AAAA, NOERROR, NS, RCODE_MNEMONICS, TXT, A
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.zone_map import own_zones
@@ -25,6 +26,7 @@ _log = logging.getLogger("rrdns")
 
 TIMEOUT_SECONDS = 5.0
 _QUERY_SECONDS = 1.0
+_RESOLVE_SECONDS = 3.0
 _POLL_SECONDS = 0.1
 # How long a server that is both a peer and a secondary gets for the transfer. After that the update
 # is forwarded, because it may run rrdns.
@@ -45,6 +47,9 @@ class Propagation:
         self._added = added
         self._removed = removed
         self._refusing: set[Endpoint] = set()
+        self._ignored: set[Endpoint] = set()
+        # A warning for each name server that could not be checked; `run` fills it.
+        self.unconfirmed: list[str] = []
 
     @property
     def is_refused(self) -> bool:
@@ -59,28 +64,52 @@ class Propagation:
             for each in self._transfers.secondaries
             if each.port is not None and each.is_told
         ]
+        configured = dict.fromkeys((*peers, *notified))
         checks = [
             self._reach_peer(server, lifetime_seconds)
             if server in peers
-            else self._await_transfer(server, must_respond=server in notified)
-            for server in dict.fromkeys((*peers, *notified, *self._name_servers()))
+            else self._await_transfer(server, must_respond=True)
+            for server in configured
             if not is_this_one(server, self._config.server.listen)
         ]
-        return [problem for problem in await asyncio.gather(*checks) if problem]
+        checks += [self._check_name_server(name, configured) for name in self._name_servers()]
+        return list(dict.fromkeys(filter(None, await asyncio.gather(*checks))))
 
-    def _name_servers(self) -> Iterator[Endpoint]:
-        """Yield the addresses that our own zones have for the NS names of the updated zone."""
-        zones = own_zones(self._config.zones)
-        zone = zones.get(self._update.zone)
+    def _name_servers(self) -> list[Name]:
+        """Return the NS names of the updated zone, if they need to be checked."""
+        zone = own_zones(self._config.zones).get(self._update.zone)
         # On another port this is a test instance, or a front end answers at those addresses.
-        if zone is None or all(each.port != _DNS_PORT for each in self._config.server.listen):
-            return
-        for name in map(bytes.lower, zone.contents.rrsets[b""][NS].rdatas):
-            for apex in (apex for apex in zones if is_below(name, apex)):
-                types = zones[apex].contents.rrsets.get(name.removesuffix(apex), {})
-                for rrtype in types.keys() & {A, AAAA}:
-                    for rdata in types[rrtype].rdatas:
-                        yield Endpoint(str(ipaddress.ip_address(rdata)), _DNS_PORT)
+        is_public = any(each.port == _DNS_PORT for each in self._config.server.listen)
+        if zone is None or not is_public or not self._added:
+            return []
+        return [name.lower() for name in zone.contents.rrsets[b""][NS].rdatas]
+
+    async def _check_name_server(self, name: Name, configured: Collection[Endpoint]) -> str | None:
+        """Check a name server's addresses other than the `configured`; return an error or None."""
+        addresses = list(self._own_addresses(name)) or await _resolve(name)
+        servers = {Endpoint(address, _DNS_PORT) for address in addresses}
+        problems = await asyncio.gather(
+            *(
+                self._await_transfer(server, must_respond=False)
+                for server in servers
+                if server not in configured and not is_this_one(server, self._config.server.listen)
+            )
+        )
+        if servers <= self._ignored:
+            reason = "it gives no authoritative answer" if servers else "its name does not resolve"
+            warning = f"cannot confirm the record on {to_text(name).removesuffix('.')}: {reason}"
+            _log.warning("event=acme_unanswered: %s", warning)
+            self.unconfirmed.append(warning)
+        return next(filter(None, problems), None)
+
+    def _own_addresses(self, name: Name) -> Iterator[str]:
+        """Yield the addresses that our own zones have for a name."""
+        zones = own_zones(self._config.zones)
+        for apex in (apex for apex in zones if is_below(name, apex)):
+            types = zones[apex].contents.rrsets.get(name.removesuffix(apex), {})
+            for rrtype in types.keys() & {A, AAAA}:
+                for rdata in types[rrtype].rdatas:
+                    yield str(ipaddress.ip_address(rdata))
 
     async def _reach_peer(self, server: Endpoint, lifetime_seconds: float) -> str | None:
         address = ipaddress.ip_address(server.address)
@@ -122,8 +151,10 @@ class Propagation:
         reply = await _query(server, host)
         if reply is None and not must_respond:
             # Its address may be unreachable from here, such as our own one behind NAT.
+            self._ignored.add(server)
             return None
         if reply is not None and not reply[2] & _AUTHORITATIVE:
+            self._ignored.add(server)
             return None
         if await self._poll(server, TIMEOUT_SECONDS):
             return None
@@ -163,6 +194,18 @@ class Propagation:
             ):
                 return False
         return True
+
+
+async def _resolve(name: Name) -> list[str]:
+    """Return a name's addresses according to the system resolver; none if the lookup fails."""
+    try:
+        async with asyncio.timeout(_RESOLVE_SECONDS):
+            results = await asyncio.get_running_loop().getaddrinfo(
+                to_text(name), None, type=socket.SOCK_DGRAM
+            )
+    except (OSError, UnicodeError):
+        return []
+    return [str(address[0]) for *_, address in results]
 
 
 async def _query(server: Endpoint, host: bytes) -> bytes | None:

@@ -89,9 +89,10 @@ class AcmeTexts(Component):
         finally:
             reply(rcode)
 
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
+    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         """Publish challenge TXT records for a time; return the servers that lack them, and why.
 
+        Those are the `troubles`; servers that could not be checked are `unconfirmed`.
         Raises RrdnsError for an unknown host or an invalid challenge text.
         """
         try:
@@ -109,7 +110,9 @@ class AcmeTexts(Component):
         rdatas = [bytes([len(octets)]) + octets for octets in map(str.encode, texts)]
         changes = tuple(acme.Change(name, rdata) for rdata in rdatas)
         update = acme.Update(NOERROR, apex, changes)
-        return await self._propagate(await self._change(update, seconds), update, seconds)
+        propagation = await self._change(update, seconds)
+        troubles = await self._propagate(propagation, update, seconds)
+        return {"troubles": troubles, "unconfirmed": sorted(propagation.unconfirmed)}
 
     async def _propagate(
         self, propagation: Propagation, update: acme.Update, seconds: float

@@ -98,11 +98,11 @@ class FakeBackend:
             raise NoSuchNodeError("no node matches")
         return self.done
 
-    async def set_texts(self, host: str, texts: list[str], seconds: float) -> list[str]:
+    async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         if host != "mx1.example.com":
             raise RrdnsError(f"{host} is no host of this server")
         self.texts.append((host, texts, seconds))
-        return []
+        return {"troubles": []}
 
     async def try_alerts(self) -> dict[str, str | None]:
         return {"mail": None, "url": "cannot be reached"}

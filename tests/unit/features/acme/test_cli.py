@@ -24,3 +24,10 @@ def test_a_digest_may_begin_as_an_option_does(rrdns, stub):
     for words in ([*digests, "--for", "5m"], ["--for", "5m", "--", *digests]):
         assert rrdns("acme", "mx1.example.com", *words).exit_code == 0
     assert stub.bodies == [{"texts": digests, "for": "5m"}] * 2
+
+
+def test_a_server_that_cannot_be_checked_causes_a_warning(rrdns, stub):
+    reply = {"ok": True, "troubles": [], "unconfirmed": ["cannot confirm"]}
+    stub.replies["PUT", "/api/v1/acme/mx1.example.com"] = 200, reply
+    result = rrdns("acme", "mx1.example.com", "one")
+    assert (result.exit_code, result.stderr) == (0, "warning: cannot confirm\n")

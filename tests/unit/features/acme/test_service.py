@@ -25,6 +25,12 @@ APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
 OWNER = b"\x0f_acme-challenge\x03mx1"
 
 
+@pytest.fixture(autouse=True)
+def _not_on_the_public_port(monkeypatch):
+    """Keep the tests from querying the name servers of the example configuration."""
+    monkeypatch.setattr(propagation, "_DNS_PORT", 0)
+
+
 def texts(publisher):
     rrsets = publisher.table.snapshot.zones[APEX].contents.rrsets
     return set(rrsets[OWNER][TXT].rdatas) if OWNER in rrsets else set()
@@ -42,7 +48,7 @@ async def started(**changes):
 
 async def test_a_text_is_answered_until_its_end():
     async with started() as (publisher, acme):
-        assert await acme.set_texts("mx1.example.com", ["one"], 0.2) == []
+        assert (await acme.set_texts("mx1.example.com", ["one"], 0.2))["troubles"] == []
         assert texts(publisher) == {b"\x03one"}
         async with asyncio.timeout(30):
             while texts(publisher):
@@ -97,7 +103,7 @@ async def test_what_is_no_host_or_no_text_is_refused(host, text):
 async def test_a_host_has_a_hundred_texts_at_most():
     async with started() as (publisher, acme):
         many = [f"text {number}" for number in range(100)]
-        assert await acme.set_texts("mx1.example.com", many, 60) == []
+        assert (await acme.set_texts("mx1.example.com", many, 60))["troubles"] == []
         assert await carried_out(acme, Change(MX1, b"\x03one")) == REFUSED
         assert len(texts(publisher)) == 100
 
@@ -122,7 +128,40 @@ async def test_a_server_without_the_record_is_reported(monkeypatch, is_secondary
         secondaries = (Secondary(ip_network("127.0.0.0/8")),) * is_secondary
         transfers = Transfers(secondaries=secondaries)
         async with started(other_servers=(server.endpoint,), transfers=transfers) as (_, acme):
-            assert await acme.set_texts("mx1.example.com", ["one"], 60) == []
-            (problem,) = await acme.set_texts("mx1.example.com", ["two"], 60)
+            assert (await acme.set_texts("mx1.example.com", ["one"], 60))["troubles"] == []
+            (problem,) = (await acme.set_texts("mx1.example.com", ["two"], 60))["troubles"]
     assert problem.startswith(f"{server.endpoint} lacks the record")
     assert ("transferred" in problem) == is_secondary
+
+
+async def test_name_servers_outside_our_zones_are_checked(monkeypatch):
+    async def getaddrinfo(host, *_, **__):
+        if host == "gone.example.net.":
+            raise socket.gaierror
+        return [(0, 0, 0, "", ({"a": "127.0.0.1", "b": "127.0.0.2"}[host[0]], 0))]
+
+    async def query(server, _host):
+        header = b"\0\0\x84\0" + bytes(8)
+        return header + b"\0\4\3one" if server.address == "127.0.0.1" else None
+
+    monkeypatch.setattr(asyncio.get_running_loop(), "getaddrinfo", getaddrinfo)
+    monkeypatch.setattr(propagation, "_query", query)
+    monkeypatch.setattr(propagation, "_DNS_PORT", 53)
+    monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 0)
+    config = configure("""
+server: {listen: ["127.0.0.3:53"]}
+nodes: {one: 192.0.2.11}
+delegated:
+  nameservers: [a.example.net, b.example.net, gone.example.net]
+  hosts: [mx1.example.com]
+""")
+    async with started(server=config.server, zones=config.zones) as (_, acme):
+        assert await acme.set_texts("mx1.example.com", ["one"], 60) == {
+            "troubles": [],
+            "unconfirmed": [
+                "cannot confirm the record on b.example.net: it gives no authoritative answer",
+                "cannot confirm the record on gone.example.net: its name does not resolve",
+            ],
+        }
+        (problem,) = (await acme.set_texts("mx1.example.com", ["two"], 60))["troubles"]
+    assert problem.startswith("127.0.0.1:53 lacks the record")
