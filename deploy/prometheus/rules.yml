@@ -282,8 +282,8 @@ groups:
           summary: "The list of domains {{ $labels.source }} lost many domains and is held back"
           description: >-
             The last good list stays active on {{ $labels.instance }}, so new domains are not
-            served. Fix the list, or confirm the removals: `rrdns domain accept {{ $labels.source
-            }}`.
+            served. Fix the list, or confirm the removals: `rrdns domain accept '{{ $labels.source |
+            reReplaceAll "'" "'\"'\"'" }}'`.
           runbook: docs/domains.md#a-list-that-lost-its-domains
 
       - alert: RrdnsSourceFailing

@@ -6,6 +6,8 @@ evaluates the same rules itself (docs/alerts.md).
 
 from typing import Final, Literal, NamedTuple
 
+from rrdns.features.alerts.templates import ESCAPE_QUOTES
+
 _TARGET: Final = "instance, node, role, address, port"
 _HELD_BACK: Final = "rrdns_source_held_back == 1"
 _FAILING: Final = "sum by (job, instance, source) (increase(rrdns_source_failures_total[5m])) > 0"
@@ -212,7 +214,8 @@ RULES: Final = (
         "RrdnsListHeldBack", "ticket", "5m", _HELD_BACK,
         "The list of domains {{ $labels.source }} lost many domains and is held back",
         "The last good list stays active on {{ $labels.instance }}, so new domains are not served."
-        " Fix the list, or confirm the removals: `rrdns domain accept {{ $labels.source }}`.",
+        " Fix the list, or confirm the removals:"
+        " `rrdns domain accept '{{ $labels.source | " + ESCAPE_QUOTES + " }}'`.",
         "domains.md#a-list-that-lost-its-domains",
     ),
     Rule(

@@ -5,7 +5,11 @@ from typing import Final
 
 from rrdns.features.alerts.model import Labels
 
-_TEMPLATE: Final = re.compile(r"\{\{ \$(?:labels\.(\w+)|value)(?: \| (\w+))? \}\}")
+# Escapes a label for use between single quotes in a shell command.
+ESCAPE_QUOTES: Final = r'''reReplaceAll "'" "'\"'\"'"'''
+_TEMPLATE: Final = re.compile(
+    r"\{\{ \$(?:labels\.(\w+)|value)(?: \| (\w+|" + re.escape(ESCAPE_QUOTES) + r"))? \}\}"
+)
 _UNITS: Final = (("d", 86_400), ("h", 3600), ("m", 60), ("s", 1))
 _SCALES: Final = (("G", 1e9), ("M", 1e6), ("k", 1e3))
 
@@ -16,7 +20,8 @@ def written(text: str, labels: Labels, value: float) -> str:
 
     def fill(found: re.Match[str]) -> str:
         if found[1] is not None:
-            return label_values.get(found[1], "")
+            label = label_values.get(found[1], "")
+            return label.replace("'", "'\"'\"'") if found[2] == ESCAPE_QUOTES else label
         if found[2] == "humanizeDuration":
             return _duration(value)
         return _scaled(value) if found[2] == "humanize" else f"{value:g}"

@@ -1,5 +1,8 @@
+import shlex
+
 import pytest
 
+from rrdns.features.alerts.rules import RULES
 from rrdns.features.alerts.templates import written
 
 
@@ -18,3 +21,10 @@ def test_values_are_written_as_prometheus_writes_them(
 ) -> None:
     text = "{{ $value | humanizeDuration }} {{ $value | humanize }} {{ $labels.none }}"
     assert written(text, frozenset(), value) == f"{duration} {scaled} "
+
+
+def test_the_name_of_a_list_is_one_word_of_the_command() -> None:
+    (rule,) = (each for each in RULES if each.name == "RrdnsListHeldBack")
+    source = "Bob's list; $HOME.txt"
+    command = written(rule.description, frozenset({("source", source)}), 1).split("`")[1]
+    assert shlex.split(command) == ["rrdns", "domain", "accept", source]
