@@ -28,6 +28,7 @@ class SpfRecord:
     - `mistake`: why receivers reject the record or an included one.
     - `passes_all`: the term, if any, that lets anyone send.
     - `allows_ours`: the record passes all addresses of `audit.spf_include` without including it.
+    - `blocks_ours`: a term before our include that keeps some of its addresses from passing.
     """
 
     text: str
@@ -36,6 +37,7 @@ class SpfRecord:
     mistake: str = ""
     passes_all: str = ""
     allows_ours: bool = False
+    blocks_ours: str = ""
 
 
 @dataclass(frozen=True, slots=True)

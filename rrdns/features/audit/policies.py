@@ -72,6 +72,12 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
         remedy = "Write ~all instead of +all" if is_end else f"Remove {spf.passes_all}"
         text = f"The SPF record of {name} lets everybody send in its name. {remedy}.{add}"
         yield Finding(Code.SPF, text, spf.text)
+    elif spf.blocks_ours:
+        text = (
+            f"In the SPF record of {name}, {spf.blocks_ours} matches some of our servers before our"
+            " include does, so their mail does not pass. Remove it, or move it after the include."
+        )
+        yield Finding(Code.SPF, text, spf.text)
     elif term and b"" not in spf.names:
         text = f"The SPF record of {name} lacks our servers, whose mail may fail then.{add}"
         if term in spf.text.lower():

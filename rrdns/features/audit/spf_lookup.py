@@ -85,7 +85,24 @@ class SpfReader:
             mistake=next(iter(mistakes), ""),
             passes_all=passes_all,
             allows_ours=needs_proof and await self._allows_ours(own[0], domain, rotating),
+            blocks_ours=await self._blocking_term(own[0], domain, rotating)
+            if not mistakes and self._include in names
+            else "",
         )
+
+    async def _blocking_term(self, record: str, domain: Name, rotating: Collection[Name]) -> str:
+        """Return the first term, such as `-ip4:`, that denies an address before our include."""
+        terms = [each for each in mechanisms(record, domain) if each.kind != "all"]
+        if self._include is None or all(each.passes for each in terms):
+            return ""
+        undecided = await _Evaluation(self._texts, self._rdatas, rotating).included(self._include)
+        theirs = _Evaluation(self._texts, self._rdatas, rotating)
+        for term in terms:
+            remaining = without(undecided, await theirs.matched(term))
+            if not term.passes and remaining != undecided:
+                return term.written
+            undecided = remaining
+        return ""
 
     async def _allows_ours(self, record: str, domain: Name, rotating: Collection[Name]) -> bool:
         """Return whether a record, such as a flattened one, passes all our SPF addresses."""
@@ -140,10 +157,10 @@ class _Evaluation:
 
     async def allowed(self, record: str, owner: Name) -> list[Network]:
         return allowed(
-            [(each.passes, await self._matched(each)) for each in mechanisms(record, owner)]
+            [(each.passes, await self.matched(each)) for each in mechanisms(record, owner)]
         )
 
-    async def _matched(self, mechanism: Mechanism) -> list[Network]:
+    async def matched(self, mechanism: Mechanism) -> list[Network]:
         if mechanism.networks:
             return list(mechanism.networks)
         self._lookups += 1

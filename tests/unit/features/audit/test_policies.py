@@ -108,6 +108,8 @@ def test_an_include_without_effect_and_plus_all_are_told() -> None:
     assert text(full, include).endswith(
         "remove another one: more than 10 lookups break the record."
     )
+    blocked = SpfRecord("v=spf1", frozenset({include}), blocks_ours="-ip4:192.0.2.7")
+    assert "-ip4:192.0.2.7 matches some of our servers" in text(blocked, include)
     everybody = SpfRecord("v=spf1 +all", frozenset(), passes_all="+all")
     assert text(everybody, None).endswith("Write ~all instead of +all.")
     assert text(everybody, include).endswith("of +all. Add before `all`: include:_spf.example.com")

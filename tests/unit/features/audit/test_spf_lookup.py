@@ -123,3 +123,19 @@ async def test_a_record_may_allow_our_servers_without_the_include(words, allows_
         reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
         record = await reader.read(from_text("shop.test."), 2, {from_text("mx1.example.com.")})
     assert record.allows_ours == allows_ours
+
+
+@pytest.mark.parametrize(
+    ("words", "term"),
+    [
+        ("-ip4:192.0.2.7 include:_spf.example.com", "-ip4:192.0.2.7"),
+        ("~ip4:192.0.0.0/8 redirect=_spf.example.com", "~ip4:192.0.0.0/8"),
+        ("-ip4:198.51.100.7 include:_spf.example.com -all", ""),
+        ("include:_spf.example.com -ip4:192.0.2.7 -all", ""),
+        ("ip4:192.0.2.7 -ip4:192.0.2.7 include:_spf.example.com", ""),
+    ],
+)
+async def test_a_term_before_the_include_may_deny_our_servers(words, term):
+    with fake_resolver(f'shop.test. 300 TXT "v=spf1 {words}"', OURS) as resolver:
+        reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
+        assert (await reader.read(from_text("shop.test."), 2)).blocks_ours == term
