@@ -13,7 +13,8 @@ from rrdns.model.targets import ProbeSettings
 _HOLD_INTERVALS: Final = 20
 _FIRST_HOLD_SECONDS: Final = 60.0
 _MOST_DOUBLINGS: Final = 3
-# A target is damped if it goes down again within this multiple of the first hold after recovering.
+# A recovered target is on probation for this many times the length of the first hold. If it goes
+# down during that time, it is held out of the answers.
 _SOON_HOLDS: Final = 10
 # Isolated failures are counted over a window of this many check intervals.
 _WINDOW_INTERVALS: Final = 25

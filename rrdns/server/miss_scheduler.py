@@ -41,7 +41,7 @@ class Allowance:
         self._waited = waited
 
     def credit(self, now: float, waited: Callable[[], Sequence[float | None]]) -> float:
-        """Return the seconds that may be spent now."""
+        """Return how many seconds the event loop may now spend on answering misses."""
         elapsed = now - self._sampled_at
         if elapsed >= _SAMPLE_SECONDS:
             self._sample(elapsed, waited())

@@ -36,7 +36,7 @@ class LoopThread:
     def waited_seconds(self) -> float | None:
         """The time that the thread has waited for a core, None if the kernel does not report it."""
         if self._schedule is None and self._thread.is_alive():
-            # Opened on first use, because the value is never read for TCP threads.
+            # Open the scheduler statistics only now: TCP threads never need them.
             with suppress(OSError):
                 path = _SCHEDULE.format(self._thread.native_id)
                 self._schedule = os.open(path, os.O_RDONLY | os.O_CLOEXEC)

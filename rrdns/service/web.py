@@ -70,7 +70,8 @@ class Listener:
         self._serve = serve
         self._run_there = run_there
         self._connections: Connections | None = None
-        # Reserve descriptors for the import, so that status requests work when none are left.
+        # The first request imports the web application, which opens files. Reserve descriptors for
+        # that, in case the server has run out of them.
         self._for_loading = Reserve(_LOADING_DESCRIPTORS)
         self._trouble = ""
 

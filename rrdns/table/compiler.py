@@ -161,7 +161,7 @@ def _rotors(
 def _updated_node(
     snapshot: Snapshot, node: Node, host: Name, rrtype: int, number: int, had: HostAnswer | None
 ) -> Node:
-    """Return a host's node with new addresses of one type; `had` is the previous answer."""
+    """Return a host's table entries with its A or AAAA answer, formerly `had`, updated."""
     key = type_and_class(rrtype)
     entry = turned_entry(node.entries.get(key), had, snapshot.answers[host, rrtype])
     if entry is None:

@@ -132,7 +132,8 @@ def answers(installed: Installed, directory: Path, executor: str) -> Background:
         server.wait_for_output(f" executor={executor} ")
         info = f'rrdns_build_info{{executor="{executor}",version="{VERSION}"}} 1.0'
         assert info in fetch(f"{pages}/metrics")
-        assert f"{VERSION}, {executor} executor" in fetch(f"{pages}/")
+        build = "C extension" if executor == "native" else "Python only"
+        assert f"{VERSION}, {build}" in fetch(f"{pages}/")
     return server
 
 

@@ -77,8 +77,8 @@ class SharedOverrides:
         for text, item in items.items():
             if (place := place_of(text)) is not None:
                 self.note(place, item)
-        # A lower revision means that etcd was restored from a backup. Treat those records as
-        # unsynced, so that the later stamp wins instead of the restored data.
+        # A lower revision means that etcd was restored from a backup. Compare its overrides
+        # with ours by the time at which they were set, so that old data does not replace new.
         since = {
             place: record
             for place, record in synced.items()

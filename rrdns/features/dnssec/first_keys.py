@@ -170,7 +170,11 @@ async def _ask(
     shared: Mapping[Holder, Keys],
     seconds: float,
 ) -> tuple[dict[Holder, Seen], dict[Holder, str]]:
-    """Return the peers' DNSKEYs by zone, and a message for each zone with a foreign DS."""
+    """Query the peers and the parent zones for existing keys.
+
+    Returns the peers' DNSKEYs by zone, and a message for each zone whose parent has a DS record
+    that matches none of this server's keys.
+    """
     resolver, parents = config.dnssec.parent_resolver, dict[Holder, str]()
 
     async def ask_parents(asker: Asker) -> None:

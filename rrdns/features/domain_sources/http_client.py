@@ -33,7 +33,8 @@ def request_options(url: str, context: ssl.SSLContext | bool) -> dict[str, Any]:
 def tls_context() -> ssl.SSLContext:
     """Return a context that accepts the same certificates on every Python version; reads files."""
     context = ssl.create_default_context()
-    # Python 3.13 turned both flags on. The strict one rejects a CA from a plain `openssl req`.
+    # Python 3.13 changed the defaults of the next two flags, so set them explicitly. X509_STRICT
+    # would reject a CA certificate made with a plain `openssl req`.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     return context

@@ -18,7 +18,7 @@ _RECORD = re.compile(rb"(..)([^\0]*\0)", re.DOTALL)
 
 
 def members(domains: DomainMap) -> Mapping[str, int]:
-    """Return the sum of its domains' checksums for each profile."""
+    """Return a checksum for each profile: the sum of the checksums of its domain names."""
     settled = domains.settled()
     found = Counter[bytes]()
     for record in _RECORD.finditer(settled.blob):
