@@ -93,7 +93,7 @@ def test_the_files_of_the_audit_are_checked(rrdns: Rrdns, config_path: Path) -> 
     told = [line.partition("warning: ")[2] for line in rrdns("check-config").stderr.splitlines()]
     assert [line[:26] for line in told] == [
         "'nothing' is no code; ther",
-        "write one domain a line, a",
+        "write one domain per line,",
         "there is no profile 'gold'",
     ]
 
