@@ -137,7 +137,7 @@ def test_a_reload_tells_whom_a_renamed_node_lets_back(site: Site) -> None:
         assert rrdns(*command, "node", "down", "server1").returncode == 0
         site.path.write_text(site.path.read_text().replace("server1:", "renamed:"))
         done = rrdns(*command, "reload")
-        assert (done.returncode, f"{ONE} is answered again" in done.stdout) == (0, True), done
+        assert (done.returncode, f"{ONE} is back in DNS" in done.stdout) == (0, True), done
         assert site.addresses() == BOTH
 
 

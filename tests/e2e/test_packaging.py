@@ -344,7 +344,7 @@ def test_an_upgrade_of_the_debian_package_replaces_a_transient_user(
 
 
 # The nodes of the configuration that the package installs.
-SHIPPED_NODES = {f"server{n}": [f"192.0.2.{n}1", f"192.0.2.{n}2"] for n in (1, 2, 3)}
+SHIPPED_NODES = {f"server{n}": [f"192.0.2.{n}1"] for n in (1, 2, 3)}
 PROMETHEUS_CONFIG = f"""\
 global: {{scrape_interval: 2s, evaluation_interval: 2s}}
 rule_files: [{ROOT}/deploy/prometheus/rules.yml]

@@ -48,6 +48,7 @@ def build(directory: Path, version: int, source: Path = ROOT, *, checker: bool =
     files = {
         f"{ENVIRONMENT}/bin/rrdns": program,
         "usr/bin/rrdns": program,
+        "usr/lib/rrdns/add-user": (ROOT / "deploy/debian/add-user").read_text(),
         "usr/lib/systemd/system/rrdns.service": unit,
         "DEBIAN/control": f"{CONTROL}Version: {version}\n",
         **{
