@@ -109,7 +109,7 @@ def test_the_old_server_keeps_checking_if_the_new_version_refuses_the_configurat
         assert dig.addresses("mx1.example.com") == {"127.0.0.12"}
     finally:
         node.kill()
-    assert machine.run("ls", "-A", "/usr/lib/rrdns").split() == [".venv"]
+    assert machine.run("ls", "-A", "/usr/lib/rrdns").split() == [".venv", "add-user"]
     assert "Traceback" not in machine.run("journalctl", "--unit=rrdns.service")
 
 

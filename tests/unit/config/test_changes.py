@@ -87,6 +87,7 @@ domains:
             ["sources: max_shrink changed", "transfers: max_records, timeout changed"],
         ),
         ("domains:\n", "alerts: {mail: root}\ndomains:\n", ["alerts: mail changed"]),
+        ("domains:\n", "monitor_delegation: true\ndomains:\n", ["monitor_delegation: changed"]),
         (
             "domains:\n",
             "other_servers: [192.0.2.54]\ndomains:\n",

@@ -111,3 +111,10 @@ def test_the_parent_of_delegated_hosts_is_probably_filtered(
     )
     problems = "".join(map(str, load(tmp_path / "rrdns.yaml").problems))
     assert ("mail to these recipients probably goes through the nodes" in problems) is is_noted
+
+
+def test_apprise_file_without_apprise_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rrdns.features.alerts.config.find_spec", lambda name: None)
+    assert read("apprise_file: notify.urls")[1] == [
+        "warning: Apprise is not installed: run make install EXTRAS=apprise"
+    ]
