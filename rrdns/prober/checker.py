@@ -12,6 +12,7 @@ import socket
 import sys
 import time
 from collections import deque
+from collections.abc import Iterable
 from contextlib import suppress
 
 from rrdns.health.state import TargetState
@@ -97,7 +98,9 @@ class Checker:
             self._rest = asyncio.get_running_loop().call_later(_REST_SECONDS, self._report)
             if self.channel.is_clear:
                 troubles = tuple(self._scheduler.troubles())
-                self.channel.send(Report({key: state}, {}, 0, troubles, ()))
+                # Flap damping counts a failure only if it arrives with the state that it caused.
+                failures = self._take_failures((key, reason) for reason in Reason)
+                self.channel.send(Report({key: state}, failures, 0, troubles, ()))
                 self._reported[key] = state
 
     def _report(self) -> None:
@@ -112,11 +115,7 @@ class Checker:
         states = {
             key: state for key, state in scheduler.states.items() if reported.get(key) is not state
         }
-        failures = {
-            key: count - self._counted.get(key, 0)
-            for key, count in scheduler.failures.items()
-            if count != self._counted.get(key)
-        }
+        failures = self._take_failures(scheduler.failures)
         lines = tuple(map(_line, self._lines))
         self._lines.clear()
         voided = scheduler.voided - self._voided
@@ -124,6 +123,19 @@ class Checker:
         reported |= states
         self._counted = dict(scheduler.failures)
         self._voided = scheduler.voided
+
+    def _take_failures(
+        self, counters: Iterable[tuple[TargetKey, Reason]]
+    ) -> dict[tuple[TargetKey, Reason], int]:
+        """Return how much these failure counters grew since they were last reported."""
+        totals = self._scheduler.failures
+        grown = {
+            counter: totals[counter] - self._counted.get(counter, 0)
+            for counter in counters
+            if counter in totals and totals[counter] != self._counted.get(counter)
+        }
+        self._counted |= {counter: totals[counter] for counter in grown}
+        return grown
 
 
 def _allowed_concurrency(request: Watch) -> int:

@@ -1,6 +1,7 @@
 """The checker's side, in this process: what it does with orders, and what it reports."""
 
 import asyncio
+import itertools
 import logging
 import socket
 from collections.abc import Iterator
@@ -10,6 +11,7 @@ import pytest
 from support.stages.service import Peers
 from support.waiting import until
 
+from rrdns.health.conditions import ORDINARY, ConditionTracker
 from rrdns.health.state import new_state
 from rrdns.model.targets import ProbeSettings, Target, Verdict
 from rrdns.prober.checker import Checker
@@ -66,3 +68,35 @@ async def test_it_gives_way_to_a_publish_but_not_for_each_of_many_changes(monkey
         checker._report_change(Target("127.0.4.33", ProbeSettings()).key, new_state(1.0))
         counts.append(len(pauses))
     assert counts == [1, 1, 1, 2]
+
+
+async def test_isolated_failures_reach_flap_damping():
+    """Every fourth connection is closed at once, so the node never fails twice in a row."""
+    connections = itertools.count(1)
+
+    async def node(reader, writer):
+        if next(connections) % 4:
+            writer.write(b"220 node.example ESMTP\r\n")
+            while (line := await reader.readline()) and not line.startswith(b"QUIT"):
+                writer.write(b"250 ok\r\n")
+        writer.close()
+
+    server = await asyncio.start_server(node, "127.0.0.1", 0)
+    settings = ProbeSettings(port=server.sockets[0].getsockname()[1], interval_seconds=0.05)
+    target, tracker = Target("127.0.0.1", settings), ConditionTracker()
+
+    def take(report):
+        failed = {key for key, _ in report.failures}
+        tracker.observe(report.states, failed, {target.key: settings}, now=0.0)
+
+    ours, checker = Channel(take, lambda: None), Checker()
+    loop = asyncio.get_running_loop()
+    for end, sock in zip((ours, checker.channel), socket.socketpair(), strict=True):
+        await loop.create_unix_connection(lambda end=end: end, sock=sock)
+    work = asyncio.create_task(checker.work())
+    ours.send(Watch((target,), {target.key: "server1/primary"}, False, 5, level=logging.INFO))
+    await until(lambda: tracker.conditions.get(target.key, ORDINARY).is_damped, "damping")
+    assert tracker.flaps[target.key].falls == ()
+    ours.close()
+    await asyncio.wait_for(work, 60)
+    server.close()
