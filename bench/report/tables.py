@@ -8,10 +8,24 @@ from bench.measure.running import Round
 
 
 @dataclass(frozen=True, slots=True)
-class Section:
-    """What one measurement shows: Markdown lines below a title, and its figures by name.
+class Headline:
+    """One row of the table that opens the report.
 
-    `bars` are what a chart can show of it: a value by server.
+    `cells` maps a column (rrdns, gdnsd, PowerDNS or NSD) to its text. `note` is printed below the
+    table, once if several rows have the same note.
+    """
+
+    label: str
+    cells: Mapping[str, str]
+    note: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """The result of one measurement: a title, Markdown lines, and named figures for the goals.
+
+    `bars` has one value per server for the chart. `spreads` has the first and third quartile of
+    each figure that was sampled repeatedly. `headlines` are rows for the report's opening table.
     """
 
     key: str
@@ -19,6 +33,8 @@ class Section:
     lines: Sequence[str]
     figures: Mapping[str, float] = field(default_factory=dict)
     bars: Mapping[str, float] = field(default_factory=dict)
+    spreads: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    headlines: Sequence[Headline] = ()
 
 
 def ratio(ours: Sequence[Round], theirs: Sequence[Round]) -> float:
