@@ -52,10 +52,11 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
     done = client.change(
         client.find_server(path), "PUT", f"/api/v1/acme/{client.quoted(name)}", body
     )
-    # A server of an earlier release does not send this key.
+    # The reply of an older rrdns server has no `unconfirmed` key.
     unconfirmed = done.get("unconfirmed", [])
     if as_json:
-        # Repeating a value extends its lifetime, so every accepted request is a change.
+        # Publishing a value again extends its lifetime, so an accepted request always counts as a
+        # change.
         print_json(
             {
                 "ok": not done["troubles"],

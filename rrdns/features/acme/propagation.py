@@ -28,8 +28,8 @@ TIMEOUT_SECONDS = 5.0
 _QUERY_SECONDS = 1.0
 _RESOLVE_SECONDS = 3.0
 _POLL_SECONDS = 0.1
-# How long a server that is both a peer and a secondary gets for the transfer. After that the update
-# is forwarded, because it may run rrdns.
+# How long to wait for a zone transfer to a server that is both a peer and a secondary. After that,
+# the update is forwarded to it, because it may run rrdns.
 _TRANSFER_SECONDS = 1.0
 _AUTHORITATIVE = 0x04
 _DNS_PORT = 53
@@ -78,14 +78,18 @@ class Propagation:
     def _name_servers(self) -> list[Name]:
         """Return the NS names of the updated zone, if they need to be checked."""
         zone = own_zones(self._config.zones).get(self._update.zone)
-        # On another port this is a test instance, or a front end answers at those addresses.
+        # A server that does not listen on port 53 is a test instance or runs behind a front end, so
+        # the zone's public name servers are not checked.
         is_public = any(each.port == _DNS_PORT for each in self._config.server.listen)
         if zone is None or not is_public or not self._added:
             return []
         return [name.lower() for name in zone.contents.rrsets[b""][NS].rdatas]
 
     async def _check_name_server(self, name: Name, configured: Collection[Endpoint]) -> str | None:
-        """Check a name server's addresses other than the `configured`; return an error or None."""
+        """Check that a name server has the challenge records; return an error message or None.
+
+        Addresses in `configured` are skipped, because they are checked separately.
+        """
         addresses = list(self._own_addresses(name)) or await _resolve(name)
         servers = {Endpoint(address, _DNS_PORT) for address in addresses}
         problems = await asyncio.gather(
@@ -124,7 +128,8 @@ class Propagation:
             return None
         if rcode is not None and not is_secondary:
             self._refusing.add(server)
-        # A DNS provider may transfer from another address than the one at which it answers.
+        # A peer that is not listed as a secondary may still transfer the zone: a DNS provider can
+        # use different addresses for transfers and for answering queries.
         may_transfer = is_secondary or (rcode is not None and self._transfers.secondaries)
         if await self._poll(server, TIMEOUT_SECONDS if may_transfer else 0):
             self._refusing.discard(server)
@@ -138,7 +143,7 @@ class Propagation:
             return f"{server} lacks the record: no valid response to the update over TCP"
         mnemonic = RCODE_MNEMONICS.get(rcode, str(rcode))
         _log.error("event=acme_refused server=%s rcode=%s", server, mnemonic)
-        return f"{server} refuses it: {mnemonic}"
+        return f"{server} refused the update: {mnemonic}"
 
     async def _await_transfer(self, server: Endpoint, *, must_respond: bool) -> str | None:
         """Wait until a name server that is not a peer has the records; return an error or None.
@@ -150,7 +155,8 @@ class Propagation:
             return None
         reply = await _query(server, host)
         if reply is None and not must_respond:
-            # Its address may be unreachable from here, such as our own one behind NAT.
+            # No reply is not an error: the name server may be unreachable from here, for example if
+            # it is this server's own public address behind NAT.
             self._ignored.add(server)
             return None
         if reply is not None and not reply[2] & _AUTHORITATIVE:
@@ -176,7 +182,7 @@ class Propagation:
         return reply[3] & 15 or (NOERROR if chain.verify(reply, int(time.time())) else None)
 
     async def _poll(self, server: Endpoint, seconds: float) -> bool:
-        """Query a server at least once; return whether it has the change within the time."""
+        """Poll a server, at least once; return whether it serves the change within `seconds`."""
         end = time.monotonic() + seconds
         while not await self._has_change(server):
             if time.monotonic() >= end:
@@ -213,7 +219,7 @@ async def _query(server: Endpoint, host: bytes) -> bytes | None:
 
 
 def _served(reply: bytes, host: bytes, records: Collection[acme.Text]) -> Iterator[bool]:
-    """Yield for each of a host's records whether the raw reply contains its RDLENGTH and RDATA."""
+    """For each challenge record of `host`, yield whether the raw DNS reply contains its data."""
     return (len(data).to_bytes(2, "big") + data in reply for each, data in records if each == host)
 
 

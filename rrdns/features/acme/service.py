@@ -24,9 +24,11 @@ from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
 
-# A DNS response is limited to 64 KB. A certificate needs only one or two records per host.
+# The limit on challenge records per host, since a DNS response holds at most 64 KB. A certificate
+# needs only one or two.
 _MOST_TEXTS = 100
-# Caddy and cert-manager wait two seconds for our reply. The propagation continues after it.
+# Reply to a dynamic update within this time, because Caddy and cert-manager wait only two seconds.
+# Propagation to the other name servers continues after the reply.
 _REPLY_SECONDS = 1.2
 
 
@@ -44,7 +46,8 @@ class AcmeTexts(Component):
     def __init__(self, publisher: Publisher, secondaries: Secondaries) -> None:
         self._publisher = publisher
         self._secondaries = secondaries
-        # Expiry on the event loop's clock, by host and RDATA. The dict is replaced, never mutated.
+        # Maps each challenge record (host, RDATA) to its expiry time on the event loop's clock. The
+        # dict is replaced, never mutated.
         self._until: dict[acme.Text, float] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._tasks = Tasks()
@@ -71,7 +74,7 @@ class AcmeTexts(Component):
         try:
             seconds = min(update.seconds or LONGEST_SECONDS, LONGEST_SECONDS)
             propagation = await self._change(update, seconds)
-            # The sender of a forwarded update takes care of the other peers.
+            # An update that a peer forwarded is not forwarded again: that peer updates the others.
             waiting = asyncio.create_task(
                 self._secondaries.take(update.zone, TIMEOUT_SECONDS)
                 if update.seconds
@@ -90,10 +93,11 @@ class AcmeTexts(Component):
             reply(rcode)
 
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
-        """Publish challenge TXT records for a time; return the servers that lack them, and why.
+        """Publish challenge TXT records for `seconds`, and report the name servers that lack them.
 
-        Those are the `troubles`; servers that could not be checked are `unconfirmed`.
-        Raises RrdnsError for an unknown host or an invalid challenge text.
+        In the result, `troubles` lists the servers that lack the records, with the reason, and
+        `unconfirmed` those that could not be checked. Raises RrdnsError for an unknown host or an
+        invalid challenge text.
         """
         try:
             name = from_text(host).removeprefix(acme.LABEL)
@@ -117,13 +121,14 @@ class AcmeTexts(Component):
     async def _propagate(
         self, propagation: Propagation, update: acme.Update, seconds: float
     ) -> list[str]:
-        # A hidden secondary may refuse queries, so its transfer is awaited as well.
+        # A hidden secondary may refuse our queries, so also wait for the secondaries' zone
+        # transfers.
         transferred = self._secondaries.take(update.zone, TIMEOUT_SECONDS)
         problems, _ = await asyncio.gather(propagation.run(seconds), transferred)
         return problems
 
     async def _change(self, update: acme.Update, seconds: float) -> Propagation:
-        """Change the TXT records here; return the propagation, which has not started yet.
+        """Apply an update locally; return a `Propagation`, not yet run, for the other servers.
 
         Raises RrdnsError if a host would have too many records.
         """

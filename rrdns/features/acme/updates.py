@@ -55,12 +55,12 @@ class Update(NamedTuple):
 def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
     """Parse an update that `scan` has validated; `zone` is the local zone that it names."""
     if (query.rrtype, query.rrclass) != (SOA, CLASS_IN):
-        return Update(FORMERR, why="its zone section names no zone")
+        return Update(FORMERR, why="the update's zone section is malformed")
     if zone is None or not zone.contents.hosts:
-        return Update(NOTAUTH, why="no zone with hosts has this name: check the client's zone")
+        return Update(NOTAUTH, why="not a zone with MX hosts: check the ACME client's zone setting")
     prerequisites, updates = struct.unpack_from("!2H", packet, 6)
     if prerequisites:
-        return Update(REFUSED, why="it has prerequisites")
+        return Update(REFUSED, why="prerequisites are not supported")
     changes, position = [], HEADER_OCTETS + len(query.question)
     for _ in range(updates):
         # An unreadable owner name becomes empty, and is refused below as not being a host.
@@ -78,7 +78,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
         # Valid TXT data is exactly one non-empty string.
         is_text = octets > 1 and rdata[0] == octets - 1
         if rrclass not in ((ADD, _REMOVE) if is_text else (_REMOVE_ALL,)):
-            return Update(FORMERR, why="one of its records is malformed")
+            return Update(FORMERR, why="the update has a malformed record")
         changes.append(Change(host, rdata, rrclass))
     options = {} if query.edns is None else query.edns.first_options
     seconds = int.from_bytes(options.get(_PASSED_ON, b""), "big")

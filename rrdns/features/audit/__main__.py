@@ -20,7 +20,8 @@ from rrdns.features.audit.survey import Subject, survey
 from rrdns.model.names import Name
 
 _NICENESS = 10
-# Output is batched, because each write wakes the server and takes time from its queries.
+# Results are written in batches, because each write wakes the server process and takes CPU time
+# from answering queries.
 _TOGETHER_SECONDS = 1.0
 
 

@@ -161,7 +161,7 @@ def _beginning() -> Iterator[None]:
         sys.exit(EXIT_NOT_ASKED)
 
 
-# --- progress and resuming ----------------------------------------------------------------------
+# --- progress bar, and resuming an interrupted audit ----------------------------------------------
 
 
 def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]:
@@ -170,7 +170,7 @@ def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]
     results = {}
     with contextlib.suppress(FileNotFoundError):
         for line in Path(file).read_text(encoding="utf-8").splitlines():
-            # The last line may be incomplete.
+            # The progress file's last line may be incomplete if the audit was interrupted.
             with contextlib.suppress(ValueError, KeyError, TypeError):
                 document = json.loads(line)
                 results[names[document["domain"]]] = document
@@ -197,7 +197,7 @@ def _progress(stack: contextlib.ExitStack, total: int, done: int) -> Callable[[]
     return lambda: progress.advance(task)
 
 
-# --- output -------------------------------------------------------------------------------------
+# --- printing the findings ------------------------------------------------------------------------
 
 
 def _show(entries: list[Document], form: str | None) -> None:
@@ -222,7 +222,7 @@ def _csv_lines(entries: Iterable[Document]) -> Iterator[str]:
 
 
 def _cell(text: str) -> str:
-    """Return text that no spreadsheet reads as a formula, because it may come from DNS records."""
+    """Escape a CSV cell, which may hold DNS data, so that no spreadsheet runs it as a formula."""
     return f"'{text}" if text.startswith(("=", "+", "-", "@", "\t", "\r")) else text
 
 

@@ -153,8 +153,8 @@ def about_files(path: str, config: Config) -> Iterator[Problem]:
         candidates = default_candidates(config.profiles)
         if len(candidates) > 1 and None in listed.values():
             message = (
-                f"domains without a profile get {candidates[0]} only because it comes first:"
-                " name their profile, or call one profile default"
+                f"domains without a profile use {candidates[0]} only because it is listed first:"
+                " give each domain a profile, or name one profile 'default'"
             )
             problems.append(Problem(path, 1, 1, "audit.file", message))
         problems += bad_lines

@@ -41,7 +41,7 @@ def judge(
     return tuple(sorted(findings, key=lambda finding: RANKS[finding.code]))
 
 
-# --- MX -----------------------------------------------------------------------------------------
+# --- findings about MX records --------------------------------------------------------------------
 
 
 def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Finding]:
@@ -55,7 +55,7 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     elif observed.outcome is Outcome.FAILED:
         ours = observed.delegation & expected.nameservers
         text = f"The name servers of {name} give no answer, so senders cannot deliver mail." + (
-            f" Some of them are ours: see whether each has the domain ({names(ours)})."
+            f" Some of them are ours: check that each serves the domain ({names(ours)})."
             if ours
             else " Ask their operator to check this domain."
         )
@@ -133,7 +133,7 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
         text = (
             f"MX records of {name} lead to us by another name: {listed(aliases)}. Mail servers may"
             " refuse an alias (RFC 2181, section 10.3), and a copied address goes stale when ours"
-            f" changes. Name our hosts themselves: {listed(expected.mx)}."
+            f" changes. Use our host names directly: {listed(expected.mx)}."
         )
         seen = ", ".join(
             f"{shown(each.name)} is an alias of {shown(observed.aliases[each.name])}"
@@ -167,14 +167,14 @@ def _completeness(
         yield Finding(Code.MX_PARTIAL, text, listed(observed.mx))
     if not _same_order(expected.mx, reached):
         text = (
-            f"The preferences of the MX records of {name} are not in our order. Set them so:"
+            f"The preferences of the MX records of {name} are in the wrong order. Set them to:"
             f" {listed(expected.mx)}."
         )
         yield Finding(Code.MX_ORDER, text, listed(observed.mx))
 
 
 def _same_order(expected: Iterable[Exchange], reached: Iterable[Exchange]) -> bool:
-    """Return whether the exchanges have the expected order."""
+    """Return whether the MX preferences put our hosts in the expected order."""
     # If a host appears in two MX records, use the lower preference value.
     preferences = {name: preference for preference, name in sorted(reached, reverse=True)}
     return all(
@@ -189,7 +189,7 @@ def _sign(number: int) -> int:
     return (number > 0) - (number < 0)
 
 
-# --- delegation and DNSSEC ----------------------------------------------------------------------
+# --- findings about the delegation and DNSSEC -----------------------------------------------------
 
 
 def _delegation(domain: Name, expected: Expected, observed: Observed) -> Iterator[Finding]:

@@ -49,7 +49,9 @@ def read_exceptions(data: bytes, file: str) -> tuple[Exceptions, tuple[Problem, 
             if len(words) != 2:
                 raise ValueError("write a domain and a code, or a domain and * for all codes")
             if words[1] != ALL_CODES and words[1] not in RANKS:
-                raise ValueError(f"{shown(words[1])} is no code; there are: {', '.join(RANKS)}")
+                raise ValueError(
+                    f"{shown(words[1])} is not a finding code; use one of: {', '.join(RANKS)}"
+                )
             ignored.setdefault(_domain(words[0]), set()).add(words[1])
         except ValueError as error:
             problems.append(Problem(file, number, 1, "", str(error)))
@@ -66,7 +68,7 @@ def read_domains(
     names one of `profiles`.
     """
     domains: dict[Name, str | None] = {}
-    # Some programs write CR CR LF.
+    # Some programs end lines with CR CR LF, which must count as one line break.
     problems, text = [], in_utf_8(data).replace(b"\r\r\n", b"\n")
     rows = text.splitlines()
     for piece in parse_domain_file(text):
@@ -79,8 +81,8 @@ def read_domains(
             except ValueError as error:
                 problems.append(Problem(file, number, 1, "", str(error)))
     if len(domains) <= max(len(problems), 1):
-        # Cut the hint at its colon: the rest is advice for the `domains` section, not for the
-        # audit.
+        # Drop the part of the error hint after its colon: that advice applies to the
+        # configuration's `domains` section, not to the audit's domain list.
         kind = (what_else(text) or "").partition(":")[0]
         has_names = kind.startswith("this is a table") and (domains or "column 1 has" in kind)
         if kind and not has_names:

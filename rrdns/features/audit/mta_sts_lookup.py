@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 _TIMEOUT_SECONDS = 20.0
 _MOST_OCTETS = 65_536
 _MOST_AT_ONCE = 20
-# The grammar allows blanks before the semicolon.
+# The grammar of the MTA-STS TXT record allows blanks before the semicolon.
 _ANNOUNCEMENT = re.compile(r"v=STSv1[ \t]*;")
 _ID = re.compile(r";\s*id\s*=\s*[A-Za-z0-9]{1,32}\s*(?:;|$)")
 
 
 class Policies:
-    """Fetches policies over HTTPS; the HTTP library is loaded when the first one is announced."""
+    """Fetches MTA-STS policies over HTTPS; aiohttp is imported only once a domain has one."""
 
     def __init__(self, asker: Asker) -> None:
         self._asker = asker
@@ -35,7 +35,7 @@ class Policies:
             await self._session.close()
 
     async def find(self, domain: Name) -> StsPolicy | None:
-        """Return the policy of a domain; None where it has none that a sender could read."""
+        """Return a domain's MTA-STS policy, or None if it has none that a sender could read."""
         texts = await self._asker.texts(b"\x08_mta-sts" + domain)
         # Senders ignore the policy if there are several TXT records or no id (RFC 8461, section
         # 3.1).

@@ -36,11 +36,11 @@ def judge_policies(
             # In testing mode senders still deliver, and only report the failure (RFC 8461, section
             # 5).
             is_enforced = observed.sts.mode == "enforce"
-            do_not = "do not" if is_enforced else "in mode enforce would not"
+            do_not = "do not" if is_enforced else "would not, in enforce mode,"
             text = (
-                f"The MTA-STS policy of {name} does not allow all of our MX hosts, and careful"
-                f" senders {do_not} deliver there. Add these lines, then change the id of its TXT"
-                " record: " + ", ".join(f"mx: {shown(each.name)}" for each in left_out)
+                f"The MTA-STS policy of {name} does not allow all of our MX hosts, so senders"
+                f" that honour it {do_not} deliver there. Add these lines, then change the id of"
+                " its TXT record: " + ", ".join(f"mx: {shown(each.name)}" for each in left_out)
             )
             stops = is_enforced and len(left_out) == len(expected.mx)
             seen = ", ".join(f"mx: {pattern}" for pattern in observed.sts.patterns) or "no mx"
@@ -70,7 +70,7 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
     elif spf.passes_all:
         is_end = spf.passes_all == "+all"
         remedy = "Write ~all instead of +all" if is_end else f"Remove {spf.passes_all}"
-        text = f"The SPF record of {name} lets everybody send in its name. {remedy}.{add}"
+        text = f"The SPF record of {name} lets anyone send mail from the domain. {remedy}.{add}"
         yield Finding(Code.SPF, text, spf.text)
     elif spf.blocks_ours:
         text = (
@@ -79,7 +79,7 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
         )
         yield Finding(Code.SPF, text, spf.text)
     elif term and b"" not in spf.names:
-        text = f"The SPF record of {name} lacks our servers, whose mail may fail then.{add}"
+        text = f"The SPF record of {name} lacks our servers, so mail they send may fail SPF.{add}"
         if term in spf.text.lower():
             text += (
                 ". The record has this term, but its position or qualifier makes it ineffective."

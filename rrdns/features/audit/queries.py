@@ -97,7 +97,7 @@ class Looker:
     async def _rdatas(self, name: Name, rrtype: int) -> tuple[bytes, ...]:
         return await self._asker.rdatas(name, rrtype) or ()
 
-    # --- MX hosts and TTL -----------------------------------------------------------------------
+    # --- queries for the MX hosts and the MX TTL --------------------------------------------------
 
     async def _aliases(self, mx: Iterable[Exchange], expected: Expected) -> dict[Name, Name]:
         others = [each.name for each in mx if each.name not in expected.ours and each.name != ROOT]
@@ -130,8 +130,9 @@ class Looker:
         if reply is None:
             return "no answer"
         if reply.rcode == NOERROR:
-            # A name server's empty answer has its SOA (RFC 2308, section 3). Without one it was
-            # made up on the way, such as by a forwarder that filters private addresses.
+            # A name server's empty answer includes the SOA (RFC 2308, section 3). An empty answer
+            # without it comes from an intermediary, such as a forwarder that filters private
+            # addresses.
             return "no address record" if records(reply, SOA, authority=True) else ""
         return RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")
 
@@ -157,7 +158,7 @@ class Looker:
                 return max((ttl for _, ttl in records(reply, MX)), default=ttl_seconds)
         return ttl_seconds
 
-    # --- delegation -----------------------------------------------------------------------------
+    # --- queries for the delegation ---------------------------------------------------------------
 
     async def _delegation(self, domain: Name) -> tuple[frozenset[Name], tuple[bytes, ...]]:
         """Return a domain's NS and DS records as published in the parent zone.

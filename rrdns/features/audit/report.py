@@ -25,8 +25,8 @@ def entry(domain: Name, findings: Iterable[Finding]) -> Document:
                 "code": str(finding.code),
                 "severity": str(finding.severity),
                 "text": finding.text,
-                # Remove control characters: this may be untrusted record text, and is printed to
-                # terminals.
+                # Remove control characters: findings may quote untrusted DNS data and are printed
+                # to terminals.
                 "seen": printable(finding.seen, len(finding.seen)),
             }
             for finding in findings

@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 _log = logging.getLogger("rrdns.audit")
 
 _SURVEY = (sys.executable, "-P", "-m", "rrdns.features.audit")
-# An audit waits at least this long, because a server that has just started may be restarted again.
+# The minimum delay before an audit, because a server that has just started may soon be restarted
+# again.
 _FIRST_SECONDS = 60.0
 _RETRY_SECONDS = 600.0
 _DOMAINS_AT_ONCE = 1000
@@ -89,7 +90,7 @@ class Audits(Component):
         return {"audit": self.audit}
 
     def adopt(self, config: Config) -> None:
-        """Use new settings; a running audit ends with the old ones."""
+        """Apply a new configuration; a running audit finishes with the old settings."""
         if config.audit != self._settings:
             self._settings = config.audit
             self._changed.set()
@@ -116,10 +117,10 @@ class Audits(Component):
         last_at = float("-inf") if self._report is None else self._report.started_at
         return max(last_at + self._settings.interval_seconds - time.time(), _FIRST_SECONDS)
 
-    # --- one audit ----------------------------------------------------------------------------
+    # --- running one audit ------------------------------------------------------------------------
 
     async def _audit(self, resolver: Endpoint) -> bool:
-        """Audit all domains; return whether that was possible."""
+        """Audit all domains; return False if the audit could not be completed."""
         from rrdns.features.audit.report import Collector, allowed
 
         self._collector = collector = Collector(time.time())
@@ -163,7 +164,7 @@ class Audits(Component):
         return True
 
     async def _feed(self, stdin: asyncio.StreamWriter, resolver: Endpoint) -> None:
-        """Send the domains to the process, which reads them as fast as it can audit them."""
+        """Send the domains to the audit subprocess, which reads them as fast as it audits them."""
         terms = _terms(resolver, self._settings)
         with contextlib.suppress(ConnectionError), contextlib.closing(stdin):
             stdin.write(pickle.dumps(terms))
@@ -190,7 +191,7 @@ class Audits(Component):
         from rrdns.features.audit.input_files import read_exceptions
 
         file = self._settings.exceptions_file
-        # The file is optional.
+        # A missing exceptions file is not an error.
         data = _octets(file if file is not None and Path(file).exists() else None)
         exceptions, problems = read_exceptions(data, file or "")
         _tell(problems)

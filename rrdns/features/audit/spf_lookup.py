@@ -119,8 +119,8 @@ class SpfReader:
         """Return errors for `mx` terms with too many hosts, and for too many void lookups."""
         others = [each for each in asked if each.name and each.rrtype in (MX, A)]
         if len(others) <= MOST_VOID_LOOKUPS:
-            # With this few terms, the void lookup limit cannot be exceeded. Skip the queries for
-            # `a` terms.
+            # With so few SPF terms, the limit on void lookups (those with an empty answer) cannot
+            # be exceeded, so the `a` terms need not be resolved.
             others = [each for each in others if each.rrtype == MX]
         mistakes, void = [], []
         for written, name, rrtype, _ in others:

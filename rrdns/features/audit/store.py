@@ -17,7 +17,7 @@ class AuditFile:
         self.path = directory / "audit.json"
 
     def save(self, report: "Report") -> None:
-        """Replace the file. Raises OSError."""
+        """Replace audit.json with the given report. Raises OSError."""
         write_json(self.path, asdict(report))
 
     def load(self) -> "Report | None":

@@ -69,7 +69,8 @@ async def _examine(subject: Subject, looker: Looker, terms: Terms, on_result: Re
         return judge(subject.domain, subject.expected, observed, terms.spf_include)
 
     findings = await look()
-    # A BYPASS finding names the mailbox provider. That is never transient, so it needs no recheck.
+    # A BYPASS finding (senders can reach the mailbox provider directly) is never transient, so it
+    # needs no recheck.
     if any(each.code is not Code.BYPASS for each in findings):
         await asyncio.sleep(terms.second_look_seconds)
         findings = confirmed(findings, await look())

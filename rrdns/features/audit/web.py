@@ -1,4 +1,4 @@
-"""The audit as a page and as JSON, with the worst domains first."""
+"""Renders the audit report as an HTML page and as JSON, most severe findings first."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape
@@ -58,7 +58,7 @@ def render(audit: Audit, wanted: str, now: float) -> Iterator[str]:
 def _state(audit: Audit, now: float) -> str:
     if not audit.wanted:
         return "Audits are off: name a resolver in the configuration's audit.resolver."
-    under_way = "" if audit.done is None else f" Under way: {audit.done:,} domains are done."
+    under_way = "" if audit.done is None else f" In progress: {audit.done:,} domains checked."
     if audit.report is None:
         return f"The first audit is not complete yet.{under_way}"
     report = audit.report
@@ -118,7 +118,7 @@ def _audit_completed(scrape: Scrape) -> Rows:
 
 
 FAMILIES = (
-    Family("rrdns_audit_domains", "gauge", "Filtered domains with a finding of the last audit.",
+    Family("rrdns_audit_domains", "gauge", "Filtered domains with a finding in the last audit.",
            ("code",), _audit_domains),
     Family("rrdns_audit_completed_timestamp_seconds", "gauge",
            "When the last audit finished, in unix seconds.", (), _audit_completed),

@@ -6,13 +6,13 @@ def test_a_challenge_is_answered(rrdns, stub):
         0,
         "_acme-challenge.mx1.example.com: published for 5m\n",
     )
-    # Some clients give the name of the record to their hooks.
+    # Some ACME clients pass their hook the full record name instead of the host name.
     rrdns("acme", "_acme-challenge.mx1.example.com", "one", "two", "--for", "5m")
     assert stub.bodies == [{"texts": ["one", "two"], "for": "5m"}] * 2
 
 
 def test_a_server_that_refuses_it_is_told(rrdns, stub):
-    refusal = "203.0.113.53:53 refuses it: NOTAUTH"
+    refusal = "203.0.113.53:53 refused the update: NOTAUTH"
     stub.replies["PUT", "/api/v1/acme/mx1.example.com"] = 200, {"ok": True, "troubles": [refusal]}
     result = rrdns("acme", "mx1.example.com", "one")
     assert (result.exit_code, result.stderr) == (1, f"warning: {refusal}\n")

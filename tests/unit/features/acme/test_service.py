@@ -1,4 +1,4 @@
-"""Texts for certificates: in the answers, over a reload, and gone at their end."""
+"""ACME challenge records are served, survive a reload, and expire."""
 
 import asyncio
 import socket

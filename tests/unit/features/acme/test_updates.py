@@ -1,4 +1,4 @@
-"""What an update may change, as clients write it."""
+"""Which dynamic updates (RFC 2136) are accepted, and how they change a zone."""
 
 import dns.update
 import pytest
@@ -11,7 +11,7 @@ from rrdns.model.rrtypes import FORMERR, NOERROR, NOTAUTH, REFUSED, TXT
 
 APEX, MX1 = from_text("example.com."), from_text("mx1.example.com.")
 OWNER = "_acme-challenge.mx1"
-# The classes by which an update says what it does (RFC 2136, section 2.5).
+# The record classes that mean "add", "delete one" and "delete all" (RFC 2136, section 2.5).
 ADDED, GONE, ALL_GONE = 1, 254, 255
 CONFIGURATION = """
 nodes: {server1: {primary: 192.0.2.11}}
@@ -89,7 +89,7 @@ def test_a_zone_is_one_with_hosts():
 
 def test_a_name_that_leads_nowhere_is_no_hosts():
     packet = updating(("add", "www", 60, "TXT", "x")).to_wire()
-    # The pointer from `www` to the zone's name leads ahead of itself.
+    # Corrupt the compression pointer after `www` so that it points forward.
     broken = packet.replace(b"\x03www\xc0\x0c", b"\x03www\xc0\xff")
     query = scan(broken)
     assert broken != packet
@@ -112,7 +112,8 @@ def test_texts_are_laid_beside_the_operators_own():
     laid = with_texts(ZONE, [text], ())
     assert laid.contents.rrsets[owner][TXT].rdatas == (b"\x04ours", b"\x03one")
     assert with_texts(laid, [text], [text]) is laid
-    # One has a CNAME there, and the other is in another zone.
+    # No challenge record is added for mx2, which has a CNAME at `_acme-challenge`, or for a host in
+    # another zone.
     for host in ("mx2.example.com.", "mx1.example.net."):
         assert with_texts(ZONE, [(from_text(host), b"\x03one")], ()) is ZONE
     gone = with_texts(laid, (), [text])

@@ -1,4 +1,4 @@
-"""The domains that an audit is about: of the command line, of files, and of the running server."""
+"""How `rrdns audit` selects domains: from arguments, from files and from the running server."""
 
 from pathlib import Path
 
@@ -23,7 +23,7 @@ def _wanted(path: Path, more: str, *domains: str, file: str | None = None) -> di
 
 
 def _preferences(wanted: Expected) -> list[int]:
-    """Return the MX preferences, in which the two profiles differ."""
+    """Return the expected MX preferences, which show which of the two test profiles was used."""
     return [exchange.preference for exchange in wanted.mx]
 
 

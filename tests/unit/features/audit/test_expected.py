@@ -61,7 +61,7 @@ def test_a_whole_zone_has_the_name_servers_that_it_names() -> None:
     assert dict(expected_of_zones(config, {"default": common})) == {
         apex: replace(common, nameservers=frozenset({from_text("ns.panel.test.")}))
     }
-    # Before its first transfer it names none.
+    # A secondary zone has no NS records before its first transfer, so none are expected.
     empty = replace(zone, contents=Contents(profile.contents.soa, {}))
     assert expected_of_zone(empty, common) == replace(common, nameservers=frozenset())
 
@@ -71,7 +71,7 @@ def test_a_parked_domain_should_take_no_mail() -> None:
     found = expected(config, config.profiles["parked"])
     assert found.takes_no_mail
     assert exchanges_of(config.profiles["parked"]) == (Exchange(0, ROOT),)
-    # The null MX itself leads nowhere.
+    # The target of a null MX (the root) does not count as one of our MX hosts.
     assert ROOT not in found.ours
 
 

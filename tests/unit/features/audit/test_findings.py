@@ -41,7 +41,7 @@ def codes(observed: Observed, expected: Expected = EXPECTED, spf: Name | None = 
         (seen((10, FOREIGN)), ["mx-none-of-ours"]),
         (seen((10, MX1), (20, MX2), (30, FOREIGN)), ["mx-foreign"]),
         (seen((10, MX1)), ["mx-partial"]),
-        # Ours of another profile: filtered, but not what this one has.
+        # MX3 belongs to another profile: mail is filtered, but the expected MX records are missing.
         (seen((10, MX3)), ["mx-partial"]),
         (seen((20, MX1), (10, MX2)), ["mx-order"]),
         (seen((10, MX1), (10, MX2)), ["mx-order"]),
@@ -62,7 +62,7 @@ def test_a_domain_that_our_servers_lack_is_told() -> None:
     served = replace(EXPECTED, nameservers=frozenset({MX1}))
     failed = Observed(Outcome.FAILED, "SERVFAIL", delegation=frozenset({MX1}))
     (finding,) = judge(DOMAIN, served, failed)
-    assert finding.text.endswith("are ours: see whether each has the domain (mx1.example.com).")
+    assert finding.text.endswith("are ours: check that each serves the domain (mx1.example.com).")
 
 
 @pytest.mark.parametrize(
@@ -117,7 +117,7 @@ def test_the_text_says_what_to_publish() -> None:
     assert finding.seen == "10 mx1.example.com"
 
 
-# --- delegation and DNSSEC ----------------------------------------------------------------------
+# --- findings about the delegation and DNSSEC -----------------------------------------------------
 
 
 def _ds(digest_type: int, digest: bytes) -> bytes:
@@ -134,7 +134,7 @@ GOOD_DS = _ds(2, hashlib.sha256(DOMAIN + KEY).digest())
         ({NS1, NS2, OTHER_NS}, (), (), ["ns-foreign"]),
         ({NS1}, (), (), ["ns-missing"]),
         ({NS1, OTHER_NS}, (), (), ["ns-foreign", "ns-missing"]),
-        # Elsewhere: none of our business, whatever the DS.
+        # A domain delegated only to third-party name servers gets no NS or DS findings.
         ({OTHER_NS}, (GOOD_DS,), (), []),
         ({NS1, NS2}, (GOOD_DS,), (KEY,), []),
         ({NS1, NS2}, (_ds(2, bytes(32)), GOOD_DS), (KEY,), []),

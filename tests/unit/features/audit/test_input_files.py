@@ -25,7 +25,7 @@ def test_a_wrong_exception_is_told_with_its_line() -> None:
         "exceptions.txt:2:1",
         "exceptions.txt:3:1",
     ]
-    assert "'mx-forein' is no code; there are: mx-none-of-ours, " in problems[1].message
+    assert "'mx-forein' is not a finding code; use one of: mx-none-of-ours, " in problems[1].message
     assert exceptions.cover(CUSTOMER, "gone")
 
 

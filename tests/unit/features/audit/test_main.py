@@ -1,4 +1,4 @@
-"""The priority of the survey's process; tests/unit/service/test_auditing.py runs all of it."""
+"""The CPU priority of the audit subprocess; test_service.py runs the whole subprocess."""
 
 import json
 import os

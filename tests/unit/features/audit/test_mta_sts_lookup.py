@@ -40,7 +40,7 @@ async def _received(*pieces: bytes) -> str | None:
     stream = StreamReader(protocol, 1 << 16, loop=loop)
     reading = asyncio.create_task(policies._text(stream))
     for piece in pieces:
-        # Each piece is read before the next one comes.
+        # Yield to the reader, so that it consumes each chunk before the next one arrives.
         await asyncio.sleep(0)
         stream.feed_data(piece)
         await asyncio.sleep(0)

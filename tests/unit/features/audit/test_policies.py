@@ -122,7 +122,7 @@ def test_mailboxes_that_take_mail_from_anybody_are_told() -> None:
     (finding,) = judge(DOMAIN, EXPECTED, replace(GOOD, spf=microsoft))
     assert (finding.code, finding.severity) == (Code.BYPASS, Severity.INFO)
     assert "Microsoft 365" in finding.text
-    # Its mail does not come through the filter at all: that is the finding.
+    # If no MX record points to the filter, only that is reported, without a bypass finding.
     assert codes(replace(seen((10, FOREIGN)), spf=microsoft)) == ["mx-none-of-ours"]
     assert codes(replace(seen((0, ROOT)), spf=microsoft), NO_MAIL) == []
 

@@ -1,4 +1,4 @@
-"""One look at a domain, through a resolver on loopback."""
+"""Collecting one domain's public DNS data through a fake resolver on loopback."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -53,7 +53,7 @@ async def test_a_long_ttl_is_asked_of_the_domains_own_server(
 
     monkeypatch.setattr(Asker, "ask_server", answer)
     records = ("shop.test. 60 NS ns.shop.test.", "ns.shop.test. 60 A 127.0.0.9")
-    # The resolver has had the records for some hours, and tells no more than a day.
+    # The real TTL is two days. The resolver capped it at one day and has counted it down since.
     seen = await _look("shop.test. 70000 MX 10 mx1.example.com.", *records)
     assert seen.mx_ttl_seconds == 172_800
     assert asked == [("127.0.0.9", DOMAIN, MX)]

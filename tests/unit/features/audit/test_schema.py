@@ -1,4 +1,4 @@
-"""The settings of `audit`."""
+"""Validation of the configuration's `audit` section."""
 
 from rrdns.config.validation import check
 from rrdns.features.audit.schema import AuditModel, audit_settings

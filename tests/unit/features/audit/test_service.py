@@ -1,4 +1,4 @@
-"""Audits in the background: a real process asks a resolver on loopback."""
+"""Background audits, with a real subprocess that queries a fake resolver on loopback."""
 
 import sys
 from contextlib import AsyncExitStack
@@ -29,7 +29,7 @@ domains:
   - {profile: default, names: [waiting.test], primaries: [{address: 127.0.0.1}]}
 audit: {file: more.txt}
 """
-# As a server starts it, but with a share of the cores where other tests keep them busy.
+# Runs the audit subprocess at normal CPU priority, so that parallel tests cannot starve it.
 SURVEY = """\
 import os, sys
 os.nice = os.sched_setscheduler = lambda *_: None
@@ -94,7 +94,8 @@ async def test_a_restart_shows_the_last_audit_and_waits_for_the_next(
             async with AsyncExitStack() as stack:
                 await part.start(stack)
                 await until(lambda part=part: part.audit.report is not None, "an audit")  # type: ignore[misc]
-        assert resolver.asked["customer.test."] == 3  # MX, TXT, and DS or NS of one audit
+        # A single audit's queries: MX, TXT, and DS or NS.
+        assert resolver.asked["customer.test."] == 3
 
 
 async def test_a_resolver_that_is_away_costs_the_audit_alone(

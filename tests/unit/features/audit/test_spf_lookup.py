@@ -1,4 +1,4 @@
-"""SPF records with what they include, through a resolver on loopback."""
+"""Resolving SPF records and their includes through a fake resolver on loopback."""
 
 import pytest
 from support.servers.fake_resolver import fake_resolver

@@ -1,4 +1,4 @@
-"""Surveys against a resolver on loopback."""
+"""Auditing many domains concurrently against a fake resolver on loopback."""
 
 import time
 
@@ -84,7 +84,7 @@ async def test_questions_keep_the_rate() -> None:
     with fake_resolver(*records) as resolver:
         started = time.monotonic()
         await _codes(resolver, *(record.split()[0] for record in records), rate=100)
-        # The first one is free. A slow machine takes longer, never less.
+        # The rate limit delays every query but the first. A slow machine only adds to the time.
         assert time.monotonic() - started >= (sum(resolver.asked.values()) - 1) / 100
 
 
