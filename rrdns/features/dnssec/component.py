@@ -4,7 +4,8 @@ from collections.abc import Iterable, Mapping
 from contextlib import AsyncExitStack
 from typing import Any
 
-# Imported now, so that the first signed table does not block `server.misses` on an import.
+# Import at startup, so that the thread that answers queries without a precompiled answer does not
+# wait for this import at the first signed query.
 import rrdns.features.dnssec.on_demand_signing  # noqa: F401
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presigning_service import PresigningService
@@ -26,7 +27,7 @@ def create(context: Context) -> "Dnssec":
 
 
 class Dnssec(Component):
-    """The three components of DNSSEC, as one."""
+    """Combines the three DNSSEC services: signing, precomputed signatures and key rollovers."""
 
     def __init__(self, context: Context) -> None:
         publisher, state_directory = context.publisher, context.state_directory

@@ -31,8 +31,8 @@ def read_settings(
             if signed.dnssec and keys is None:
                 message = "needs a place for its key: set dnssec.keys or server.state_directory"
                 report.error(report.at(section, key, "dnssec"), message)
-            # The default expire of a signed zone is short enough, so only an explicit one is
-            # checked.
+            # Check only an explicit `soa.expire`: a signed zone's default is short enough that
+            # secondaries never serve expired signatures.
             is_long = "expire" in signed.soa.model_fields_set and signed.soa.expire > model.refresh
             if signed.dnssec and root.transfers.secondaries and is_long:
                 message = (
@@ -74,8 +74,8 @@ def still_signed(
     """Return the zones and profiles to sign, and an error for each whose signing was turned off.
 
     Zones are identified by apex, and profiles by name. A zone that loses its signatures is bogus
-    while its parent has a DS. So `dnssec: false` is an error for a zone that was signed. A start
-    that tolerates errors continues to sign it.
+    while its parent has a DS. So `dnssec: false` is an error for a zone that was signed. If the
+    server starts despite this error, it continues to sign the zone.
     """
     signed: set[Name | str] = {name for name, model in root.profiles.items() if model.dnssec}
     signed |= {apex for apex, made in zones.items() if root.zones[made.path[1]].dnssec}

@@ -60,9 +60,9 @@ def first_keys(
 ) -> tuple[dict[Holder, Keys], dict[Holder, KeyFileError]]:
     """Create first keys for zones and profiles; return the keys, and an error for each refusal.
 
-    `known` holds the existing keys. They are needed because profiles and their whole zones start
-    with a shared key. A profile gets its key only with its first domain, because until then there
-    is no name to query the peers for.
+    `known` holds the existing keys. They are needed because profiles and their customers' hosted
+    zones start with a shared key. A profile gets its key only with its first domain, because until
+    then there is no name to query the peers for.
     """
     keys: dict[Holder, Keys] = {}
     found = ChainMap(keys, dict(known or {}))
@@ -111,7 +111,8 @@ def _plan_queries(
         each = company(config, holder, secondaries(config))
         if each.apex is None:
             each = each._replace(apex=whole.get(str(holder)))
-        # A server that copies an existing key need not wait for its turn to generate one.
+        # Peers generate a first key in list order. A server that only copies an existing key need
+        # not wait for the peers before it.
         asked[holder] = each._replace(place=0) if keys else each
         if not (keys or config.dnssec.generate or profile_of(config, holder)):
             refusals[holder] = directory.lacks(holder_text(holder))

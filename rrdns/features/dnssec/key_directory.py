@@ -32,7 +32,8 @@ from rrdns.store.files import replace_file
 
 _KINDS = (".key", ".private")
 _OF_OTHERS = stat.S_IRWXG | stat.S_IRWXO
-# One lock per directory: a rollover step and a renewal may write the same key from two threads.
+# One lock per key directory: a rollover step and a signature renewal may write the same key from
+# two threads.
 _writing: dict[str, threading.Lock] = {}
 
 
@@ -93,7 +94,8 @@ class KeyDirectory:
 
     def _check_mode(self, private: Path) -> None:
         if private.stat().st_mode & _OF_OTHERS:
-            # Only warn: copies and restored backups often have loose modes, and the key is needed.
+            # Only warn about loose file permissions: copies and restored backups often have them,
+            # and the key is needed.
             text = "group or others may use this file: run chmod 600"
             self.exposed.append(f"{private}: {text} {private}")
 
@@ -131,7 +133,7 @@ class KeyDirectory:
                 self.remarks[holder] = f"{self.path}: {text}: copy the KSK of {name}, too"
             return found
         if found and all((key.timing.delete or math.inf) <= now for key in found):
-            return ()  # withdrawn
+            return ()  # Signing was withdrawn: all keys are past their Delete time.
         if found:
             message = f"none of the keys of {name} signs now: see the times in their files"
             if all(key.timing.activate is None for key in found):
@@ -169,7 +171,7 @@ class KeyDirectory:
         except FileNotFoundError:
             return {}
         except OSError as error:
-            # Recursive: if root copied the directory, the files in it belong to root as well.
+            # Advise a recursive chown: if root copied the directory, its files belong to root too.
             why = _why_unreadable(error, "chown -R")
             message = f"{self.path}: the directory of keys {why}"
             self.unreadable["."] = message

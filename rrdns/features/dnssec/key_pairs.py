@@ -97,5 +97,5 @@ def _written_by_gnutls(data: bytes) -> bytes | None:
         public = public_octets(ec.derive_private_key(number, ec.SECP256R1()))
     except (IndexError, ValueError):
         return None
-    # Confirm the guess against the public key, which the file also contains.
+    # Verify the extracted private key against the public key, which the file also contains.
     return number.to_bytes(PRIVATE_OCTETS, "big") if public in rest else None

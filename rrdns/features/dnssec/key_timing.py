@@ -61,7 +61,7 @@ def _since(key: Key) -> int:
 
 
 def _is_planned(timing: Timing) -> bool:
-    """Return whether a key has an end time that was scheduled in advance, not by `rollover`."""
+    """Return whether a key's end time was set in advance, not by an rrdns key rollover."""
     if timing.inactive is None and timing.delete is None:
         return False
     return timing.inactive != timing.delete or timing.sync_delete is None

@@ -91,12 +91,12 @@ class Key:
 
     @cached_property
     def tag(self) -> int:
-        """The key tag."""
+        """The key tag, which identifies the key in DS and RRSIG records."""
         return tag_of(self.dnskey)
 
     @property
     def is_entry_point(self) -> bool:
-        """Whether the parent's DS may point to it: a KSK, or the only key (CSK)."""
+        """Whether the parent's DS may point to this key: it is a KSK, or the only key (CSK)."""
         return bool(self.flags & _SECURE_ENTRY_POINT)
 
     def is_published(self, now: int) -> bool:
@@ -117,11 +117,11 @@ class Key:
 
     @property
     def file_stem(self) -> str:
-        """The name of its files, without .key or .private."""
+        """The name of the key's files, without .key or .private."""
         return file_stem(self.owner, self.algorithm, self.tag)
 
     def public_text(self) -> str:
-        """Return the text of its .key file."""
+        """Return the text of the key's .key file."""
         kind = "key-signing" if self.is_entry_point else "zone-signing"
         owner = to_text(self.owner)
         lines = [f"; This is a {kind} key, keyid {self.tag}, for {owner}"]
@@ -131,7 +131,7 @@ class Key:
         return "\n".join(lines) + "\n"
 
     def private_text(self) -> str:
-        """Return the text of its .private file; it is a secret."""
+        """Return the text of the key's .private file, which must be kept secret."""
         lines = [
             "Private-key-format: v1.3",
             f"Algorithm: {self.algorithm} ({MNEMONICS[self.algorithm]})",
@@ -154,7 +154,7 @@ def file_stem(owner: Name, algorithm: int, tag: int) -> str:
 
 def _within(timing: Timing, start: int | None, end: int | None, now: int) -> bool:
     if timing == Timing():
-        return True  # a key without metadata is in use
+        return True  # A key without timing metadata is always in use.
     return start is not None and start <= now and (end is None or now < end)
 
 

@@ -13,7 +13,7 @@ from rrdns.model.zones import RRset
 # A placeholder for a domain's apex in records that many domains share. No real name has these
 # bytes.
 APEX: Final = sha256(b"the apex of a domain").digest()
-# The most domains that `Signer.asked` remembers until their signatures are precomputed.
+# The limit on domains that were signed at query time and still await precomputed signatures.
 MOST_ASKED: Final = 4096
 # Signatures begin in the past, because a resolver's clock may be behind ours.
 INCEPTION_SECONDS: Final = 3600
@@ -84,8 +84,9 @@ class Signer(Protocol):
 class Link:
     """One NSEC record of a zone: from its owner to the next name (RFC 4034, section 4).
 
-    Both names are relative to the apex. A host's types depend on which address families it returns
-    at present, so `bitmaps` holds a type bitmap for each case: index 1 for A, plus 2 for AAAA.
+    Both names are relative to the apex. A health-checked host may have A records, AAAA records,
+    both or neither at any moment. So `bitmaps` holds four type bitmaps: index 0 for neither, 1 for
+    A, 2 for AAAA and 3 for both.
     """
 
     owner: Prefix
@@ -94,7 +95,7 @@ class Link:
     bitmaps: tuple[bytes, bytes, bytes, bytes]
 
     def rdata(self, apex: Name, families: int = 0) -> bytes:
-        """Return the RDATA in a zone with this apex; `families` is the index of a bitmap."""
+        """Return the NSEC RDATA for a zone with this apex; `families` selects the type bitmap."""
         return self.next + apex + self.bitmaps[families]
 
 
@@ -115,7 +116,7 @@ class Signed:
     delegations: Mapping[Prefix, RRset | None] = field(default_factory=dict)
 
     def link_at(self, prefix: Prefix) -> Link:
-        """Return the link whose owner is `prefix`, or that proves that `prefix` has no records."""
+        """Return the NSEC record that `prefix` owns, or that proves that it has no records."""
         return self.links[bisect_right(self._order, canonical(prefix)) - 1]
 
     @cached_property

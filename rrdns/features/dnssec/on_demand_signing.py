@@ -1,7 +1,7 @@
 """Signs a profile's domain at query time if its signatures are not precomputed yet.
 
-The responder could answer too, but it would sign only that one answer. Computing the domain's whole
-presignature costs little more, and the result is kept.
+The ordinary responder could answer too, but it would sign only that one answer. Computing all
+signatures of the domain (its presignature) costs little more, and the result is kept.
 """
 
 from dataclasses import replace
@@ -16,7 +16,7 @@ from rrdns.table.table import Entry, Table
 
 
 class OnDemandSigner:
-    """Answers DO queries for domains without a presignature in one table; not thread-safe."""
+    """Answers DO queries for domains that lack precomputed signatures; not thread-safe."""
 
     def __init__(self, table: Table) -> None:
         self._table = table
@@ -25,13 +25,13 @@ class OnDemandSigner:
 
     @property
     def made(self) -> int:
-        """The number of presignatures computed on demand."""
+        """The number of domains whose signatures were computed at query time."""
         return 0 if self._task is None else self._task.made
 
     def answer(
         self, packet: bytes, query: Query, slot: int, client: bytes, unix_now: int
     ) -> bytes | None:
-        """Return the reply; None unless it is an ordinary DO query for a presigned domain."""
+        """Answer an ordinary DO query for a signed profile's domain; else return None."""
         if query.edns is None or not query.edns.dnssec_ok or not self._is_presigned(query.name):
             return None
         if self._executor is None:
@@ -58,7 +58,7 @@ class OnDemandSigner:
 
 
 class _PresignaturesOnDemand(Presignatures):
-    """A view of presignatures that computes missing or mismatched ones on lookup."""
+    """A view of the precomputed signatures that signs a domain on lookup if they are unusable."""
 
     __slots__ = ("_task",)
 
@@ -67,12 +67,12 @@ class _PresignaturesOnDemand(Presignatures):
         self._task = task
 
     def get(self, name: Name) -> bytes | None:
-        """Return the presignature of a domain, computing it if needed; None if it uses none."""
+        """Return a domain's signatures, computing them if needed; None if it uses none."""
         return self._task.presign_queried(name, super().get(name))
 
 
 class _UncachedExecutor(PythonExecutor):
-    """An executor that caches no replies: the regular executors soon get these presignatures."""
+    """A query executor without a reply cache: the regular executors soon get these signatures."""
 
     def _keep(
         self, packet: bytes, slot: int, plan: Plan, entry: Entry, body: bytes, end: int

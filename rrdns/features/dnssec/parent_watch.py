@@ -134,8 +134,6 @@ class Parents(Component):
                 return apex[offset:]
         return None
 
-    # --- zones --------------------------------------------------------------------------------
-
     async def _poll_zones(self) -> None:
         while True:
             self.wake.clear()
@@ -156,9 +154,9 @@ class Parents(Component):
     async def _poll_zone(
         self, asker: Asker | None, apex: Name, counts: dict[str, Counter[ParentState]]
     ) -> bool:
-        """Poll a zone's parent, and return whether the zone's keys are changing.
+        """Poll the DS at a zone's parent; return whether a rollover or withdrawal is running.
 
-        A whole zone is also counted in `counts`.
+        For a customer's hosted zone, the state of its DS is also added to its profile's `counts`.
         """
         before = self.old_ds_seconds(apex)
         parent = await self._fetch_ds(asker, apex)
@@ -173,10 +171,8 @@ class Parents(Component):
             counts.setdefault(zone.whole.profile, Counter())[compare(apex, keys, parent)] += 1
         return phase(keys, parent.at) is not Phase.SIGNED
 
-    # --- domains ------------------------------------------------------------------------------
-
     async def _keep_counting(self) -> None:
-        """Ask for the DS of all domains of signed profiles, one after the other."""
+        """Query the DS records of all domains of signed profiles, one at a time."""
         while True:
             asker = self._asker()
             for holder in tuple(self._signing.current.keys):

@@ -42,7 +42,7 @@ class Company(NamedTuple):
 
 
 def secondaries(config: Config) -> Iterator[Endpoint]:
-    """Yield the secondaries: they hold our zones for weeks, even if this server lost its keys."""
+    """Yield the secondaries to query for keys: their zone copies outlast a key loss here."""
     for each in () if config.transfers is None else config.transfers.secondaries:
         address = str(each.network.network_address)
         if each.port is not None and not is_example(address):
@@ -50,7 +50,7 @@ def secondaries(config: Config) -> Iterator[Endpoint]:
 
 
 def company(config: Config, holder: Name | str, more: Iterable[Endpoint] = ()) -> Company:
-    """Return the other name servers of a zone or profile, and `more` after them."""
+    """Return the other name servers of a zone or profile, followed by the servers in `more`."""
     if isinstance(holder, str):
         apex = next((name for name, own in config.domains.items() if own.name == holder), None)
         contents = config.profiles[holder].contents

@@ -50,7 +50,7 @@ class OtherKeys(Component):
         stack.callback(looking.cancel)
 
     def of_zones(self) -> list[Holder]:
-        """Return the signed zones and profiles, without the whole zones of domains."""
+        """Return the signed zones and profiles, excluding customers' hosted zones."""
         zones = self._publisher.config.zones
         return [
             holder

@@ -15,13 +15,13 @@ _LENGTH_OCTETS = 2
 
 
 class PresignatureFile:
-    """The state file named `FILE_NAME`: a header, length-prefixed presignatures, and a digest."""
+    """The state file of precomputed signatures: a header, an entry per domain, and a digest."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / FILE_NAME
 
     def load(self, unix_time: int) -> Presignatures:
-        """Return the stored presignatures that have not expired at `unix_time`.
+        """Return the stored signatures that have not expired at `unix_time`.
 
         An unreadable file yields none, so all domains are signed again.
         """

@@ -15,21 +15,26 @@ from rrdns.model.names import MAX_NAME_OCTETS, Name, labels
 from rrdns.model.presignatures import FIRST_SIGNATURE, LAYOUT_OCTETS, SIGNATURE_OCTETS
 from rrdns.model.rrtypes import NSEC, RRSIG
 
-# Type, class, TTL, and the length of the RDATA.
+# The size of a record's fixed fields: type, class, TTL and RDATA length.
 _RECORD_OCTETS = 10
-# In the RDATA of an RRSIG (RFC 4034, section 3.1).
+# Offsets of the label count, the times and the signer's name in RRSIG RDATA (RFC 4034, section
+# 3.1).
 _LABELS_AT, _TIMES_AT, _SIGNER_AT = 3, 8, 18
 
 
 class Kind(IntEnum):
     """The per-domain field that a step appends to its constant bytes, given `Step.value`."""
 
-    END = 0  # nothing
-    APEX = 1  # the apex
-    PRESIGNATURE = 2  # `value >> 16` bytes of the presignature, from offset `value & 0xFFFF`
-    LENGTH = 3  # two bytes: `value` plus the length of the apex
-    LABELS = 4  # one byte: `value` plus the number of labels in the apex
-    OWN = 5  # a compression pointer to body offset `value`, not counting earlier apexes
+    END = 0  # no field: the template ends here
+    APEX = 1  # the domain's apex name
+    # A slice of the domain's precomputed signatures: `value >> 16` bytes at offset `value &
+    # 0xFFFF`.
+    PRESIGNATURE = 2
+    LENGTH = 3  # A two-byte length field: `value` plus the length of the domain's apex.
+    LABELS = 4  # An RRSIG's label count: `value` plus the number of labels in the apex.
+    # A compression pointer into the answer body. `value` is the target's offset if the apex names
+    # before it are not counted.
+    OWN = 5
     QNAME = 6  # a compression pointer into the QNAME, `value` bytes before the apex
 
 
@@ -48,9 +53,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class PresignedAnswer:
-    """A template for the records of a signed answer, for presignatures with this `layout`.
+    """A template for the records of a signed answer, shared by the domains of a profile.
 
-    `octets` is the length of the body without its copies of the apex, and `apexes` their number.
+    It fits precomputed signatures with this `layout`. `octets` is the length of the body without
+    the apex names in it, and `apexes` is the number of those names.
     """
 
     layout: bytes
@@ -87,7 +93,7 @@ class PresignedAnswer:
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """A reference answer from the responder, with the QNAME, apex and presignature behind it."""
+    """A sample answer to derive a template from, with its QNAME, apex and signatures."""
 
     name: Name
     apex: Name
@@ -175,6 +181,6 @@ def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
 
 
 def _place(presignature: bytes, signature: bytes) -> int | None:
-    """Return the offset of a signature within a presignature, or None if it is not there."""
+    """Return the offset of a signature among a domain's precomputed ones, or None if absent."""
     places = range(FIRST_SIGNATURE, len(presignature), SIGNATURE_OCTETS)
     return next((place for place in places if presignature.startswith(signature, place)), None)

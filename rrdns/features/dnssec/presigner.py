@@ -35,16 +35,16 @@ class Presigner:
         self.layout = digest if self._series.count <= MOST_SIGNATURES else None
 
     def presignature(self, apex: Name) -> bytes:
-        """Sign a domain and return its presignature."""
+        """Sign a domain and return its presignature: all its precomputed signatures."""
         return (self.layout or b"") + self._series.sign(apex)
 
     def presign_all(self, apexes: Sequence[Name], call: Callable[..., list[bytes]]) -> list[bytes]:
-        """Return the presignatures of many domains; `call` may run the work in another process."""
+        """Return the signatures of many domains; `call` may run the work in another process."""
         layout = self.layout or b""
         return [layout + signatures for signatures in self._series.sign_all(apexes, call)]
 
     def is_current(self, apex: Name, presignature: bytes | None) -> bool:
-        """Return whether a presignature has the current layout and validity period."""
+        """Return whether a domain's precomputed signatures match the current records and times."""
         return (
             presignature is not None
             and self.layout is not None
@@ -82,20 +82,20 @@ class Task:
     def missing(
         self, names: Iterable[Name], presignatures: Callable[[], Presignatures]
     ) -> Iterator[Name]:
-        """Yield the names whose entry in `presignatures()` is missing or outdated."""
+        """Yield the domains whose precomputed signatures are missing or outdated."""
         for name in names:
             presigner = self.presigner(name)
             if presigner is not None and not presigner.is_current(name, presignatures().get(name)):
                 yield name
 
     def presignature(self, name: Name) -> bytes:
-        """Return a new presignature for a domain that `missing` yielded."""
+        """Compute new signatures for a domain that `missing` yielded."""
         return self.presigners[self.domains[name].name].presignature(name)
 
     def presign_all(
         self, names: Iterable[Name], call: Callable[..., list[bytes]]
     ) -> Iterator[tuple[Name, bytes]]:
-        """Yield (name, presignature) for domains from `missing`; see `Presigner.presign_all`."""
+        """Sign the domains that `missing` yielded, and yield each name with its signatures."""
         apexes: dict[str, list[Name]] = {}
         for name in names:
             apexes.setdefault(self.domains[name].name, []).append(name)
@@ -103,9 +103,10 @@ class Task:
             yield from zip(some, self.presigners[profile].presign_all(some, call), strict=True)
 
     def presign_queried(self, name: Name, known: bytes | None) -> bytes | None:
-        """Return a presignature for a queried domain: `known` if its layout matches, or a new one.
+        """Return a queried domain's signatures: `known` if they fit its records, else new ones.
 
-        A new one is remembered for `take_asked`. Returns None if the domain is not presigned.
+        New signatures are remembered for `take_asked`. Returns None if the domain does not use
+        precomputed signatures.
         """
         presigner = self.presigner(name)
         if presigner is None or presigner.layout is None:
@@ -129,20 +130,20 @@ class Task:
         found: dict[Name, bytes | None] = {}
         for presigner in self.presigners.values():
             asked = presigner.signed.signer.asked
-            # Other threads add names meanwhile.
+            # Iterate over a copy, because other threads add names meanwhile.
             for name in list(asked):
                 presignature = asked.pop(name)
                 found[name] = presignature if presigner.is_current(name, presignature) else None
         return found
 
     def useless(self, presignatures: Presignatures) -> list[Name]:
-        """Return the names in `presignatures` whose domains are gone or no longer presigned."""
+        """Return the names whose precomputed signatures are no longer needed."""
         names = (record[: record.index(0) + 1] for record in presignatures)
         return [name for name in names if self.presigner(name) is None]
 
 
 def _rrsets(contents: Contents, signed: Signed) -> Iterator[tuple[Prefix, RRset]]:
-    """Yield the owners and RRsets that a presignature covers, in the order of its signatures."""
+    """Yield the owners and RRsets whose signatures are precomputed, in the stored order."""
     soa = replace(contents.soa, mname=contents.soa.mname.lower(), rname=contents.soa.rname.lower())
     yield b"", RRset(SOA, soa.ttl_seconds, (soa.rdata(APEX),))
     yield b"", canonical(signed.signer.keys(ROOT)[DNSKEY])

@@ -35,10 +35,10 @@ _log = logging.getLogger("rrdns")
 # batches; starting it costs as much as signing half a batch.
 _SHARE = 0.44
 _PIECE = 1024
-# Publishing copies all existing signatures. To limit that cost, wait until the new signatures
-# amount to 1/_GROWTH of the existing ones.
+# Publishing new signatures copies all existing ones. To limit that cost, wait until the new ones
+# amount to this fraction (1/n) of the existing ones.
 _GROWTH = 8
-# The file is rewritten when it lacks 1/_LACKING of the precomputed signatures.
+# The state file is rewritten once this fraction (1/n) of the precomputed signatures is unsaved.
 _LACKING = 100
 _HOUR = 3600
 _RETRY_SECONDS = 60
@@ -60,7 +60,8 @@ class PresigningService(Component):
         self._signing = signing
         self._state_directory = state_directory
         self._presignatures = NO_PRESIGNATURES
-        # The signatures are used only between these times, and rechecked long before they expire.
+        # The period in which the precomputed signatures may be used. They are rechecked long before
+        # they expire.
         self._from, self._until = 0.0, 0.0
         self._unsaved = 0
         self._saver: BackgroundSaver | None = None
@@ -98,7 +99,7 @@ class PresigningService(Component):
             return NO_PRESIGNATURES
         known, by, usable = self._used
         if known is not presignatures or by is not signed:
-            # These domains have an NSEC chain of their own.
+            # Exclude the domains that have their own NSEC chain: the profile's does not fit them.
             usable = presignatures.changed({}, [name for name in signed if isinstance(name, bytes)])
             self._used = presignatures, signed, usable
         return usable
@@ -156,7 +157,7 @@ class PresigningService(Component):
         while not self._is_all_due:
             changed, self._changed = self._changed, {}
             if changed:
-                # The current snapshot may have new domains.
+                # Refresh the task's domain list, because the current snapshot may have new domains.
                 task.domains = self._publisher.table.snapshot.domains
                 rest = chain(task.missing(changed, lambda: self._presignatures), rest)
             rest_seconds = await in_background(self._presign_some, task, rest, made)

@@ -1,6 +1,6 @@
-"""Signatures and proofs of an answer (RFC 4035, section 3.1; RFC 6840).
+"""Adds DNSSEC signatures and proofs to an answer (RFC 4035, section 3.1; RFC 6840).
 
-They are added to the result of `lookup`, for each step in a signed zone.
+They are added to the result of `lookup`, for each step of a CNAME chain that lies in a signed zone.
 """
 
 from collections.abc import Iterable, Iterator
@@ -42,7 +42,7 @@ def _proved(snapshot: Snapshot, step: Step) -> Outcome:
         return outcome
     prover = _Prover(snapshot, place, place.signed)
     if source is None:
-        # RFC 4035, section 3.1.3.2: neither the name exists nor a wildcard for it.
+        # Prove that neither the name nor a wildcard for it exists (RFC 4035, section 3.1.3.2).
         denied = [place.prefix, wildcard_of(snapshot, place, place.prefix)]
         return replace(outcome, authority=(*prover.soa(outcome), *prover.links(denied)))
     if outcome.kind is Kind.REFERRAL:
@@ -56,10 +56,10 @@ def _proved(snapshot: Snapshot, step: Step) -> Outcome:
     if outcome.kind is Kind.NODATA:
         denied = [place.prefix, source] if is_synthesized else [source]
         return replace(outcome, authority=(*prover.soa(outcome), *prover.links(denied)))
-    # The CNAME that a DNAME makes has no signature (RFC 6672, section 5.3.1).
+    # A CNAME synthesized from a DNAME has no signature (RFC 6672, section 5.3.1).
     count = sum(record.rrtype == outcome.answer[0].rrtype for record in outcome.answer)
     answer = (*prover.signed_set(outcome.answer[:count], source), *outcome.answer[count:])
-    # RFC 4035, section 3.1.3.3: the name itself does not exist, so the wildcard applies.
+    # A wildcard answer must prove that the exact name does not exist (RFC 4035, section 3.1.3.3).
     denied = [place.prefix] if is_synthesized else []
     return replace(outcome, answer=answer, authority=tuple(prover.links(denied)))
 

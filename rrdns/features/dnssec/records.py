@@ -12,7 +12,7 @@ from rrdns.model.zones import RRset
 SHA256, SHA384 = 2, 4
 DIGESTS: Final = {"sha256": SHA256, "sha384": SHA384}
 _DIGESTERS = {SHA256: sha256, SHA384: sha384}
-# RFC 8078, section 4: the parent is asked to remove the DS.
+# The CDS and CDNSKEY RDATA that ask the parent to remove the DS (RFC 8078, section 4).
 _DELETE = {CDS: b"\0\0\0\0\0", CDNSKEY: b"\0\0\3\0\0"}
 
 

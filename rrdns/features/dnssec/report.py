@@ -35,7 +35,7 @@ def describe(
 
 
 def records(apex: Name, keys: Sequence[Key], now: int) -> dict[str, list[str]]:
-    """Return the RDATA for the parent as text: DS by digest, and DNSKEY."""
+    """Return the DS records (by digest type) and the DNSKEY to submit to the parent, as text."""
     wanted = wanted_at_parent(keys, now) or tuple(
         key for key in keys if key.is_entry_point and key.is_active(now)
     )

@@ -52,7 +52,7 @@ class Parent:
 
 
 class Phase(StrEnum):
-    """The phase of a change of keys."""
+    """The phase of a key rollover or of a withdrawal of DNSSEC."""
 
     SIGNED = "signed"
     NEW_KEY = "new key"

@@ -48,7 +48,7 @@ _log = logging.getLogger("rrdns")
 # the keys that change. Raises UnsafeError.
 Step = Callable[[Holder, Sequence[Key], int], Sequence[Key]]
 
-# A profile has the worst state of any of its domains.
+# DS states, worst first: a profile reports the worst state of any of its domains.
 _WORST_FIRST = (ParentState.FOREIGN, ParentState.MISSING, ParentState.MATCH)
 
 
@@ -67,10 +67,8 @@ class Rollovers(Component):
         await self.looking.start(stack)
         await self._others.start(stack)
 
-    # --- reports ----------------------------------------------------------------------------------
-
     def view(self) -> SignedView:
-        """Return the DNSSEC state for the HTTP endpoints; whole zones count under their profile."""
+        """Return the DNSSEC state for HTTP; customers' hosted zones count under their profile."""
         shown = [self._describe(each) for each in self._others.of_zones()]
         return SignedView(shown, self._signing.signatures, self._signing.failures)
 
@@ -155,8 +153,6 @@ class Rollovers(Component):
             raise UnsafeError(f"{name} is {state}:\n{current.refusals[holder]}")
         raise UnsafeError(f"{name} is not signed here: see rrdns dnssec status")
 
-    # --- changing -----------------------------------------------------------------------------
-
     async def roll(self, name: str, *, ds_seen: bool = False) -> dict[str, Any]:
         """Start a key rollover, or continue once the parent has the new DS; raises RrdnsError."""
         if ds_seen:
@@ -190,9 +186,9 @@ class Rollovers(Component):
         return await self._change(name, checked, is_for_all=is_for_all)
 
     async def _change(self, name: str, step: Step, *, is_for_all: bool = False) -> dict[str, Any]:
-        """Apply a step to the keys of a zone, or of a profile and its whole zones.
+        """Apply a rollover step to the keys of a zone, or of a profile and its hosted zones.
 
-        Whole zones whose keys differ from the profile's are included only with `is_for_all`.
+        Hosted zones whose keys differ from the profile's are included only with `is_for_all`.
         """
         holder, _ = self._find(name)
         if isinstance(holder, str) and not name.startswith("profile:"):
@@ -212,9 +208,10 @@ class Rollovers(Component):
     def _whole_zones(
         self, holder: Holder, step: Step | None, changed: Sequence[Key], now: int
     ) -> Iterator[Key]:
-        """Yield the key changes in a profile's whole zones that follow from `changed`.
+        """Yield the updated keys of a profile's hosted zones after a rollover step.
 
-        For zones whose keys differ from the profile's, `step` is applied separately.
+        Zones that share the profile's keys get copies of `changed`. For the other zones, `step` is
+        applied to their own keys.
         """
         config, current = self._publisher.config, self._signing.current.keys
         for apex, keys in current.items():

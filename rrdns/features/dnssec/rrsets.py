@@ -17,7 +17,7 @@ def signature_of(
 
 
 def nsec_of(snapshot: Snapshot, place: Place, link: Link) -> RRset:
-    """Return a link's NSEC record; for a host it lists A and AAAA only while they are served."""
+    """Return an NSEC RRset; for a health-checked host it lists A and AAAA only while served."""
     host = place.contents.hosts.get(link.owner)
     families = 0
     if host is not None:

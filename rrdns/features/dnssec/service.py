@@ -92,7 +92,7 @@ def _last_accepted(config: Config) -> Config | None:
 
 
 def _profiles_first(holder: Holder) -> tuple[bool, str]:
-    """Sort profiles before zones, because a whole zone starts with its profile's keys."""
+    """Sort profiles before zones, because a hosted zone starts with its profile's keys."""
     return isinstance(holder, bytes), holder_text(holder)
 
 
@@ -163,7 +163,8 @@ class Signing(Component):
         if keys_path is not None and Path(keys_path).is_relative_to(state) and state.is_dir():
             self._are_keys_lost |= not (file.path.exists() or Path(keys_path).exists())
             if self._are_keys_lost:
-                # Prefer the keys as they were read: those in use may have adjusted times.
+                # Restore the keys as read from their files: the keys in use may have adjusted
+                # times.
                 as_read = {key.file_stem: key for _, key in self._read.copy().values()}
                 for key in chain.from_iterable(self.current.keys.values()):
                     KeyDirectory(Path(keys_path)).write(as_read.get(key.file_stem, key))
@@ -230,8 +231,6 @@ class Signing(Component):
             snapshot, signed=found.signed, withheld=found.withheld, presignatures=presignatures
         )
 
-    # --- keys ---------------------------------------------------------------------------------
-
     def _make(self, config: Config, index: Index, *, tolerant: bool) -> Signings:
         if not config.signed or config.dnssec.keys is None:
             return Signings()
@@ -250,7 +249,7 @@ class Signing(Component):
             except KeyFileError as error:
                 self.failures += 1
                 if holder in self.current.keys and tolerant:
-                    # The keys that were read before are still valid.
+                    # The key files are unusable now, so keep signing with the keys read earlier.
                     directory.remarks[holder] = str(error)
                     found = self.current.keys[holder]
                 else:
@@ -268,8 +267,9 @@ class Signing(Component):
             _log.warning("event=key_exposed %s", text)
         self._exposed = set(directory.exposed)
         if without and self._saver is not None and guard(self._saver.path).is_blocked:
-            # A zone may have lost its key, and a new one would not match the DS record. Whole
-            # zones only copy the key of their profile.
+            # The list of signed zones is unreadable, so a zone without a key may have lost it. A
+            # new key would not match its DS. Allow only hosted zones, which copy their profile's
+            # key.
             without = [holder for holder in without if profile_of(config, holder) in keys]
         if without:
             made, refusals = first_keys(
@@ -300,7 +300,7 @@ class Signing(Component):
         self, config: Config, directory: KeyDirectory, holder: Holder, now: int
     ) -> tuple[Key, ...] | None:
         """Wrap `KeyDirectory.find`, which may hang if the key files are on a shared file system."""
-        # At startup, a whole zone's lost key is copied from its profile again.
+        # At startup, a hosted zone's lost key is copied from its profile again.
         has_copy = profile_of(config, holder) is not None and holder not in self.current.keys
         known = holder in self._signed_once and not has_copy
         if not self._patience.hangs:
@@ -339,8 +339,6 @@ class Signing(Component):
             self._signed_once = signed
             if self._saver is not None:
                 self._saver.note_change()
-
-    # --- renewing -----------------------------------------------------------------------------
 
     async def renew(self) -> None:
         """Read the keys again, and renew due signatures."""

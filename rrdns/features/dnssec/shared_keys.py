@@ -68,7 +68,8 @@ def following(
 ) -> Keys:
     """Return a zone's keys, updated with its profile's rollover if the two share an active key.
 
-    An operator who copies a profile's new keys to a peer need not copy them for each whole zone.
+    An operator who copies a profile's new keys to a peer thus need not copy them for each hosted
+    zone.
     """
     profile = profile_of(config, holder)
     theirs = {key.dnskey: key for key in known.get(profile or "", ())}
@@ -96,13 +97,13 @@ def _ends(key: Key) -> int:
 
 
 def profile_of(config: Config, holder: Holder) -> str | None:
-    """Return the profile of a whole zone, None for anything else."""
+    """Return the profile of a customer's hosted zone; None for other zones and for profiles."""
     whole = None if isinstance(holder, str) else config.zones[holder].whole
     return None if whole is None else whole.profile
 
 
 def like_others(config: Config, holder: Holder, found: Mapping[Holder, Keys], now: int) -> Keys:
-    """Return the profile keys that a new profile or whole zone starts with; () if it needs its own.
+    """Return the profile keys that a new profile or hosted zone starts with; () if there are none.
 
     `found` has the keys of the other zones and profiles.
     """

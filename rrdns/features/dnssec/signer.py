@@ -31,13 +31,13 @@ class Windows:
 
     @property
     def period_seconds(self) -> int:
-        """The length of a window: how long a signature is served before it is renewed."""
+        """The length of a signing window: how long a signature is served before renewal."""
         period = self.validity_seconds - self.refresh_seconds - INCEPTION_SECONDS
         return period - period % STEP_SECONDS if period > STEP_SECONDS else period
 
     @property
     def step_seconds(self) -> int:
-        """Windows begin and end at multiples of this."""
+        """The granularity of signing windows: they begin and end at multiples of this."""
         return min(STEP_SECONDS, self.period_seconds)
 
     def start(self, name: Name, now: int) -> int:
@@ -62,7 +62,7 @@ class Windows:
         )
 
     def next_step(self, now: int) -> int:
-        """Return the next time at which a window may end."""
+        """Return the next time at which any zone's signatures may be due for renewal."""
         return now - now % self.step_seconds + self.step_seconds
 
 
@@ -89,7 +89,7 @@ class KeyRing:
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """The inputs of a signer: equal terms give equal signatures.
+    """The inputs of a signer: equal inputs give equal signatures.
 
     `keys` are all keys of the zone, and `ttl_seconds` the TTL of their records. `now` (unix
     seconds) selects the active keys and the validity window.
@@ -238,7 +238,7 @@ class _Draft:
         from rrdns.features.dnssec.key_pairs import signing
 
         head = struct.pack("!HHI", rrset.rrtype, CLASS_IN, rrset.ttl_seconds)
-        # The first apex is the signer's name.
+        # The signed data begins with the signer's name, which is the apex.
         text = [apex]
         for rdata in rrset.rdatas:
             size = len(rdata) + rdata.count(apex) * (octets - len(apex))

@@ -52,7 +52,7 @@ def denial_of(
 
 
 def _node(contents: Contents, encloser: Prefix, ask: Callable[[int], Entry | None]) -> Node | None:
-    """Return the table node for nonexistent names below an encloser: NXDOMAIN or its wildcard."""
+    """Return the precompiled answers (NXDOMAIN or wildcard) for names below a closest encloser."""
     source = WILDCARD + encloser
     if source not in contents.prefixes:
         entry = ask(A)
@@ -68,7 +68,7 @@ def _enclosers(contents: Contents, link: Link) -> Iterator[Prefix]:
     at_or_above = (link.owner[offset:] for offset in suffix_offsets(link.owner + ROOT))
     for prefix in dict.fromkeys((*at_or_above, *above_next)):
         if (
-            # This skips the apex of a child zone, which answers for the names below it.
+            # Requiring a name of this zone skips a child zone's apex: the child answers below it.
             prefix in contents.prefixes
             and prefix not in contents.redirections
             and not is_cut_off(contents, prefix)
@@ -77,10 +77,11 @@ def _enclosers(contents: Contents, link: Link) -> Iterator[Prefix]:
 
 
 def _name_behind(link: Link, encloser: Prefix) -> Prefix:
-    """Return the first child name of an encloser that sorts after a link's owner."""
+    """Return the first name directly below a closest encloser that sorts after an NSEC owner."""
     label = b""
     if link.owner != encloser and is_below(link.owner + ROOT, encloser + ROOT):
         label = labels(link.owner[: len(link.owner) - len(encloser)] + ROOT)[-1]
-    # If the label is already at its maximum length, the caller finds the name taken and skips it.
+    # A label of maximum length cannot be extended. The result is then an existing name, which the
+    # caller skips.
     label = (label + b"\0")[:MAX_LABEL_OCTETS]
     return bytes([len(label)]) + label + encloser

@@ -16,7 +16,7 @@ from rrdns.model.zones import Profile
 from rrdns.table.table import UNKNOWN, Branch, Entry, Node, tally
 from rrdns.table.templates import SAMPLE_APEXES, absent_type, ask, heads_of, type_and_class
 
-# No presignature has this all-zero layout, so the query falls through to the responder.
+# A layout that matches no precomputed signatures, so that the query is passed on to the responder.
 _MISS: Final = Entry(
     0,
     (bytes(10),) * 4,
@@ -25,7 +25,7 @@ _MISS: Final = Entry(
 
 
 def presigned_node(profile: Profile, signed: Signed, plain: Node) -> Node:
-    """Return the table node for DO queries to a profile's domains, given the unsigned node."""
+    """Return the precompiled answers to DO queries for a profile's domains, from unsigned ones."""
     presigner = Presigner(profile, signed)
     if presigner.layout is None or plain.branch is None:
         return UNKNOWN

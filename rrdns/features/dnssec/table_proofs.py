@@ -13,7 +13,7 @@ from rrdns.table.table import Branch, Entry, Node, tally
 from rrdns.table.templates import absent_type, ask, heads_of, proved_absence, type_and_class
 from rrdns.table.variants import answer_counts, signed_bodies
 
-# Stands in for the unsigned entry of DNSKEY, which is compiled only for DO queries.
+# A placeholder for the unsigned DNSKEY answer, because DNSKEY is precompiled only for DO queries.
 _ALONE = Entry(0, (b"", b"", b"", b""))
 
 
@@ -54,7 +54,7 @@ def alone_signed(snapshot: Snapshot, zone: Zone, signed: Signed) -> Snapshot:
 
 
 def signed_entry(alone: Snapshot, zone: Zone, name: Name, rrtype: int, plain: Entry) -> Entry:
-    """Return the entry for DO queries; it shares the unsigned entry's rotation counter."""
+    """Return the precompiled answer to DO queries; it rotates in step with the unsigned answer."""
     body_start = HEADER_OCTETS + len(name) + 4
     wires: list[bytes] = []
 

@@ -46,9 +46,6 @@ def in_trouble(view: View) -> Iterator[dict[str, Any]]:
             }
 
 
-# --- metrics ----------------------------------------------------------------------------------
-
-
 def _expiry(scrape: Scrape) -> Rows:
     for zone in scrape.view.signed.zones:
         yield (zone["zone"],), zone["expires"]
@@ -80,9 +77,6 @@ SIGNED_FAMILIES = (
            "Failures to use a key or to sign a zone.",
            (), lambda scrape: [((), scrape.view.signed.failures)]),
 )  # fmt: skip
-
-
-# --- routes ---------------------------------------------------------------------------------------
 
 
 class SignedZones(Protocol):

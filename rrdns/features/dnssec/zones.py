@@ -60,7 +60,7 @@ def sign_all(
     cds: bool = True,
     before: Mapping[Holder, Signed] | None = None,
 ) -> Mapping[Holder, Signed]:
-    """Return the value of `Snapshot.signed` for the zones and profiles in `keys`.
+    """Return the signing data (`Snapshot.signed`) for the zones and profiles in `keys`.
 
     Unchanged objects of `before` are reused; if nothing changed, `before` itself is returned.
     """
@@ -86,10 +86,11 @@ def sign_all(
 
 
 def _signer(world: World, holder: Holder, terms: Terms, known: Signed | None) -> Signer:
-    """Return the signer for a zone or profile, reusing that of `known` if its terms are equal."""
+    """Return the signer for a zone or profile, reusing the one in `known` if nothing changed."""
     windows, now = terms.windows, terms.now
     if isinstance(holder, str):
-        # Each domain has its own window, so at every step some domains need new signatures.
+        # The domains of a profile renew their signatures at different times, so the profile needs a
+        # new signer at every possible renewal time.
         start, contents = now - now % windows.step_seconds, world.profiles[holder].contents
     else:
         start, contents = windows.start(holder, now), world.contents(holder)

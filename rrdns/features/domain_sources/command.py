@@ -103,8 +103,8 @@ class CommandFetcher(Fetcher):
             why = f"it {how_ended(code)}" + (f": {last}" if last else "")
             raise FetchError(Trouble.REFUSED, why)
         if last and not printed.strip():
-            # Treat this as a failure: a shell pipeline exits with 0 even if its first command
-            # failed.
+            # Error output without any domains counts as a failure: a shell pipeline exits with 0
+            # even if its first command failed.
             raise FetchError(
                 Trouble.REFUSED, f"it printed no domains; its error output was: {last}"
             )

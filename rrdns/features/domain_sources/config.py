@@ -21,7 +21,7 @@ _DIGITS = 16
 
 
 class Here(NamedTuple):
-    """The position of a source's keys in the configuration; paths are relative to `directory`."""
+    """Where a source is defined in the configuration, for error messages and relative paths."""
 
     report: Report
     path: tuple[str | int, ...]
@@ -36,7 +36,7 @@ class Here(NamedTuple):
         return None if path is None else posixpath.join(self.directory, path)
 
     def warn_of_password(self, url: str, file: str) -> None:
-        """Warn if `url` contains a password; `file` is the key that should name a file with it."""
+        """Warn if `url` contains a password, and suggest the configuration key `file` instead."""
         if urls.has_password(url):
             message = f"the URL contains a password: put it into a file, and name that as {file}"
             self.report.warning(self.report.at(*self.path, "url"), message)

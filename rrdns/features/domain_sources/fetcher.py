@@ -31,8 +31,8 @@ _HEAD_OCTETS = 1 << 14
 # The length limit of an error message, which may quote a database, a web server or a command.
 _TEXT_CHARACTERS = 1000
 
-# Serializes imports. These libraries have circular imports, so two threads that import them at once
-# can get half-initialized modules.
+# Serializes the imports of database and HTTP libraries. They have circular imports, so two threads
+# that import them at once can get half-initialized modules.
 _LIBRARIES = threading.Lock()
 
 

@@ -24,7 +24,7 @@ def request_options(url: str, context: ssl.SSLContext | bool) -> dict[str, Any]:
     Redirects are not followed: headers may hold secrets meant only for the configured server.
     """
     options: dict[str, Any] = {"url": url, "ssl": context, "allow_redirects": False}
-    # aiohttp reports a malformed URL itself.
+    # Pass a malformed URL on unchanged, because aiohttp reports it.
     with suppress(ValueError):
         options |= {"url": as_written(url), "proxy": proxy_for(url)}
     return options
@@ -60,7 +60,7 @@ def proxy_for(url: str) -> str | None:
         return None
     if "://" not in proxy:
         return f"http://{proxy}"
-    # aiohttp has no SOCKS client.
+    # Ignore SOCKS proxies, which aiohttp does not support.
     return proxy if proxy.lower().startswith(("http://", "https://")) else None
 
 

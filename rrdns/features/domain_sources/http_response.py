@@ -20,7 +20,7 @@ _GZIP, _ZLIB = 31, 15
 _GZIP_MARK, _ZLIB_METHOD = b"\x1f\x8b", 8
 _MOST_TIMES = 3
 _NOT_ASKED_FOR = frozenset({"br", "zstd", "compress", "x-compress", "dcb", "dcz"})
-# These charsets are detected from the bytes, because the header may name the wrong one.
+# Unicode encodings are detected from the bytes, because Content-Type may name the wrong one.
 _UNICODE = frozenset({"utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "ascii"})
 
 

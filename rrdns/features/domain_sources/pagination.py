@@ -95,7 +95,8 @@ def _words(found: Mapping[str, Any], depth: int = 0) -> Iterator[tuple[str, Any]
         word = key.lower().replace("_", "").replace("-", "")
         yield word, value
         if word in _BESIDE and isinstance(value, list):
-            # As in HTTP's Link: [{"rel": "next", "href": "/api?page=2"}].
+            # Links as a JSON list, modelled on the Link header: [{"rel": "next", "href":
+            # "?page=2"}].
             links = (each for each in value if isinstance(each, dict))
             yield from (("next", each) for each in links if each.get("rel") == "next")
         if word in _BESIDE and isinstance(value, dict) and depth < 3:

@@ -78,7 +78,8 @@ class ListSource:
         """Apply the next list even if it is unchanged, because the configuration has changed."""
         self._taken = b""
         if self._failed:
-            # The operator may have fixed the cause before reloading, such as a password file.
+            # Retry a failed source now: the operator may have fixed the cause, such as a password
+            # file, before reloading.
             self.refresh()
 
     def close(self) -> None:
@@ -142,14 +143,15 @@ class ListSource:
     async def _refresh(self) -> None:
         try:
             if self._fetcher is None or not self._taken:
-                # A new fetcher has no cached list, so it cannot report the list as unchanged.
+                # Create a new fetcher: it has no cached list, so it must return the full list
+                # instead of "unchanged".
                 self._fetcher = await run_in_thread(fetcher_for, self.source)
             texts = None if self._fetcher is None else await self._fetcher.fetch()
             self.heard.set()
             digest = self._taken if texts is None else await in_background(_digest, texts)
             if texts is not None and digest != self._taken:
-                # Store the digest first, because `look_again` may reset it while the list is
-                # applied.
+                # Store the digest before applying the list, because a reload may reset the digest
+                # meanwhile.
                 self._taken = digest
                 taken = await self._take(self.source, texts)
                 self.state = replace(taken, good_at=self.state.good_at, trouble=self.state.trouble)
@@ -182,8 +184,6 @@ class ListSource:
                 said,
             )
         self.state = replace(self.state, trouble=said, failures=self._failures)
-
-    # --- change notifications ---------------------------------------------------------------------
 
     async def _listen(self, fetcher: Fetcher) -> None:
         pause = _LISTEN_AGAIN_SECONDS

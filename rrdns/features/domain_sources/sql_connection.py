@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 CONNECT_SECONDS = 10
 _DRIVERS = {
     "postgresql": "postgresql+psycopg",
-    # One driver serves both: SQLAlchemy detects MySQL or MariaDB when it connects.
+    # PyMySQL serves both MySQL and MariaDB: SQLAlchemy detects which one when it connects.
     "mysql": "mysql+pymysql",
     "mariadb": "mysql+pymysql",
     "sqlite": "sqlite",
@@ -133,7 +133,8 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
             )
         raise FetchError(Trouble.UNREACHABLE, message) from None
     except Exception as error:
-        # For example an unknown option, or a library missing for the authentication method.
+        # Any other connection failure is local, such as an unknown URL option or a missing
+        # authentication library.
         options = f" with {', '.join(url.query)}" if url.query else ""
         text = f"the driver cannot connect{options}: {reason(error, url)}"
         raise FetchError(Trouble.LOCAL, text) from None
@@ -178,7 +179,7 @@ def limit(connection: "Connection", seconds: float) -> None:
         most = f"max_execution_time = {int(seconds * 1000)}"
         most = f"max_statement_time = {seconds}" if is_mariadb else most
         for each in (most, f"lock_wait_timeout = {int(seconds) or 1}"):
-            # Older server versions lack some of these variables.
+            # Ignore errors: older MySQL and MariaDB versions lack some of these timeout variables.
             with suppress(DBAPIError):
                 connection.exec_driver_sql(f"set {each}")
 

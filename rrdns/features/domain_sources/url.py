@@ -53,8 +53,8 @@ _WHOLE = (200, 203)
 # A generous header limit: control panels and proxies send long policies and cookies.
 _HEADER_OCTETS = 1 << 16
 _REFUSALS = frozenset({errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ETIMEDOUT})
-# Estimated bytes of memory that parsed JSON takes per structural character, and the limit for the
-# total.
+# The estimated memory use of parsed JSON, in bytes per structural character (such as a comma or a
+# bracket), and the limit for the total.
 _MARKS = {b"{": 240, b"[": 64, b",": 112}
 _JSON_OCTETS = 200_000_000
 
@@ -153,7 +153,7 @@ class WebFetcher(Fetcher):
         raise FetchError(Trouble.INVALID, "the list changes while its pages are read")
 
     async def _pages(self, session: "ClientSession") -> list[bytes]:
-        """Return the lines of each page; none if the first one has not changed."""
+        """Return the domains of each page; empty if the first page has not changed."""
         url, seen, pages = self._url, set[str](), list[_Page]()
         while url not in seen:
             seen.add(url)
@@ -217,8 +217,8 @@ class WebFetcher(Fetcher):
         json_or_text = "application/json" if self._page.format == "json" else "text/plain"
         headers = {"Accept": json_or_text, "Accept-Encoding": "gzip"}
         if self._user:
-            # The credentials were split off by hand, since passwords often contain an unescaped "/"
-            # or "@".
+            # Build the Authorization header ourselves: passwords in URLs often contain an unescaped
+            # "/" or "@", which URL parsers misread.
             user = unquote(self._user.removesuffix("@")).encode()
             headers["Authorization"] = f"Basic {b64encode(user).decode()}"
         written = read_headers(self._page.headers_file)
@@ -313,7 +313,7 @@ def _document(body: bytes) -> Any:
         with suppress(json.JSONDecodeError):
             if lines := [line for line in body.splitlines() if line.strip()]:
                 return [json.loads(line) for line in lines]
-    # Write our own message: the decoder's gives only a position.
+    # Use our own error message, because the JSON decoder's gives only a position.
     kind = " but HTML, such as a login page" if is_markup(body) else ""
     raise ValueError(f"the response is not JSON{kind}" if body.strip() else "the response is empty")
 

@@ -106,7 +106,7 @@ def _create(path: Path, configuration: str) -> None:
         with file:
             file.write(configuration)
     except OSError:
-        # A partial file would make the next attempt refuse to write.
+        # Remove the partial file, or the next `rrdns init` would refuse to overwrite it.
         path.unlink()
         raise
 

@@ -35,7 +35,7 @@ _HIDDEN = ((b"", MX), (b"", type_number("CAA")), (b"\x03_25\x04_tcp", TLSA))
 
 
 class Lookup:
-    """One survey of a domain. Its queries raise CannotAskError if no resolver answers them."""
+    """Looks up a mail domain's DNS records; raises CannotAskError if no resolver responds."""
 
     def __init__(self, resolvers: Sequence[Endpoint]) -> None:
         self._resolvers = list(resolvers)

@@ -46,7 +46,7 @@ class NameServer:
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """All that was looked up; `hosts` are in the order of MX preference."""
+    """The results of all DNS lookups for a domain; `hosts` are in the order of MX preference."""
 
     hosts: tuple[MxHost, ...]
     nameservers: tuple[NameServer, ...]

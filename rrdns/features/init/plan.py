@@ -1,4 +1,4 @@
-"""Decides what a survey means: the nodes, the changes in the parent zone, and the warnings."""
+"""Derives the nodes, the parent zone's changes and the warnings from a domain's DNS records."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -19,10 +19,10 @@ class Changes(NamedTuple):
 
 
 def nodes(hosts: Sequence[MxHost]) -> list[list[str]]:
-    """Return the addresses of each node; every address belongs to exactly one.
+    """Return the addresses of each node; every address belongs to exactly one node.
 
-    DNS does not say which addresses belong to one machine. The one A and the one AAAA record of a
-    host name are taken to, and any other address is a node of its own.
+    DNS does not say which addresses belong to one machine. If a host name has exactly one A and one
+    AAAA record, they are assumed to be one node. Any other address is a separate node.
     """
     groups: list[list[str]] = []
     taken: set[str] = set()

@@ -1,4 +1,4 @@
-"""Writes a survey as a configuration in the short form, and its changes as instructions."""
+"""Writes the output of `rrdns init`: a short-form configuration, and DNS change instructions."""
 
 from collections.abc import Iterable, Iterator
 

@@ -58,8 +58,8 @@ def announce(
         ttl_seconds, text = types[MX].ttl_seconds, policy.record.encode()
         cnames = {owner: RRset(CNAME, ttl_seconds, (leads[owner],)) for owner in leads}
         profiles[index] = _beside(profile, cnames)
-        # Customers' CNAME records point to these names, which stay the same if the web server
-        # moves.
+        # Publish the targets of customers' MTA-STS CNAME records. Their names stay the same if the
+        # web server moves.
         web_server = model.host or types[NS].rdatas[0].lower()
         ours = {
             label + ANNOUNCEMENT: RRset(TXT, TTL_SECONDS, (bytes([len(text)]) + text,)),
@@ -114,7 +114,8 @@ def lost_names(old: Config, new: Config) -> Iterator[str]:
     """Yield a warning for each MTA-STS policy whose CNAME targets are removed by a reload."""
     for profile, policy in old.mta_sts.items():
         lost = [to_text(name) for name in policy.published if not _has_records(new, name)]
-        # A policy is withdrawn by way of the mode none (RFC 8461, section 8.3).
+        # No warning for mode none, which is the proper way to withdraw a policy (RFC 8461, section
+        # 8.3).
         if not lost or policy.mode == "none":
             continue
         successor = new.mta_sts.get(profile)

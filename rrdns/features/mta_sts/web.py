@@ -82,7 +82,8 @@ def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
         host = request.headers.get("host", "").partition(":")[0]
         found = await policies.find(host)
         if found is None:
-            # The name shows whether a reverse proxy has replaced the Host header.
+            # Echo the host name, so that the operator sees if a reverse proxy replaced the Host
+            # header.
             return text_reply(f"there is no policy for the name {host!a}\n", status=404)
         return text_reply(found.policy)
 

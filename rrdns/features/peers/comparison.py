@@ -52,7 +52,7 @@ _MOST_SHOWN: Final = 8
 _MOST_RECORDS: Final = 50
 # ACME challenge records are not compared: they last minutes and differ between servers.
 _PASSING: Final = b"\x0f_acme-challenge"
-# Prefixes of differences that are shown only if nothing else differs.
+# Differences in TTL or SOA, identified by these prefixes, are shown only if nothing else differs.
 _DETAILS: Final = ("TTL ", "SOA ")
 
 
@@ -158,7 +158,7 @@ def _text(question: Question, rdata: bytes) -> str:
         return f"key {tag_of(rdata)}"
     text = rdata_text(rrtype, rdata)
     if rrtype in NAMES_IN_RDATA:
-        # Some servers change the letter case of names.
+        # Compare in lowercase, because some servers change the letter case of names.
         text = text.lower()
     return text if (kind, rrtype) == (Kind.DOMAIN, MX) else f"{type_text(rrtype)} {text}"
 
@@ -196,7 +196,7 @@ async def silence(where: Endpoint, asked: Iterable[Question], *, over_tcp: bool)
 async def said_there(
     where: Endpoint, asked: Collection[Question], snapshot: Snapshot
 ) -> dict[Question, Said]:
-    """Return a peer's answers, in a form that can be compared with `said_here` of `snapshot`."""
+    """Query a peer, and return its answers as sets of strings for comparison with ours."""
     at_once = asyncio.Semaphore(_AT_ONCE)
 
     async def ask(question: Question) -> Said:

@@ -12,7 +12,7 @@ def read_secret(report: Report, file: SourceFile) -> bytes | None:
     if file.failure is not None:
         report.error(place, f"cannot read {file.shown}: {file.failure}")
         return None
-    # Copies of the file may differ in their line ends.
+    # Strip white space, because the peers' copies of the file may differ in their line endings.
     secret = b"".join(file.data.split())
     if len(secret) < _MIN_SECRET_BYTES:
         report.error(

@@ -68,7 +68,7 @@ def longest_ttl_seconds(snapshot: Snapshot, places: Collection[Place]) -> int:
 
 
 def drained(snapshot: Snapshot, places: Collection[Place]) -> Mapping[Place, bool]:
-    """Return for each place whether an override takes it out of the answers."""
+    """Return for each node or role whether an override removes it from DNS answers."""
     overrides = {
         place: override_of(snapshot.overrides, place[0], place[1] or "") for place in places
     }

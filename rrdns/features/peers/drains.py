@@ -30,7 +30,7 @@ Compare = Callable[[Endpoint, Collection[str]], Awaitable[str | None]]
 _KEYS: Final = ("action", "node", "for", "reason", "force", "age")
 _HERE: Final = "this server"
 _UNSIGNED: Final = "peers.secret_file is not set here: run the command on that server, too"
-# Long enough to outlast an abandoned lock.
+# How long a drain waits for a server's lock: long enough for an abandoned lock to expire.
 _LOCK_PATIENCE_SECONDS: Final = LOCK_SECONDS + 10
 _RETRY_SECONDS: Final = 0.2
 # The time that a secondary gets to transfer the zone.
@@ -108,7 +108,8 @@ class Drains:
             if cluster is not None:
                 etcd.error = await stack.enter_async_context(cluster.drain_lock())
             here, *peers = servers = await self._greet({"op": "hello"})
-            # `apply` releases a server's lock, so these remain only after a refusal or an error.
+            # The servers to unlock on exit. A successful `apply` releases the lock itself, so
+            # servers stay in this set only after a refusal or an error.
             locked = set(servers)
             stack.push_async_callback(_send, locked, {**request, "op": "unlock"})
             await _lock(servers, {**request, "op": "lock"})
@@ -187,7 +188,8 @@ class Drains:
 def _is_secondary(config: Config, server: Endpoint) -> bool:
     entries = () if config.transfers is None else config.transfers.secondaries
     address = ipaddress.ip_address(server.address)
-    # An entry without a port is a network, which may contain rrdns peers too.
+    # Match only single addresses. An entry without a port is a network, which may also contain
+    # rrdns peers that are not secondaries.
     return any(each.port == server.port and address in each.network for each in entries)
 
 

@@ -21,7 +21,7 @@ from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
 
-# These requests change nothing, so they need no ticket.
+# Read-only requests need no replay protection (no ticket).
 _READ_ONLY = ("hello", "status")
 
 

@@ -106,9 +106,9 @@ class LocalDrains:
             self._holder = None
 
     async def apply(self, request: Message) -> Message:
-        """Set or lift the override, and release the lock. Raises NoSuchNodeError.
+        """Set or remove the drain's override, and release the lock. Raises NoSuchNodeError.
 
-        `failure` in the result is None once the answers follow the request.
+        `failure` in the result is None once the DNS answers reflect the request.
         """
         try:
             wanted, places = override_request(request), self.places(request["node"])
@@ -160,7 +160,8 @@ class LocalDrains:
         target = choice.member.target
         condition = self._publisher.table.snapshot.conditions.get(target.key, ORDINARY)
         if condition.is_unchecked and choice.override is None:
-            # For example an IPv6 address, if this server has no IPv6: waiting would never end.
+            # Do not wait for an address that this server cannot check, such as an IPv6 address on a
+            # server without IPv6.
             return None
         # A healthy standby (a higher tier, or weight 0) is back although it is not selected.
         if choice.health is not Health.UP or choice.is_held_out:

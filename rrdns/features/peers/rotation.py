@@ -38,7 +38,8 @@ def is_partial(answer: HostAnswer) -> bool:
         selection.one_at_a_time
         or selection.host.policy == Policy.PROPORTIONAL
         or len(selection.selected) >= selection.max_answers
-        # The other server may be failing open, with one address in each reply.
+        # Some addresses are out of rotation here, so the peer may be failing open and return one
+        # address per reply.
         or len(selection.selected) < len(selection.choices)
     )
 

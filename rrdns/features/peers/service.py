@@ -39,7 +39,8 @@ from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")
 
-# Short enough to alert within two minutes, even from the server that missed a change.
+# The interval between comparisons. It is short enough to alert within two minutes, even if the
+# alerting server is the one that missed a change.
 _ROUND_SECONDS = 15.0
 # Pause this many times as long as a round took, so querying uses at most 25% of the time.
 _PAUSES = 3
@@ -49,8 +50,8 @@ _AGAIN_SECONDS = 5.0
 _CONFIRM_SECONDS = 2.0
 # Allowed lag for external domain lists and zones, which each server fetches separately.
 _TRANSFER_SECONDS = 60.0
-# `rrdns compare` waits at most _COMMAND_SECONDS in total, and _COMMAND_PATIENCE_SECONDS for any one
-# difference to disappear. All servers notice most node failures within the latter.
+# The time limits of `rrdns compare`: in total, and for any one difference to disappear. The second
+# limit is long enough for all servers to notice most node failures.
 _COMMAND_SECONDS = 30.0
 _COMMAND_PATIENCE_SECONDS = 8.0
 _OVERRIDE_SECONDS = 3.0
@@ -129,7 +130,8 @@ class Others(Component):
             if not is_this_one(server, config.server.listen)
         }
         if self._servers and not self._watches:
-            # An operator who copies the file to the peer may forget to change the address.
+            # The only peer is this server itself. The operator probably copied the configuration
+            # from the peer without changing the address.
             _log.warning("event=config_problem other_servers: %s", ONLY_THIS_ONE)
         self._tasks = [
             asyncio.create_task(self._keep_looking(server, watch), name="other-server")
@@ -151,7 +153,7 @@ class Others(Component):
     def _opened_before(self, server: Endpoint) -> Iterable[Open]:
         """Return the differences saved before the restart, with times on the monotonic clock."""
         for each in self._kept.pop(str(server), ()):
-            # The clock may have been set back.
+            # Never use a negative age, in case the system clock was set back.
             yield each._replace(since=time.monotonic() - max(time.time() - each.since, 0.0))
 
     def _opened(self) -> Opened:
@@ -165,8 +167,6 @@ class Others(Component):
     def states(self) -> tuple[OtherServer, ...]:
         """The confirmed state of each peer, in the order of the configuration."""
         return tuple(watch.state for watch in self._watches.values() if watch.state is not None)
-
-    # --- watching -----------------------------------------------------------------------------
 
     def _on_publish(self, before: Table, now: Table) -> None:
         """Query the peers immediately after an override or a reload."""
@@ -207,7 +207,8 @@ class Others(Component):
                 async with asyncio.timeout(pause):
                     await woken.wait()
                 round_at = 0.0
-                # A script may give many overrides one after the other.
+                # Pause between comparisons, because a script may set many overrides in quick
+                # succession.
                 await asyncio.sleep(_CONFIRM_SECONDS)
 
     def _patience(self, found: Open) -> float:
@@ -239,8 +240,6 @@ class Others(Component):
         differing = found.here | found.there
         known = differing <= lapses.keys()
         return max(map(lapses.__getitem__, differing), default=0.0) if known else 0.0
-
-    # --- for commands -------------------------------------------------------------------------
 
     async def compare(self, servers: Sequence[Endpoint]) -> list[OtherServer]:
         """Query the given or the configured peers now, and return the confirmed results.

@@ -18,7 +18,7 @@ class Tickets:
         self._redeemed_at: dict[str, float] = {}
 
     def issue(self, now: float) -> tuple[str, float]:
-        """Return a ticket for a reply."""
+        """Return a new ticket, which the peer must include in its next request."""
         return self.instance, now
 
     def redeem(self, ticket: object, request_id: str, now: float) -> bool:

@@ -159,7 +159,7 @@ def _difference(whole: Open) -> Difference:
 
 
 def _followed(before: Iterable[Open], whole: Open) -> Iterator[Open]:
-    """Yield the differences in `before` that persist, then any new part of `whole`."""
+    """Yield the known differences that persist, then any new part of the difference `whole`."""
     here, there = whole.here - whole.there, whole.there - whole.here
     for each in before:
         still = each._replace(here=each.here & here, there=each.there & there)

@@ -24,7 +24,7 @@ def read_intake(
     taken: Mapping[Name, str],
     written: Collection[Name],
 ) -> PrimarySettings:
-    """Return the settings for incoming transfers, with a feed for each item that has `primaries`.
+    """Return the settings for incoming transfers, with one source per item that has `primaries`.
 
     `taken` maps the names that cannot be filtered domains to the reason. `written` holds the
     domains that the configuration file itself lists.
@@ -63,7 +63,7 @@ def read_intake(
 
 
 def _feed(report: Report, index: int, entry: DomainsModel, keys: Keys) -> PrimarySource | None:
-    """Return the feed of an item, still without zones and overlay; None after an error."""
+    """Return the primaries of one item of `domains`, without its zones yet; None after an error."""
     here = "domains", index
     others = any(getattr(entry, key) for key in (*_OTHERS, *entry.kinds()))
     if others or bool(entry.names) == bool(entry.catalog):
@@ -123,7 +123,7 @@ def given_names(intake: PrimarySettings) -> dict[Name, str]:
 def waiting_zones(
     feeds: Iterable[PrimarySource], profiles: Mapping[str, Profile]
 ) -> Iterator[Zone]:
-    """Yield a placeholder for each zone of the feeds, which is served until its first transfer."""
+    """Yield a placeholder for each zone from a primary, to serve until its first transfer."""
     for feed in feeds:
         contents = remaining({}, profiles[feed.profile].contents, feed.overlay)
         whole = Whole(feed.profile, feed.name, {})

@@ -40,7 +40,7 @@ class PrimarySource:
 
 @dataclass(frozen=True, slots=True)
 class PrimarySettings:
-    """The feeds of a configuration, and the size and time limits of each transfer."""
+    """The configured sources of transferred zones, and the size and time limits per transfer."""
 
     feeds: tuple[PrimarySource, ...] = ()
     max_records: int = 1_000_000
@@ -50,9 +50,9 @@ class PrimarySettings:
 
 @dataclass(frozen=True, slots=True)
 class WholeState:
-    """The state of one whole zone.
+    """The state of one hosted zone.
 
-    - `origin`: the zone's file or feed.
+    - `origin`: the zone's file, or the name of its source of transfers.
     - `serial`: the primary's serial, or None for a file.
     - `good_at`: when a primary last confirmed the zone, or when its file was written, in unix
       seconds. None for a broken file.

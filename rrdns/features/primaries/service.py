@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-# Imported now, so that the first NOTIFY does not make `server.misses` wait for the import.
+# Import at startup, so that the thread that answers NOTIFY messages does not wait for this import.
 import rrdns.features.secondaries.requests  # noqa: F401
 from rrdns.features.primaries.client import Fetched
 from rrdns.features.primaries.counts import PrimaryCounts
@@ -59,7 +59,7 @@ def resumed(config: Config) -> tuple[Config, PrimaryZones]:
 
 
 def create(context: Context) -> "Primaries":
-    """Return the feature's component, which gets NOTIFY messages and supplies whole zones."""
+    """Return the feature's component, which gets NOTIFY messages and supplies transferred zones."""
     zones = context.resumed.get("primaries") or PrimaryZones()
     primaries = context.domains.primaries = Primaries(context.publisher, zones)
     context.serials.left_seconds = zones.left_seconds
@@ -69,7 +69,7 @@ def create(context: Context) -> "Primaries":
 
 
 class Primaries(Component):
-    """Owns the zones from primaries; `zones` is what `resumed` returned."""
+    """Owns the zones from primaries; `zones` holds the zones restored from disk at startup."""
 
     def __init__(self, publisher: Publisher, zones: PrimaryZones) -> None:
         self.zones = zones
@@ -157,10 +157,10 @@ class Primaries(Component):
         if zone in self._feeds:
             self._notified[zone] = address
             self._fetches.is_back(self._feeds[zone])
-            # Anyone can send NOTIFY messages, at any rate.
+            # Keep a minimum pause between refreshes, because anyone can send NOTIFY at any rate.
             good_at, now = self.zones.held.get(zone, NOTHING).good_at, time.monotonic()
             if not self._tasks and now >= good_at + _PAUSE_SECONDS:
-                # Bypass the refresh queue.
+                # No other refresh is running, so start this one at once instead of queueing it.
                 self._agenda.forget(zone)
                 self._begin(zone)
                 return
@@ -168,7 +168,7 @@ class Primaries(Component):
             self._stirred.set()
 
     def states(self) -> Mapping[str, SourceState]:
-        """Return the state of each feed, by its name."""
+        """Return the state of each source of transferred zones, by its name."""
         feeds, offset = self._publisher.config.intake.feeds, time.time() - time.monotonic()
         found = dict(self._standings.states(feeds, offset))
         for catalog, (why, _) in tuple(self.zones.held_back.items()):
@@ -178,7 +178,7 @@ class Primaries(Component):
         return found
 
     async def accept(self, source: str) -> bool:
-        """Use a catalog that was held back; return whether there was one."""
+        """Accept a catalog update held back for removing many zones; return whether one was."""
         for catalog, (_, version) in tuple(self.zones.held_back.items()):
             if catalog in self._feeds and self._feeds[catalog].name == source:
                 self.zones.accepted.add(catalog)
@@ -187,8 +187,6 @@ class Primaries(Component):
                 self._notice(catalog, "")
                 return refused is None
         return False
-
-    # --- refreshing ---------------------------------------------------------------------------
 
     async def _run(self) -> None:
         while True:

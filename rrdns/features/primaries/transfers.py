@@ -108,7 +108,7 @@ class PrimaryTransfer:
 
     @property
     def left_out(self) -> tuple[str, ...]:
-        """One sentence for each ignored record, up to a limit."""
+        """A description of each ignored record, for the operator; the number is limited."""
         return tuple(self._left_out)
 
     def take(self, message: bytes) -> bool:
@@ -133,7 +133,7 @@ class PrimaryTransfer:
                 raise _invalid("there are records after the last SOA")
             position = self._read(message, position, owners)
             if self._is_over() and self.version is None:
-                # Nothing newer: the rest of the answer does not matter.
+                # The primary has no newer version, so the rest of the response does not matter.
                 return True
         return self._is_over()
 
@@ -177,7 +177,7 @@ class PrimaryTransfer:
         rdata = unpacked(message, at + 10, end, rrtype)
         if rdata is None:
             raise _invalid(f"the data of {self._shown(owner, rrtype)} is malformed")
-        # RFC 2181, section 8: a TTL with the first bit set is 0.
+        # A TTL with the highest bit set is treated as 0 (RFC 2181, section 8).
         ttl_seconds = 0 if ttl >> 31 else ttl
         if rrtype != SOA:
             self._add(owner, rrtype, ttl_seconds, rdata)

@@ -78,7 +78,7 @@ def _signed(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]
 
 
 def _static(snapshot: Snapshot, place: Place, signed: Signed) -> Iterator[Owned]:
-    """Yield a zone's static records, with delegations in place of our own child zones."""
+    """Yield a zone's static records; a child zone on this server appears as a delegation."""
     for owner in place.contents.rrsets:
         if not any(owner[at:] in signed.delegations for at in suffix_offsets(owner + ROOT)):
             for rrset in rrsets_at(place, owner).values():

@@ -6,7 +6,8 @@ from rrdns.features.secondaries.model import Change, Journal
 from rrdns.model.names import Prefix
 from rrdns.model.zones import RRset
 
-# A journal covers what a secondary misses in minutes. Beyond these limits AXFR is faster.
+# Size limits of an IXFR journal, which need only cover the last minutes of changes. Beyond these
+# limits an AXFR is faster.
 MAX_RECORDS = 20_000
 MAX_CHANGES = 1000
 _SERIAL = slice(-20, -16)

@@ -126,8 +126,6 @@ class Notifier:
         if entry is not None and not is_newer(entry.serial, serial):
             self._finish(zone)
 
-    # --- bulk notifications -------------------------------------------------------------------
-
     def _start_pump(self) -> None:
         if self._pump is None:
             self._send_some()
@@ -152,8 +150,6 @@ class Notifier:
                 self._ask_first(self._unsure.popleft())
         rest_seconds = max(_BATCH_SECONDS, _REST_FACTOR * (loop.time() - started))
         self._pump = loop.call_later(rest_seconds, self._send_some)
-
-    # --- sending ------------------------------------------------------------------------------
 
     def _send_notify(self, zone: Name, delay_seconds: float) -> None:
         entry = self._begin(zone, Stage.TOLD, delay_seconds)
@@ -204,7 +200,8 @@ class Notifier:
         if entry.stage is Stage.TOLD:
             self._note_silence(zone)
             self._send_notify(zone, delay_seconds)
-            # NSD ignores a NOTIFY for a zone that it lacks, but it does answer an SOA query.
+            # Also send an SOA query: NSD ignores a NOTIFY for a zone that it lacks, but answers the
+            # query.
             if zone in self._open:
                 self._send(question(zone, self._open[zone].ident))
         elif entry.stage is Stage.ANSWERED:
@@ -253,8 +250,6 @@ class Notifier:
     def _note(self, result: str) -> None:
         self.results[result] += 1
         self.last = Notified(time.time(), result)
-
-    # --- replies ------------------------------------------------------------------------------
 
     def _receive(self) -> None:
         while True:

@@ -16,10 +16,10 @@ from rrdns.model.zones import RRset
 MOST_UNDER_WAY = 100
 FEWEST_UNDER_WAY = 10
 PROMPT_SECONDS = 1.0
-# The window grows by one zone after this many fast transfers.
+# After this many fast transfers, one more bulk NOTIFY may be outstanding at a time.
 PROMPT_FOR_MORE = 4
-# A zone that is outstanding for this long no longer counts against the window, only against the
-# much higher limit on tracked zones.
+# A zone whose NOTIFY has been outstanding for this long no longer delays further bulk
+# notifications. It counts only against the much higher limit on tracked zones.
 _LATE_SECONDS = 60.0
 
 
@@ -36,13 +36,14 @@ class Width:
         self._halved_at = float("-inf")
 
     def note(self, seconds: float, now: float) -> None:
-        """Adapt the window to a zone that took `seconds` from NOTIFY to transfer."""
+        """Adjust the limit on outstanding NOTIFYs after a zone took `seconds` to transfer."""
         if seconds < PROMPT_SECONDS:
             self._prompt += 1
             if self._prompt % PROMPT_FOR_MORE == 0:
                 self.zones = min(self.zones + 1, MOST_UNDER_WAY)
         elif now - self._halved_at > PROMPT_SECONDS:
-            # Halve at most once a second: zones already in flight reflect the old window.
+            # Halve the limit at most once a second: the NOTIFYs in flight were sent under the old
+            # limit.
             self._halved_at = now
             self.zones = max(self.zones // 2, FEWEST_UNDER_WAY)
 

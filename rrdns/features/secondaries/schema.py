@@ -44,7 +44,7 @@ class SecondaryModel(Model):
 
 
 class CatalogModel(Model):
-    """`transfers.catalog`."""
+    """The keys of `transfers.catalog`, which configures the catalog zone."""
 
     name: Text
     group: ShortText | None = None

@@ -35,14 +35,14 @@ from rrdns.table.table import Table
 
 _log = logging.getLogger("rrdns")
 
-# The minimum time between two jumps of a zone's serial past a secondary's serial.
+# The minimum interval at which a zone's serial is raised to overtake a secondary's serial.
 _STEP_SECONDS = 60.0
 _GATHER_SECONDS = 0.1
 _REFUSALS = frozenset({"refused", "notauth"})
 
 
 class _Known:
-    """A secondary with an address of its own: its transfers, and the sender of its NOTIFYs."""
+    """The transfer history and NOTIFY sender of one secondary that is listed by address."""
 
     def __init__(self, secondary: Secondary, notifier: Notifier | None) -> None:
         self.secondary = secondary
@@ -108,7 +108,8 @@ class Secondaries(Component):
         transfers = config.transfers
         wanted: dict[Endpoint, Secondary] = {}
         entries = () if transfers is None else transfers.secondaries
-        # The same machine may have a second entry that allows transfers without a TSIG key.
+        # If an address is listed twice, prefer the entry with NOTIFY. The other entry may exist
+        # only to allow transfers without a TSIG key.
         for secondary in sorted(entries, key=lambda entry: not entry.is_told):
             if secondary.port is not None:
                 place = Endpoint(str(secondary.network.network_address), secondary.port)
@@ -131,8 +132,6 @@ class Secondaries(Component):
                 self._known[place] = _Known(secondary, notifier)
         if new:
             self._tasks.start(self._tell_all(new))
-
-    # --- sending NOTIFY ---------------------------------------------------------------------------
 
     def _soa(self, zone: Name) -> RRset | None:
         snapshot = self._publisher.table.snapshot
@@ -174,7 +173,10 @@ class Secondaries(Component):
             notifier.tell_slowly(names)
 
     def take_over(self) -> None:
-        """Make secondaries fetch the MX hosts' zones from here: a dead peer has stale data."""
+        """Make secondaries transfer the MX hosts' zones from here after a peer has failed.
+
+        Their copies may have come from that peer, and would go stale.
+        """
         for apex, zone in own_zones(self._publisher.table.snapshot.zones).items():
             if zone.contents.hosts and self._known:
                 self._note_held(apex, _serial(zone))
@@ -205,8 +207,6 @@ class Secondaries(Component):
         self._is_stepping = False
         await self._publisher.revise(replace)
 
-    # --- transfers --------------------------------------------------------------------------------
-
     def note_transfer(self, report: Report, client: bytes) -> None:
         """Record the result of a transfer. Thread-safe."""
         if report.result == "ok" and not report.is_question and self._loop is not None:
@@ -221,7 +221,7 @@ class Secondaries(Component):
         ]
         for known in found:
             known.last = Transferred(unix_now, report.zone, report.serial)
-            # If several secondaries share an address, it is unknown which one it was.
+            # Credit the transfer to a secondary only if no other secondary shares its address.
             if len(found) == 1:
                 if known.notifier is not None:
                     known.notifier.note_transfer(report.zone, report.serial)
@@ -247,7 +247,7 @@ class Secondaries(Component):
         )
 
     def states(self) -> tuple[SecondaryState, ...]:
-        """Return what is known of each secondary that has an address of its own."""
+        """Return the state of each secondary that is listed by address, not as a network."""
         return tuple(self._state(place, known) for place, known in self._known.items())
 
     def _state(self, place: Endpoint, known: _Known) -> SecondaryState:

@@ -16,7 +16,7 @@ Document = dict[str, Any]
 
 
 def secondaries(view: View) -> Iterator[Document]:
-    """Yield an entry for each secondary that has an address of its own."""
+    """Yield a status entry for each secondary that is listed by address, not as a network."""
     for state in view.secondaries:
         notify, transfer = state.last_notify, state.last_transfer
         yield {
@@ -51,9 +51,6 @@ def table(entries: Sequence[Document], now: float) -> Iterator[str]:
     )
     yield "<h2>Secondaries</h2>\n"
     yield from html_table(("secondary", "state", "last transfer", "last NOTIFY"), rows)
-
-
-# --- metrics ----------------------------------------------------------------------------------
 
 
 def _label(state: SecondaryState) -> str:

@@ -36,7 +36,7 @@ cdef enum:
     TYPE_AAAA = 28
     TYPE_SRV = 33
     TYPE_CAA = 257
-    # As in `rrdns.model.packed_zones`.
+    # Header flags and sizes of the packed format; they must match `rrdns.model.packed_zones`.
     HAS_WILDCARDS = 1
     HAS_CUTS = 2
     IS_SERIAL_GIVEN = 8
@@ -86,7 +86,7 @@ cdef struct set_t:
 cdef struct reader_t:
     const uint8_t *at
     const uint8_t *end
-    uint32_t depth          # of parentheses
+    uint32_t depth          # the number of open parentheses
     const uint8_t *word
     uint32_t size
     uint8_t origin[MAX_NAME]
@@ -137,7 +137,7 @@ def pack_plain(
     try:
         shown = PyUnicode_AsUTF8AndSize(file, &shown_size)
     except UnicodeEncodeError:
-        # The file name is not valid UTF-8.
+        # Leave a file whose name is not valid UTF-8 to the Python reader.
         return None
     if shown_size > 0xFFFF:
         return None

@@ -126,8 +126,9 @@ def read_whole_zones(
         if entry.zone_files is None or profile is None:
             continue
         overlay, contents = root.profiles[profile.name].overlay, profile.contents
-        # The digest omits the profile's serial, which no zone uses. It includes whether the profile
-        # is signed, because signed zones are not packed.
+        # Hash the profile settings that affect its zones, to detect changes. Omit the serial, which
+        # no zone uses. Include whether the profile is signed, because signed zones are not stored
+        # in packed form.
         terms = replace(contents.soa, serial=0), contents.rrsets, overlay, profile.name in signed
         digest = result.terms[profile.name] = blake2b(repr((REVISION, terms)).encode()).hexdigest()
         count, broken = 0, len(result.broken)
@@ -181,7 +182,7 @@ class _Maker:
     cover: Cover | None
 
     def add(self, file: WholeFile, taken: Mapping[Name, str], domains: Collection[Name]) -> None:
-        """Add the zone of a file, and note what is wrong with it."""
+        """Add the zone of a file, and record its errors and warnings."""
         found = self.found
         made = self._packed(file)
         if made is not None and self._is_plain(file, made[0], taken, domains):

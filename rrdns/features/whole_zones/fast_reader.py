@@ -75,7 +75,8 @@ class Cover:
         self, data: bytes, file: str, *, skips_others: bool = False
     ) -> tuple[Name, bytes, bool] | None:
         """Call `pack_plain` with this overlay; `file` is the file's name for messages."""
-        # A file that is shorter than the longest allowed line cannot exceed a limit.
+        # Leave large files to the Python reader, which enforces the size limits. A file shorter
+        # than the longest allowed record cannot exceed any of them.
         if len(data) > MAX_ENTRY_CHARACTERS or any(mark in data for mark in _IN_COMMENTS):
             return None
 
@@ -106,7 +107,8 @@ def cover_of(profile: Profile, parts: Collection[str]) -> Cover | None:
     if MX_BELOW in parts and MX in apex:
         if any(owner and rrtype == MX for owner, rrtype in places):
             return None
-        # Insert at the position that `over` gives it, so that both readers write the same bytes.
+        # Insert the MX RRset where `overlay.over` would, so that the compiled reader and the Python
+        # reader produce the same bytes.
         at = sum(place in ((b"", NS), (b"", MX)) for place in places)
         sets.insert(at, (None, MX, packed_set(apex[MX])))
     mname = profile.contents.soa.mname if NAMESERVERS in parts else None

@@ -24,7 +24,8 @@ _USUAL = re.compile(
 _BEGINNING = re.compile(
     r"(?:db|pri|zone|master|named|fwd|forward)[._](?=[^.]+\.[^.])", re.IGNORECASE
 )
-# Words joined to the domain by an underscore, as in downloads. Real labels have none inside.
+# Words that providers' downloads join to the domain with an underscore. They can be stripped,
+# because real domain labels contain no underscore.
 _WORDS = re.compile(r"[^._][^.]*_(?=[^._]+\.[^.])|(?<=[^._])_[A-Za-z][^.]*$")
 _LIKE_BEGINNING = re.compile(r"(?:db|pri|zone|master|named|fwd|forward)[._-]")
 # Marks of backup copies made by editors, package managers, file managers and people. They also
@@ -38,7 +39,7 @@ _COPY_BEHIND = re.compile(
     r"|[0-9]{4}-?[0-9]{2}-?[0-9]{2}(?:[T_-]?[0-9:-]+)?))",
     re.IGNORECASE,
 )
-# Every copy suffix ends in one of these: a cheap test that spares most files the regex.
+# Every backup suffix has one of these endings. Testing them first spares most files the regex.
 _COPY_ENDS = (*"~#)0123456789", *_COPY_WORDS.split(), "kopie", "copie", "new", "dist")
 # Any further suffix after a usual one, as in example.com.zone.mine.
 _MORE_BEHIND = re.compile(r"(.+\.[^.]+\.(?:db|zone|hosts|dns))\.[^.]+", re.IGNORECASE)
@@ -47,7 +48,8 @@ _BACKUP_OR_INTERNAL = re.compile(
     rf"(?:{_COPY_WORDS.replace(' ', '|')}|archive|inside|lan|local)s?", re.IGNORECASE
 )
 _DATE = re.compile(r"[0-9]{4}-?[0-9]{2}-?[0-9]{2}[0-9T:_-]*")
-# These prefixes mark a copy but are not stripped, since a domain may begin with them too.
+# Prefixes such as "old-" mark a backup copy. They are not stripped, since a real domain may begin
+# with them too.
 _OLD = re.compile(r"(?:old|backup|bak)[ _-]", re.IGNORECASE)
 # Files that name servers keep in the same directory as customers' zones.
 _OF_SERVERS = frozenset(
@@ -99,7 +101,7 @@ def named_after(file: str, data: bytes = b"") -> Name | None:
 
 
 def plainly_named_after(file: str, data: bytes) -> Name | None:
-    """Return the zone name that a file name suggests, or None if `doubt` would warn about it."""
+    """Return the zone name that a file name suggests, or None if that name is doubtful."""
     usual = _USUAL.fullmatch(file)
     if usual and not usual[1].endswith(_COPY_ENDS + _ENDINGS):
         return absolute(usual[1])

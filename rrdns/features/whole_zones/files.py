@@ -22,9 +22,11 @@ from rrdns.zonefile.reader import ZoneText, read_zone
 
 # The number of small files that are read ahead.
 _AT_ONCE = 200
-# File timestamps are coarse: only after this time is a further change sure to alter the stamp.
+# File timestamps are coarse. Only once a file is this old is a further change sure to alter its
+# modification time.
 _SETTLED_NS = 1_000_000_000
-# Each suffix of a missing `$INCLUDE` path costs a lookup on disk.
+# A missing `$INCLUDE` path is retried without its leading directories. Limit the attempts, because
+# each costs a disk lookup.
 _MAX_SUFFIXES = 16
 
 
@@ -203,7 +205,7 @@ def digest_of(files: Mapping[str, KnownFile]) -> bytes:
 
 
 def is_same(now: Stamp | None, then: Stamp | None) -> bool:
-    """Return whether two stamps match, ignoring the device number, which a reboot can change."""
+    """Return whether two stat results match, ignoring the device number (it may vary by boot)."""
     return now == then or (now is not None and then is not None and now[1:] == then[1:])
 
 

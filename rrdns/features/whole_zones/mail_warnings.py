@@ -44,7 +44,8 @@ def _has_own_policy(zone: Zone) -> bool:
     types = zone.contents.rrsets.get(ANNOUNCEMENT, {})
     if CNAME not in types:
         return TXT in types or NS in types
-    # The CNAME of `mta_sts` leads to PROFILE._mta-sts.ZONE.
+    # A CNAME that rrdns added for `mta_sts` points to PROFILE._mta-sts.ZONE; any other is the
+    # customer's.
     profile = "" if zone.whole is None else zone.whole.profile.lower()
     return not to_text(types[CNAME].rdatas[0].lower()).startswith(f"{profile}._mta-sts.")
 

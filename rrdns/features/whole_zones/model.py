@@ -79,8 +79,8 @@ class Earlier:
         if any(each.severity is not Severity.INFO for each in told):
             return None
         cover = self.covers.get(origin_of(before)[0])
-        # A file that had only notices may skip out-of-zone records: control panels put their own
-        # name server into every zone.
+        # If the file had only INFO notes before, silently skip out-of-zone records: control panels
+        # put their own name server into every zone.
         made = None if cover is None else cover.pack(data, file, skips_others=bool(told))
         return None if made is None or made[0] != apex else made[:2]
 

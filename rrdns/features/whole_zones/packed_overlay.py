@@ -115,8 +115,8 @@ def under_changes(
         made, others = recovered(part, changes, told)
         left.update(others)
         for apex, data in part.items() if with_policy else ():
-            # `recovered` restores only sets of the profile's types, so it would lose the TXT and
-            # address records of an owner's MTA-STS policy.
+            # Rebuild these zones in full. The shortcut restores only RRsets of the profile's types,
+            # so it would lose the TXT and address records of the customer's own MTA-STS policy.
             if _covers_own_policy(data) and packed_origin(origin_of(data)[0]) in with_policy:
                 made[apex] = data
                 left.add(apex)

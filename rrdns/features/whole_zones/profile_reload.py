@@ -14,7 +14,7 @@ class _WithoutZones(Reader):
     """A stand-in for the zone file finder that finds no files."""
 
     def find(self, pattern: str) -> list[str]:  # noqa: ARG002
-        """Return nothing."""
+        """Find no zone files, so that the configuration loads without reading any."""
         return []
 
 

@@ -26,7 +26,7 @@ from rrdns.service.state_directory import StateDirectory
 from rrdns.store.guard import guard
 from rrdns.store.saver import BackgroundSaver
 
-# Replaces a file's device number, which the cache ignores.
+# A placeholder for a file's device number, which the cache ignores.
 _NO_DEVICE = 0
 
 
@@ -57,7 +57,8 @@ class ZoneCache(Component):
     async def start(self, stack: AsyncExitStack) -> None:
         """Cache the zones that were read at the start, and from now on those of each reload."""
         if (file := self._state_directory.file(ZoneCacheFile)) is not None:
-            # A reload reports the files that it read once its configuration is active.
+            # Save only after a running reload has finished: it reports the files that it read once
+            # its configuration is active.
             take = partial(self._take, file)
             self._saver = BackgroundSaver(file.path, take, self._reloads.settled)
             self._saver.start(stack)
@@ -126,7 +127,8 @@ def _about(terms: Mapping[str, str]) -> str:
 
 
 def _can_be_kept(name: str, file: KnownFile) -> bool:
-    # An unprintable file name may be invalid text or contain a line break.
+    # Do not cache files with unprintable names: such a name may be invalid text or contain a line
+    # break.
     return file.is_kept and all(path.isprintable() for path in (name, *dict(file.stamps)))
 
 
@@ -136,7 +138,7 @@ def _row(
     apex = earlier.apexes.get(name)
     octets = None if apex is None else zones.get(apex)
     if apex is None or octets is None:
-        # The zone is signed, or another zone has replaced it.
+        # There is no packed zone to cache: the zone is signed, or another zone has replaced it.
         return None
     stamps = "\n".join(
         f"{at.inode} {at.octets} {at.changed_ns} {path}" for path, at in file.stamps if at

@@ -230,7 +230,7 @@ cdef bint take_soa(const uint8_t *at, const uint8_t *end, bytes mname):
     return True
 
 
-# --- serials ----------------------------------------------------------------------------------
+# --- Serial numbers of changed zones ---
 
 def renewed(dict new, dict old, object following):
     cdef dict made = new.copy()

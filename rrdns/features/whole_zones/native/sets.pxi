@@ -156,7 +156,7 @@ cdef bint is_alike(const record_t *one, const record_t *other) noexcept nogil:
     return True
 
 
-# --- the profile's records --------------------------------------------------------------------
+# --- Overlaying the profile's records on a zone ---
 
 cdef bint cover(made_t *rest, tuple over, bytes mname, list left, bint *is_replaced):
     """Overlay the profile's RRsets, saving the replaced originals in the trailer `rest`.

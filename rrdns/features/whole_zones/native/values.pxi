@@ -93,7 +93,7 @@ cdef bint add_number(uint32_t octets) noexcept nogil:
     return True
 
 
-# --- RDATA ------------------------------------------------------------------------------------
+# --- Parsing RDATA by record type ---
 
 cdef bint read_rdata(uint32_t rrtype) noexcept nogil:
     """Parse the RDATA of a record and append it to `buffer`."""

@@ -1,4 +1,4 @@
-"""Algorithms are called by their names."""
+"""Tests the names of DNSSEC algorithms."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Who signs what after a change, in words."""
+"""Tests the descriptions of changes to signed zones and their keys."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""`rrdns dnssec`: against a stub of the control socket."""
+"""Tests the `rrdns dnssec` commands against a stub of the control socket."""
 
 import time
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What check-config says of key files."""
+"""Tests the warnings of `rrdns check-config` about DNSSEC key files."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -91,7 +91,7 @@ def test_a_domain_may_have_a_copy_of_the_key_of_its_profile(
     key = directory.generate(from_text("other.profile."), 13, USED)
     text = config_path.read_text().replace("  default:\n", "  default:\n    dnssec: true\n")
     config_path.write_text(f"{text}dnssec: {{keys: keys}}\n")
-    # That of another profile is there: this one begins with it.
+    # No warning: a profile without a key starts with a copy of another profile's key.
     assert rrdns("check-config").stderr == ""
     for owner in ("default.profile.", "customer.test."):
         directory.write(replace(key, owner=from_text(owner)))

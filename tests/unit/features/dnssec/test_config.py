@@ -1,4 +1,4 @@
-"""What a configuration says of signing, and what it may not take back."""
+"""Tests the DNSSEC settings, and that signing cannot be turned off by mistake."""
 
 import json
 from pathlib import Path
@@ -93,7 +93,7 @@ def test_what_was_signed_stays_signed(tmp_path: Path) -> None:
         f"{path}:10:21: profiles.default.dnssec: this was signed",
     ]
     assert "rrdns dnssec withdraw profile:default" in str(raised.value)
-    # A cold start answers, and signs.
+    # At startup the errors are tolerated, and the zones stay signed.
     loaded = load(path, tolerant=True)
     assert loaded.config.signed == {from_text("example.com."), "default"}
     assert len(loaded.problems) == 2

@@ -1,4 +1,4 @@
-"""The DS at a parent as a resolver's cache tells it."""
+"""Tests looking up the parent's DS records through a caching resolver."""
 
 import dns.rrset
 import pytest
@@ -9,7 +9,7 @@ from rrdns.features.dnssec.ds_lookup import ask_parent
 from rrdns.model.names import from_text
 
 ZONE = from_text("example.com.")
-# A cache counts the TTL down to 7 s; the parent gives an hour.
+# The resolver's cache has counted the TTL down to 7 s; the RRSIG has the original TTL of an hour.
 DS = "example.com. 7 DS 1 13 2 " + "ab" * 32
 SIGNATURE = "example.com. 7 RRSIG DS 13 2 3600 20300101000000 20200101000000 1 com. AAAA"
 

@@ -1,4 +1,4 @@
-"""What BIND, Knot and PowerDNS need of a key; `tests/e2e/test_signed_moves.py` runs them."""
+"""Tests key export for BIND, Knot and PowerDNS; `tests/e2e/test_signed_moves.py` runs them."""
 
 import shlex
 
@@ -32,14 +32,14 @@ def test_two_keys_share_the_work() -> None:
     found = steps("example.com", "/keys", keys)
     assert [line.split()[4] for line in found["PowerDNS"]] == ["ksk", "zsk"]
     assert "single" not in " ".join(found["Knot"])
-    # BIND's default policy would replace both by one.
+    # BIND needs a custom policy: its default would replace the KSK and ZSK with a single key.
     assert "ksk lifetime unlimited" in " ".join(found["BIND"])
 
 
 def test_keys_without_a_zsk_all_sign_everything() -> None:
     keys = [make_key(ZONE, algorithm=15), make_key(ZONE, Timing(), algorithm=15)]
     found = steps("example.com", "/keys", keys)
-    # BIND's default policy is for another algorithm.
+    # BIND needs a custom policy: its default uses ECDSA, not Ed25519.
     assert " ".join(found["BIND"]).count("csk lifetime unlimited algorithm ed25519;") == 2
     assert " ".join(found["Knot"]).count("ksk=yes zsk=yes") == 2
 

@@ -1,4 +1,4 @@
-"""A first key is made only if no other name server shows one, and the parent has no DS."""
+"""Tests that a first key is generated only if no peer has one and the parent has no DS."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -33,7 +33,7 @@ FIRST, SECOND = "ns1: 127.0.0.9, ns2: 127.0.0.1", "ns1: 127.0.0.1, ns2: 127.0.0.
 
 @pytest.fixture
 def other(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeResolver]:
-    """The other name server, at 127.0.0.1."""
+    """A fake peer name server at 127.0.0.1."""
     with fake_resolver(RECORD) as server:
         monkeypatch.setattr(otherkeys, "_PORT", server.endpoint.port)
         monkeypatch.setattr(firstkeys, "_TURN_SECONDS", 0.01)
@@ -69,10 +69,10 @@ def test_of_two_servers_that_begin_the_first_one_makes_the_key(
     _, refusals = first_keys(configured(tmp_path, SECOND), directory, [ZONE], 5, is_start=True)
     assert isinstance(refusals[ZONE], UndecidedError)
     assert other.asked["example.com."] == 1
-    # It looks again after its turn, and finds that nobody else has made one.
+    # The second name server waits for the first, queries it again, and still finds no key.
     keys, _ = first_keys(configured(tmp_path, SECOND), directory, [ZONE], 5, is_start=False)
     assert other.asked["example.com."] == 3
-    # The parent is told after an hour for caches and an hour for the other server.
+    # CDS is published after two hours: one for caches, and one for the peer to catch up.
     assert keys[ZONE][0].timing.sync_publish == 5 + 7202
     directory = KeyDirectory(tmp_path / "more")
     assert first_keys(configured(tmp_path), directory, [ZONE], 5, is_start=True)[0]
@@ -134,7 +134,7 @@ def test_a_server_with_another_key_than_ours_is_told(tmp_path: Path) -> None:
     has = told_key(config, ZONE, both, [KEY]) or ""
     assert f"127.0.0.9 has the key {other.tag} of example.com, which is not here" in has
     assert "with another key" in (told_key(config, ZONE, seen, [other]) or "")
-    # The one that was not copied to has the older files.
+    # In a rollover, a server that did not get the updated key files still uses the old key.
     gone, leaving = (
         make_key(ZONE, Timing(1, 1, 1, **times))
         for times in ({"delete": 2, "inactive": 2, "sync_delete": 1}, {"sync_delete": 1})

@@ -1,4 +1,4 @@
-"""The directory of keys: what is read, what is refused with which words, what is written how."""
+"""Tests reading and writing the key directory, and the errors for unusable key files."""
 
 import os
 from collections.abc import Callable
@@ -86,14 +86,14 @@ def test_a_key_that_cannot_be_used_is_named(
     harm(Path(f"{stem}.private"), Path(f"{stem}.key"))
     with pytest.raises(KeyFileError, match=message):
         directory.read([ZONE])
-    # Others' files are not looked at.
+    # A damaged key file does not affect other zones.
     assert directory.read([OTHER]) == {OTHER: ()}
 
 
 def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDirectory) -> None:
     stem = directory.path / directory.generate(ZONE, 13, USED).file_stem
     find = partial(directory.find, ZONE, 2_000_000_000, was_signed=True, may_be_made=True)
-    # A copy that ended halfway, with the modes of a restored backup.
+    # Simulate an interrupted copy, with the loose permissions of a restored backup.
     Path(f"{stem}.key").write_text("")
     Path(f"{stem}.private").chmod(0o640)
     other = f"{ZONE_TEXT} IN DNSKEY {{}} 3 8 AwEAAQ==\n"
@@ -102,11 +102,11 @@ def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDi
     ):
         (directory.path / f"Kexample.com.+008+0000{number}.key").write_text(text)
         (directory.path / f"Kexample.com.+008+0000{number}.private").write_text("Algorithm: 8\n")
-    # The secret of TSIG.
+    # A TSIG secret in BIND's format, which must be ignored.
     (directory.path / "Kexample.com.+163+00007.private").write_text("Algorithm: 163\n")
     (key,) = find() or ()
     assert f"{key.file_stem}.private: group or others may use" in directory.exposed[0]
-    # One that may still sign is missed.
+    # An unsupported key is an error if it may still be in use.
     (directory.path / "Kexample.com.+008+00001.key").write_text(other.format(257))
     with pytest.raises(KeyFileError, match="RSASHA256"):
         find()
@@ -131,7 +131,7 @@ def test_a_key_that_does_not_sign_is_told_with_what_helps(
 
 
 def test_a_zone_without_the_key_that_its_ds_points_to_is_told(directory: KeyDirectory) -> None:
-    # The newest file of BIND's directory is mostly that of a ZSK.
+    # The newest file in BIND's key directory is usually a ZSK, so an operator may copy only that.
     zsk, ksk = make_key(ZONE, flags=256), make_key(ZONE)
     directory.write(zsk)
     assert directory.find(ZONE, 2, was_signed=False, may_be_made=True) == (zsk,)
@@ -149,7 +149,7 @@ def test_two_threads_may_write_one_key(directory: KeyDirectory) -> None:
     assert directory.read([ZONE]) == {ZONE: (key,)}
 
 
-# Two keys of one tag.
+# Two private keys that have the same key tag.
 TWINS = [number.to_bytes(32, "big") for number in (31, 60)]
 
 
@@ -163,7 +163,7 @@ def test_a_key_never_takes_the_file_of_another(
     with pytest.raises(KeyFileError, match=f"another key has the tag {one.tag}, too"):
         directory.write(other)
     assert directory.read([ZONE])[ZONE] == (one,)
-    # A new one gets another tag.
+    # Key generation retries until the new key has an unused tag.
     made = iter([TWINS[1], b"\0" * 31 + b"\7"])
     monkeypatch.setattr(
         "rrdns.features.dnssec.key_directory.secrets.token_bytes", lambda _: next(made)

@@ -1,4 +1,4 @@
-"""Key files that lack something, or that an editor saved; `test_keys` has the usual ones."""
+"""Tests incomplete and hand-edited key files; `test_keys` covers the ordinary ones."""
 
 import codecs
 from functools import partial

@@ -1,4 +1,4 @@
-"""Key pairs: their octets in records, and the PEM files that they come from."""
+"""Tests the encoding of key pairs in DNS records, and reading them from PEM files."""
 
 import base64
 from typing import Any
@@ -53,7 +53,8 @@ def test_a_pem_file_has_the_same_key(algorithm: int) -> None:
 
 
 def test_a_pem_file_by_gnutls_has_a_number_for_a_key() -> None:
-    # Knot writes such files. The first octet has its highest bit set, or is zero.
+    # Knot (GnuTLS) stores the key as a signed integer. Its length differs from 32 bytes if the
+    # first byte is zero or has its highest bit set.
     for private in (b"\x80" + PRIVATE[1:], PRIVATE):
         octets = public_octets(open_pair(ECDSAP256SHA256, private))
         number = private.lstrip(b"\0")

@@ -1,4 +1,4 @@
-"""Times in key files that would leave a zone without signatures, and those that count."""
+"""Tests that times in key files are overridden only if they would leave a zone unsigned."""
 
 from collections.abc import Sequence
 
@@ -11,7 +11,7 @@ from rrdns.model.names import from_text
 
 ZONE = from_text("example.com.")
 NOW = 1000 * DAY
-# As BIND writes them for a key with a lifetime when it makes the key.
+# The times that BIND writes when it creates a key with a limited lifetime.
 PLANNED = Timing(1, 1, 1, inactive=NOW, delete=NOW + DAY, sync_publish=1, sync_delete=NOW)
 
 

@@ -1,4 +1,4 @@
-"""The NSEC chain of a zone."""
+"""Tests lookups in a zone's NSEC chain."""
 
 from support.worlds.signing import signed
 from support.worlds.snapshots import contents, snapshot

@@ -1,4 +1,4 @@
-"""The NSEC chain: who is in it, in which order, with which types."""
+"""Tests the names, order and type bitmaps of the NSEC chain."""
 
 from support.worlds.snapshots import contents, host, soa
 

@@ -80,7 +80,7 @@ def test_a_presignature_is_made_once_and_handed_on() -> None:
     (name, presignature), *others = _asked(SNAPSHOT).items()
     assert (name, others) == (APEX, [])
     assert presignature == Task(SNAPSHOT).presignature(APEX)
-    # One that is there already is used, if it is about the same records.
+    # Existing precomputed signatures are reused if they cover the same records.
     known = presigned(SNAPSHOT)
     assert _asked(known) == {}
     profile = known.profiles["default"]

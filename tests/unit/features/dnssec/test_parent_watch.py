@@ -1,4 +1,4 @@
-"""What parents have, over a real publisher and a resolver that the test decides on."""
+"""Tests polling the parent's DS records, with a real publisher and a fake resolver."""
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
@@ -42,17 +42,17 @@ async def test_it_tells_what_the_parent_has_and_for_how_long_caches_do(
 
     with fake_resolver(f"example.com. 77 DS {DS}") as resolver:
         world.write(f"parent_resolver: '{resolver.endpoint}'")
-        # No first key is made while the parent has a DS.
+        # Create the key here, because rrdns generates no first key while the parent has a DS.
         KeyDirectory(world.directory / "keys").generate(ZONE, 13, USED)
         looking = Parents(await world.start(), world.signing, follow)
         assert looking.old_ds_seconds(ZONE) == UNKNOWN_TTL_SECONDS + PROPAGATION_SECONDS
         await looking.start(world.stack)
         await until(lambda: (ZONE, 1, 77 + PROPAGATION_SECONDS) in seen)
-        # Once they are gone, caches have them for that time.
+        # After the DS records are removed, caches may still hold them for their old TTL.
         resolver.missing.add("example.com.")
         resolver.clear()
         await until(lambda: (ZONE, 0, 77 + PROPAGATION_SECONDS) in seen)
-        # Silence does not mean that they are gone.
+        # A failed lookup does not mean that the DS records were removed.
         resolver.failing.add("example.com.")
         assert await looking.look_again(ZONE) is None
         assert looking.parents[ZONE].ttl_seconds == 77

@@ -1,4 +1,4 @@
-"""The other name servers of a zone, and the keys that they show."""
+"""Tests finding a zone's other name servers and querying their DNSKEY records."""
 
 from pathlib import Path
 
@@ -30,7 +30,7 @@ domains: [{{profile: default, names: [a.test]}}]
     [
         ("127.0.0.9:5399", "127.0.0.9", ["127.0.0.8", "::1"], 0),
         ("127.0.0.8:5399", "127.0.0.9", ["127.0.0.9", "::1"], 1),
-        # Nobody has an address for documentation, and this machine has all of loopback.
+        # A wildcard bind covers all loopback addresses, but never a documentation address.
         ("0.0.0.0:5399", "192.0.2.1", [], 0),
     ],
 )
@@ -57,7 +57,8 @@ def test_the_others_are_in_the_configuration(
             ["ns1.example.net.", "ns2.example.net."],
         ),
         ("ns1: 127.0.0.9, ns2.example.net.: []", "", ["ns2.example.net."]),
-        # The one without an address is this server, or the other one is named.
+        # No warning if the name server without an address must be this one, or if peers are
+        # configured.
         ("ns1: 127.0.0.8, ns2.example.net.: []", "", []),
         ("ns1: 127.0.0.9, ns2.example.net.: []", "other_servers: [127.0.0.7]", []),
     ],

@@ -1,4 +1,4 @@
-"""Other name servers with other keys are told, in the log and with the next step."""
+"""Tests that a peer with different keys is reported in the log and in the zone's next step."""
 
 import time
 from contextlib import AsyncExitStack
@@ -25,7 +25,7 @@ async def test_a_server_that_comes_back_with_another_key_is_told(
     is_new: bool,
 ) -> None:
     monkeypatch.setattr(otherkeys, "_LOOK_SECONDS", 0.01)
-    # An old key is compared, too: the other server may have that of a backup.
+    # Old keys are compared too, because the peer may have been restored from a backup.
     monkeypatch.setattr(otherkeys, "_OFTEN_SECONDS", 86400 if is_new else -86400)
     key = make_key(ZONE)
     record = key.public_text().splitlines()[-1].replace("IN", "60", 1)

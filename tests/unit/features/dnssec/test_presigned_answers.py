@@ -1,4 +1,4 @@
-"""Answers as steps: octets that domains share, and what each of them has behind those."""
+"""Tests answer templates: bytes shared by all domains, interleaved with per-domain fields."""
 
 from dataclasses import replace
 

@@ -28,7 +28,7 @@ def test_a_presignature_is_made_again_for_new_keys_records_and_windows() -> None
     assert missing(snapshot, NO_PRESIGNATURES) == set(snapshot.domains) - {OTHER}
     presignatures = presigned(snapshot).presignatures
     assert not missing(snapshot, presignatures)
-    # The signatures last a week; then each domain has its hour.
+    # Signatures are renewed weekly, each domain at a different hour.
     later = [signed(snapshot, ["wild"], NOW + days * DAY) for days in (1, 7)]
     assert len(missing(later[0], presignatures)) < len(missing(later[1], presignatures)) == 3
     assert missing(signed(snapshot, ["default"]), presignatures) == {OTHER}
@@ -56,7 +56,7 @@ def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
 
 def test_a_presignature_has_a_signature_for_each_set() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}))
-    # SOA, DNSKEY, MX, CNAME, TXT; and the chain: apex, www, x.y.
+    # Eight signatures: SOA, DNSKEY, MX, CNAME, TXT, and the NSEC records of the apex, www and x.y.
     assert len(Task(snapshot).presignature(NAME)) == 16 + 8 * SIGNATURE_OCTETS
 
 
@@ -68,7 +68,7 @@ def test_many_presignatures_may_be_made_elsewhere() -> None:
     names, before = list(task.missing(snapshot.domains, lambda: NO_PRESIGNATURES)), signer.made
 
     def elsewhere(work: Callable[..., list[bytes]], *args: object) -> list[bytes]:
-        # What another process gets is a copy.
+        # Pickle the arguments, as passing them to another process would.
         return work(*pickle.loads(pickle.dumps(args)))
 
     presignatures = dict(task.presign_all(names, elsewhere))

@@ -1,4 +1,4 @@
-"""Domains of a signed profile are signed in the background, and stay so over a restart."""
+"""Tests that a signed profile's domains are signed in the background, and saved for a restart."""
 
 import threading
 import time
@@ -61,7 +61,7 @@ async def test_all_domains_are_signed_and_found_again_after_a_restart(
     await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
     await until(lambda: (world.directory / "seals").exists())
     assert world.presigning.pending == {"default": 0}
-    # A restart has them from its first answer on.
+    # After a restart, the saved signatures are available from the first answer on.
     made = sorted(publisher.table.snapshot.presignatures)
     async with AsyncExitStack() as stack:
         world.stack = stack
@@ -78,9 +78,9 @@ async def test_a_domain_that_comes_or_goes_costs_itself(world: Stage) -> None:
     await publisher.revise(lambda config: replace(config, domains=domains))
     await until(lambda: publisher.table.snapshot.presignatures.get(NEW) is not None)
     assert world.signing.signatures - before < 20
-    # So nobody looks at the other domains.
+    # The signing state is the same object, so the other domains are not checked again.
     assert publisher.table.snapshot.signed is signed
-    # The next look at all domains forgets what is none any more.
+    # The next pass over all domains drops the signatures of the removed domain.
     await world.reload()
     await until(lambda: publisher.table.snapshot.presignatures.get(NEW) is None)
     assert len(publisher.table.snapshot.presignatures) == 40
@@ -147,7 +147,7 @@ async def test_unchecked_presignatures_are_not_used(
 ) -> None:
     publisher = await world.start()
     await until(lambda: len(publisher.table.snapshot.presignatures) == 40)
-    # The file comes last, when all domains are known to have their signatures.
+    # Wait for the state file, which is written only after all domains are signed.
     await until(lambda: (world.directory / "seals").exists())
     signed, now = publisher.table.snapshot.signed, time.time()
     for days, count in ((-1, 0), (1, 40), (5, 0)):

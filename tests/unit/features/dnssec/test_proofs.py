@@ -1,4 +1,4 @@
-"""What is special in signed answers; the property test holds that all of them validate."""
+"""Tests special cases of signed answers; a property test checks that all answers validate."""
 
 from dataclasses import replace
 
@@ -60,7 +60,8 @@ def test_a_chain_ends_where_one_name_would_have_two_proofs() -> None:
         "child.test.": contents("", "child.test."),
     }
     world = signed(snapshot(zones))
-    # The parent's NSEC at the child's apex proves the wildcard, the child's denies the target.
+    # The CNAME chain ends early: the answer would need both the parent's and the child's NSEC
+    # record at the child's apex.
     assert ask(world, "after.test.").rcode() == 3
     reply = ask(world, "down.test.")
     assert (reply.rcode(), [int(each.rdtype) for each in reply.answer]) == (0, [5, 46])
@@ -71,7 +72,7 @@ def test_what_signing_made_can_be_asked_for(world: Snapshot) -> None:
     assert link.rdtype == 47
     signatures = ask(world, "www.test.", "RRSIG").answer
     assert [each.rdtype for each in signatures] == [46]
-    # An empty non-terminal has neither.
+    # An empty non-terminal has no NSEC record.
     assert ask(world, "wild.test.", "NSEC").answer == []
 
 

@@ -1,4 +1,4 @@
-"""The records about keys."""
+"""Tests the DNSKEY, DS, CDS and CDNSKEY records of a zone's keys."""
 
 from support.worlds.signing import make_key
 
@@ -10,7 +10,7 @@ from rrdns.model.rrtypes import CDNSKEY, CDS, DNSKEY, DS
 from rrdns.zonefile.rdata import rdata_text
 
 ZONE = from_text("example.com.")
-# RFC 6605, section 6.1.
+# The example key from RFC 6605, section 6.1.
 PUBLIC = """example.net. 3600 IN DNSKEY 257 3 13 (
 GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edbkrSqQpF64cYbcB7wNcP+e+MAnLr+Wi9xMWyQLc8NAA== )"""
 PRIVATE = """Private-key-format: v1.2

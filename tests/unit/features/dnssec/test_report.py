@@ -1,4 +1,4 @@
-"""Reports on signed zones, and the records that a registrar wants."""
+"""Tests the reports on signed zones, and the records to submit to a registrar."""
 
 import base64
 
@@ -48,7 +48,7 @@ def test_records_are_as_registrars_take_them() -> None:
 def test_a_key_that_is_not_offered_yet_can_still_be_told_to_a_registrar() -> None:
     early = make_key(ZONE, Timing(1, 1, 1, sync_publish=50))
     assert len(records(ZONE, [early], 10)["sha256"]) == 1
-    # Once another key is wanted, only that one counts.
+    # A key that is not yet due for the parent is omitted if another key is due.
     assert records(ZONE, [early, KEY], 10) == records(ZONE, [KEY], 10)
     signs_only = make_key(ZONE, Timing(1, 1, 1), flags=256)
     assert records(ZONE, [signs_only], 10)["dnskey"] == []

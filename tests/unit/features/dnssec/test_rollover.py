@@ -1,4 +1,4 @@
-"""A roll and a withdrawal, step by step; and each unsafe step with its reason."""
+"""Tests key rollover and DNSSEC withdrawal step by step, and the refusal of unsafe steps."""
 
 from collections.abc import Sequence
 
@@ -34,7 +34,7 @@ ZONE = from_text("example.com.")
 
 
 def merged(keys: Sequence[Key], changed: Sequence[Key]) -> list[Key]:
-    """Return the keys with those that changed in their place."""
+    """Return `keys`, with each key in `changed` replacing its earlier version."""
     found = {key.private: key for key in keys}
     return list((found | {key.private: key for key in changed}).values())
 
@@ -50,7 +50,7 @@ def test_the_parent_is_told_of_a_key_that_all_name_servers_have() -> None:
     assert postponed(keys, 7000, 1100) == []
     keys = merged(keys, postponed(keys, 7000, 2000))
     assert (phase(keys, 9001), phase(keys, 9002)) == (Phase.NEW_KEY, Phase.NEW_DS)
-    # The parent knows it already.
+    # Too late to postpone: CDS already announces the new key to the parent.
     assert postponed(keys, 7000, 9002) == []
     first = make_key(ZONE, Timing(1, 1, 1, sync_publish=5000))
     (later,) = postponed([first], 7000, 4000)
@@ -64,7 +64,7 @@ def test_a_roll(timing: Timing) -> None:
     new = make_key(ZONE, times)
     keys = merged([old, new], changed)
     old = keys[0]
-    # Both sign; the parent keeps the old DS until all caches have the new key.
+    # Both keys sign; the parent keeps the old DS until all caches have the new key.
     assert [key.is_active(1000) for key in keys] == [True, True]
     assert (phase(keys, 1000), wanted_at_parent(keys, 1000)) == (Phase.NEW_KEY, (old,))
     assert next_step(keys, 1000)[1] == 1100
@@ -76,7 +76,7 @@ def test_a_roll(timing: Timing) -> None:
     assert "--ds-seen" in next_step(keys, 1100)[0]
     gone = make_key(ZONE, Timing(1, 1, 1, delete=5))
     assert gone not in note_ds_seen([*keys, gone], 5, 1100)
-    # While the old DS is there, too, nothing happens.
+    # The rollover does not advance while the parent still has the old DS.
     assert follow_parent(ZONE, keys, parent(old), 5, 1200) == []
     assert follow_parent(ZONE, keys, parent(old, new), 5, 1200) == []
     keys = merged(keys, follow_parent(ZONE, keys, parent(new), 5, 1200))
@@ -112,7 +112,7 @@ def test_the_parents_ds_are_compared_with_the_keys() -> None:
     assert compare(ZONE, [key], parent(at=5)) is ParentState.MISSING
     assert compare(ZONE, [key], parent(other, at=5)) is ParentState.FOREIGN
     assert compare(ZONE, [key], parent(other, key, at=5)) is ParentState.MATCH
-    # As old parents have it: with a digest by SHA-1 alone.
+    # Some parents publish a DS with only a SHA-1 digest.
     old = ds_rdata(ZONE, key)[:3] + b"\1" + bytes(20)
     assert compare(ZONE, [key], Parent(frozenset([old]), 7, 5)) is ParentState.MATCH
 

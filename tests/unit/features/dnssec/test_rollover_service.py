@@ -1,4 +1,4 @@
-"""The verbs of signed zones over a real publisher, with a parent that the test decides on."""
+"""Tests the `rrdns dnssec` operations with a real publisher and a fake parent zone."""
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
@@ -26,7 +26,7 @@ from rrdns.model.settings import Endpoint
 
 
 class Parent:
-    """A resolver's answers about the parent's DS: their texts, or None for silence."""
+    """The DS records that the fake resolver returns, as text; None means no response."""
 
     ds: list[str] | None = None
 
@@ -73,7 +73,7 @@ async def test_a_roll_goes_on_by_what_the_parent_has(world: SigningStage) -> Non
     (old,) = world.signing.current.keys[ZONE]
     assert (await rolling.roll("example.com"))["state"] == "new key"
     assert len(world.files()) == 4
-    # Caches have answers for an hour, and the other name server is late by as much.
+    # Advance two hours: one for cached answers to expire, one for the peer to catch up.
     world.now += 7203
     await until(lambda: rolling.describe()[0]["state"] == "new DS")
     Parent.ds = rolling.describe()[0]["records"]["sha256"]
@@ -83,7 +83,7 @@ async def test_a_roll_goes_on_by_what_the_parent_has(world: SigningStage) -> Non
     assert not next(
         key for key in world.signing.current.keys[ZONE] if key.tag == old.tag
     ).is_active(int(world.now))
-    # And back to an unsigned zone.
+    # Now withdraw DNSSEC, so that the zone becomes unsigned.
     assert (await rolling.withdraw("example.com"))["state"] == "withdrawing"
     Parent.ds = []
     await until(lambda: rolling.describe()[0]["state"] == "leaving")
@@ -110,7 +110,7 @@ async def test_a_zone_whose_key_is_gone_is_told_with_the_reason(world: SigningSt
 async def test_the_key_of_one_zone_keeps_no_verb_from_the_others(world: SigningStage) -> None:
     await world.start()
     (private,) = (path for path in world.files() if path.suffix == ".private")
-    # A key of an algorithm that is not ours, and one that signs from a time to come.
+    # Add a key with an unsupported algorithm, and move the real key's activation into the future.
     stray = private.read_text().replace("Algorithm: 13", "Algorithm: 8")
     (private.parent / "Kplain.test.+008+00001.private").write_text(stray)
     private.write_text(private.read_text().replace("Activate: 20", "Activate: 21"))
@@ -134,7 +134,7 @@ async def test_without_a_resolver_the_operator_says_what_the_parent_has(
         await rolling.roll("example.com", ds_seen=True)
     await rolling.withdraw("example.com")
     found = await rolling.withdraw("example.com", ds_gone=True)
-    # Nobody told the TTL of the DS: a day, and an hour for the parent's servers.
+    # The DS TTL is unknown, so wait a day, plus an hour for the parent's name servers.
     assert found["next"]["at"] == int(world.now) + 86400 + 3602
 
 
@@ -147,7 +147,7 @@ async def test_what_can_be_seen_to_be_wrong_is_refused(world: SigningStage) -> N
     await world.signing.renew()
     with pytest.raises(UnsafeError, match="the parent still has the DS of the old key"):
         await rolling.roll("example.com", ds_seen=True)
-    # Nobody knows better than the operator.
+    # If the DS lookup fails, the operator's confirmation is accepted.
     Parent.ds = None
     assert (await rolling.roll("example.com", ds_seen=True))["state"] == "old key"
     assert (await rolling.roll("example.com", ds_seen=True))["state"] == "old key"
@@ -209,7 +209,7 @@ async def test_the_whole_zones_of_a_profile_change_their_keys_with_it(world: Sig
     soa = "@ 60 SOA ns.a.test. a.a.test. 1 1 1 1 1\n@ 60 NS ns.a.test.\n"
     for name in ("a.test", "b.test"):
         (world.directory / f"{name}.zone").write_text(soa)
-    # One that was signed before it had a profile has another key.
+    # b.test was signed before it had a profile, so its key differs from the profile's.
     KeyDirectory(world.directory / "keys").write(make_key(from_text("b.test.")))
     rolling = Rollovers(await world.start(), world.signing)
 

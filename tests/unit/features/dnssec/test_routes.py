@@ -1,4 +1,4 @@
-"""Signed zones over HTTP."""
+"""Tests the HTTP routes under /api/v1/dnssec."""
 
 from pathlib import Path
 

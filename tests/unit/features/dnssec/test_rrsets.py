@@ -24,7 +24,7 @@ def test_a_signature_has_the_ttl_of_its_records_in_the_answer() -> None:
     assert (found.rrtype, found.ttl_seconds) == (RRSIG, rrset.ttl_seconds)
     assert found.rdatas[0].startswith(A.to_bytes(2, "big"))
     shorter = signature_of(PLACE, SIGNED, b"\3www", rrset, 5)
-    # What is signed stays the TTL in the zone.
+    # The signature still covers the zone's original TTL, even if the answer has a shorter one.
     assert (shorter.ttl_seconds, shorter.rdatas) == (5, found.rdatas)
 
 

@@ -1,4 +1,4 @@
-"""Signing as a part of the service: keys at the start, at a reload, and as the clock moves."""
+"""Tests key handling and signing at startup, at a reload, and as time passes."""
 
 import os
 import shutil
@@ -35,7 +35,7 @@ async def test_a_first_start_makes_a_key_and_signs(world: SigningStage) -> None:
     assert (set(snapshot.signed), snapshot.withheld) == ({ZONE}, frozenset())
     assert [path.suffix for path in world.files()] == [".key", ".private"]
     await until(lambda: SignedFile(world.directory).load() == {ZONE})
-    # A verdict, other domains and a reload leave the signatures as they are.
+    # A health state change, a domain list change and a reload all keep the existing signatures.
     publisher.note_change()
     await publisher.revise(lambda config: replace(config, domains={}))
     again = await world.reload()
@@ -50,12 +50,12 @@ async def test_a_key_that_vanished_makes_no_zone_unsigned(world: SigningStage) -
         path.unlink()
     with pytest.raises(KeyFileError, match=r"the key of example\.com is gone: put its files back"):
         await world.reload()
-    # Other domains have nothing to do with it, and what was read before goes on signing.
+    # The lost key file does not block a domain list change: the key in memory keeps signing.
     await world.publisher.revise(lambda config: replace(config, domains={}))
     assert set(world.publisher.table.snapshot.signed) == {ZONE}
     assert "is gone" in " ".join(world.signing.troubles())
     assert world.signing.failures == 2
-    # A cold start has no key.
+    # After a restart the key is no longer in memory, so the zone gets SERVFAIL.
     snapshot = (await world.start()).table.snapshot
     assert snapshot.withheld == {ZONE}
     assert not snapshot.signed
@@ -83,7 +83,7 @@ async def test_a_file_server_that_is_silent_holds_nothing_up(
     (trouble,) = world.signing.troubles()
     assert "its disk or file server is not responding" in trouble
     monkeypatch.setattr(module, "_READ_SECONDS", 30.0)
-    # Whoever waits for it gets what the file has.
+    # Write to the FIFO to unblock the hanging read, then restore the regular file.
     private.write_text(text)
     private.unlink()
     private.write_text(text)
@@ -104,21 +104,22 @@ async def test_no_time_in_a_file_takes_the_signatures_away(world: SigningStage) 
     await world.start()
     private = world.files()[1]
     text = private.read_text()
-    # A clock that is late: the key of the other server signs from then on.
+    # The key activates in the future, as if copied from a server whose clock is ahead. It signs
+    # anyway.
     private.write_text(text.replace("Activate: 20", "Activate: 21"))
     assert set((await world.reload()).signed) == {ZONE}
     (trouble,) = world.signing.troubles()
     assert "and this machine's clock says" in trouble
-    # BIND writes such ends when it makes a key, because it will make the next one itself.
+    # End times that BIND scheduled in advance are ignored: rrdns generates no successor key.
     private.write_text(text + "Inactive: 20200101000000\nDelete: 20200102000000\n")
     assert set((await world.reload()).signed) == {ZONE}
-    # A withdrawal ends it.
+    # A withdrawal, which also sets SyncDelete, does end signing.
     ends = ("Inactive", "Delete", "SyncDelete")
     private.write_text(text + "".join(f"{end}: 20200101000000\n" for end in ends))
     assert not (await world.reload()).signed
     assert world.signing.current.ended == (ZONE,)
     await until(lambda: not SignedFile(world.directory).load())
-    # Signed again, it gets another key.
+    # When signing is enabled again, the zone gets a new key.
     text = world.path.read_text()
     world.path.write_text(text.replace("dnssec: true", "dnssec: false"))
     await world.reload()
@@ -147,10 +148,10 @@ async def test_a_key_of_another_server_is_waited_for(
 
     monkeypatch.setattr(module, "first_keys", refuse)
     if is_new:
-        # Unsigned answers may be bogus.
+        # At startup the zone gets SERVFAIL, because resolvers may reject unsigned answers.
         snapshot = (await world.start()).table.snapshot
     else:
-        # What was answered unsigned stays so: the parent may have no DS yet.
+        # A zone that was served unsigned stays unsigned: the parent may have no DS yet.
         text = world.path.read_text()
         world.path.write_text(text.replace("dnssec: true", "dnssec: false"))
         await world.start()
@@ -159,7 +160,7 @@ async def test_a_key_of_another_server_is_waited_for(
     assert (snapshot.signed, snapshot.withheld) == ({}, {ZONE} if is_new else frozenset())
     assert list(world.signing.troubles()) == [other]
     assert starts == [is_new]
-    # A zone or profile that comes later had no unsigned answers here.
+    # A zone or profile added later was never served unsigned here, so it gets SERVFAIL.
     like = "{dnssec: true, nameservers: [ns1.example.com.], mx: none}"
     text = world.path.read_text().replace(
         "zones:", "zones:\n  new.test: {dnssec: true, nameservers: {ns1.example.com.: []}}"
@@ -178,7 +179,7 @@ async def test_signatures_are_renewed_in_time(
     first = publisher.table.snapshot.signed[ZONE].signer
     world.now += 8 * 86400
     await until(lambda: publisher.table.snapshot.signed[ZONE].signer is not first)
-    # A clock that went back gets the signatures of its time again.
+    # If the clock is set back, the zone is signed again for the earlier time.
     later = publisher.table.snapshot.signed[ZONE].signer
     world.now -= 8 * 86400
     await until(lambda: publisher.table.snapshot.signed[ZONE].signer is not later)
@@ -222,7 +223,7 @@ async def test_two_servers_with_one_directory_of_keys_sign_the_same_octets(
         snapshot = stage.publisher.table.snapshot
         place = zone_at(snapshot, ZONE)
         assert place is not None
-        # The serial is the time of each server's own file, and the SOA has its signature.
+        # Skip the SOA's signature: the serial comes from the time of each server's own file.
         found.append(list(records(snapshot, place))[1:])
     assert found[0] == found[1]
     assert len(found[0]) > 10

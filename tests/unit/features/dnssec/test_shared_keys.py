@@ -1,4 +1,4 @@
-"""A name keeps the key that its parent points to, wherever it moves on this server."""
+"""Tests that a domain keeps its key when it moves between profiles and zones."""
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
@@ -73,7 +73,8 @@ async def world(tmp_path: Path) -> AsyncIterator[Stage]:
 
 async def test_a_domain_takes_its_key_along(world: Stage) -> None:
     key = tag(await world.start())
-    # Another name of the profile, zones of its own, another profile: also without new keys.
+    # The key survives a profile rename, a move to a hosted zone, and a move to another profile,
+    # even with key generation disabled.
     no_new = "generate: false"
     assert await world.key_after(no_new, profile="customers") == key
     assert await world.key_after() == key
@@ -100,7 +101,7 @@ async def test_a_zone_with_an_older_key_is_signed_with_both(world: Stage) -> Non
     signer = (await world.reload()).signed[SHOP].signer
     assert isinstance(signer, Signer)
     assert len(signer.terms.keys) == 2
-    # They are there for good, and nothing is added again.
+    # The copied keys are permanent, so a further reload changes nothing.
     assert (await world.reload()).signed[SHOP].signer is signer
     assert publisher.table.snapshot.signed[SHOP].signer is signer
 
@@ -130,7 +131,7 @@ async def test_a_whole_zone_whose_copy_is_lost_gets_another_one(world: Stage) ->
     await until(lambda: SHOP in SignedFile(world.directory).load())
     for file in world.files():
         file.unlink()
-    # The profile has lost its key, too.
+    # The profile's key is lost as well, so the profile and the zone both get SERVFAIL.
     snapshot = (await world.start()).table.snapshot
     assert snapshot.withheld == {"default", SHOP}
     KeyDirectory(world.directory / "keys").write(make_key("default"))
@@ -142,7 +143,7 @@ async def test_a_whole_zone_follows_the_key_files_of_its_profile(world: Stage) -
     world.write(names="other.test", domains=WHOLE)
     await world.start()
     (old,) = world.signing.current.keys["default"]
-    # Another server has begun to replace the key, and later ends the old one.
+    # Simulate key files from a peer that starts a rollover and later retires the old key.
     now = int(world.now)
     leaving = replace(old.timing, sync_delete=now)
     directory = KeyDirectory(world.directory / "keys")

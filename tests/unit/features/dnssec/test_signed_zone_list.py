@@ -1,4 +1,4 @@
-"""The file that remembers what is signed."""
+"""Tests the format of the file that lists the signed zones and profiles."""
 
 import pytest
 

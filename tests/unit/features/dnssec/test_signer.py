@@ -1,4 +1,4 @@
-"""Signatures: valid, deterministic, and with the times of the clock's windows."""
+"""Tests that signatures are valid, deterministic, and aligned to fixed time windows."""
 
 import pytest
 from support.worlds.signing import DAY, NOW, WINDOWS, make_key
@@ -49,13 +49,14 @@ def test_a_ksk_signs_the_keys_and_a_zsk_the_rest() -> None:
 
 
 def test_a_key_for_everything_takes_over_from_a_zsk() -> None:
-    # BIND may have made the KSK after the ZSK: that alone changes nothing.
+    # A KSK that is merely newer than the ZSK, as BIND may create it, does not take over the ZSK's
+    # role.
     ksk, zsk = make_key(ZONE, Timing(2, 2, 2)), make_key(ZONE, flags=256)
     assert KeyRing.of([ksk, zsk], NOW) == KeyRing((ksk,), (zsk,))
     times, (ksk, zsk) = begin_roll([ksk, zsk], 60, NOW)
     new = make_key(ZONE, times)
     assert KeyRing.of([ksk, zsk, new], NOW) == KeyRing((ksk, new), (zsk, new))
-    # Nothing takes over on the way to an unsigned zone.
+    # During a withdrawal of DNSSEC, the KSK and the ZSK keep their roles.
     leaving = begin_withdrawal([make_key(ZONE), make_key(ZONE, flags=256)], NOW)
     assert KeyRing.of(leaving, NOW) == KeyRing((leaving[0],), (leaving[1],))
 

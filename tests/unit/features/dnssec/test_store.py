@@ -1,4 +1,4 @@
-"""The memory of what is signed: kept, and left in place if it is damaged."""
+"""Tests that the list of signed zones is saved, and that a damaged file is not overwritten."""
 
 from pathlib import Path
 

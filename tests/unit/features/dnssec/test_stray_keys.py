@@ -1,4 +1,4 @@
-"""Keys in the wrong place: which file keeps a zone from its first key, and which doesn't."""
+"""Tests which misplaced key files prevent rrdns from generating a zone's first key."""
 
 from pathlib import Path
 
@@ -21,7 +21,7 @@ def directory(tmp_path: Path) -> KeyDirectory:
     [
         ("keys/{}", "is in the wrong place: move it to .*/keys/Kexample.com.*private$"),
         ("{}.bak", "is in the wrong place: move it to .*/keys/Kexample.com.*private$"),
-        # Knot's directory, and what PowerDNS exports, under whatever name.
+        # Key files from Knot and PowerDNS, whose names do not follow BIND's convention.
         ("0a1b2c.pem", "run rrdns dnssec import example.com FILE"),
         ("keys/keys/0a1b2c.pem", "run rrdns dnssec import example.com FILE"),
         ("example.com.key", "run rrdns dnssec import example.com FILE"),
@@ -45,11 +45,11 @@ def test_the_keys_of_others_keep_no_zone_from_its_first(directory: KeyDirectory)
     below = KeyDirectory(directory.path / "old")
     name = f"{below.generate(OTHER, 13, USED).file_stem}.private"
     (below.path / name).rename(directory.path / f".{name}.swp")
-    # ldns-keygen -s.
+    # A symlink as created by `ldns-keygen -s`.
     (directory.path / ".private").symlink_to(
         f"{directory.generate(OTHER, 13, USED).file_stem}.private"
     )
-    # A server that died while it wrote a first key.
+    # A temporary file left by a server that crashed while writing a first key.
     unfinished = directory.generate(ZONE, 13, USED).file_stem
     (directory.path / f"{unfinished}.private").rename(directory.path / f"{unfinished}.tmp")
     (directory.path / f"{unfinished}.key").unlink()

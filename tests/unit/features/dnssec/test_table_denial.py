@@ -1,4 +1,4 @@
-"""A signed zone has an answer for each gap between its names and each closest encloser there."""
+"""Tests the precompiled denials of a signed zone: one per NSEC gap and closest encloser."""
 
 import pytest
 from support.worlds.signing import signed
@@ -30,7 +30,7 @@ def gaps(text: str) -> set[tuple[int, bytes]]:
 
 
 def test_each_gap_has_its_enclosers() -> None:
-    # The chain: test., b.test., c.b.test., d.test.
+    # The NSEC chain is: test., b.test., c.b.test., d.test.
     assert gaps("b TXT x\nc.b TXT x\nd TXT x\n") == {
         (0, b""),
         (1, b"\1b"),
@@ -50,7 +50,7 @@ def test_a_wildcard_answers_in_each_gap_below_its_encloser() -> None:
     below = {gap: node for (gap, encloser), node in found.nodes.items() if encloser == b"\1b"}
     assert len(below) == 3
     assert all(len(node.entries) == 1 and node.nodata is not None for node in below.values())
-    # Where a CNAME leads is for the responder to see.
+    # A wildcard CNAME has no precompiled answer for other types: the responder follows the CNAME.
     aliases = [node for (_, encloser), node in found.nodes.items() if encloser == b"\1d"]
     assert aliases
     assert all(node.nodata is None for node in aliases)

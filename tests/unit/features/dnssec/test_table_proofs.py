@@ -1,4 +1,4 @@
-"""A signed zone answers queries with DO from the table, and as the responder does."""
+"""Tests that precompiled answers to DO queries for a signed zone match the responder's."""
 
 from dataclasses import replace
 
@@ -69,7 +69,7 @@ def test_domains_without_presignatures_stay_with_the_responder(make_executor: Ma
         assert executor.execute(make_query(name, "TXT"), UDP4) is not None
     for rrtype in ("DNSKEY", "NSEC"):
         assert executor.execute(make_query("example.com.", rrtype), UDP4) is None
-    # Of an unsigned profile there is nothing to prove.
+    # DO queries for the domains of an unsigned profile need no signatures or proofs.
     table = compile_table(signed(make_snapshot(CONFIG, {}), ["default"]), 2, TABLE)
     packet = make_query("customer.test.", "MX", tail=DO)
     assert make_executor(table).execute(packet, UDP4) == expected(packet, table.snapshot)
@@ -85,7 +85,7 @@ def test_the_gaps_of_a_large_zone_stay_with_the_responder(
 
 
 def following(snapshot: Snapshot, before: Snapshot) -> Snapshot:
-    """Return a snapshot signed as the one before."""
+    """Return `snapshot` with the signing data of `before`."""
     return replace(snapshot, signed=before.signed)
 
 
@@ -130,7 +130,8 @@ def test_new_signatures_are_those_of_their_zone_only() -> None:
 def test_a_gap_that_no_name_fits_into_is_left_out(make_executor: Maker) -> None:
     apex = from_text("example.com.")
     zone = SNAPSHOT.zones[apex]
-    # The name that would be asked for is as long as a label can be, and so is there.
+    # After a label of maximum length, the compiler cannot build a nonexistent sample name, so this
+    # NSEC gap is not precompiled.
     long = {b"\x3f" + b"q" * 63: {TXT: RRset(TXT, 60, (b"\1t",))}}
     contents = replace(zone.contents, rrsets={**zone.contents.rrsets, **long})
     zones = {**SNAPSHOT.zones, apex: replace(zone, contents=contents)}

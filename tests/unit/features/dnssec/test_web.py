@@ -1,4 +1,4 @@
-"""Signed zones on the status page."""
+"""Tests the DNSSEC table of the status page."""
 
 from dataclasses import replace
 

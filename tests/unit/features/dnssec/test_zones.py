@@ -1,4 +1,4 @@
-"""All signed zones at once: who stands below whom, and what stays the same object."""
+"""Tests delegations between signed zones, and the reuse of unchanged signing data."""
 
 from dataclasses import replace
 
@@ -30,7 +30,7 @@ def test_a_zone_or_domain_below_a_signed_one_is_delegated() -> None:
     delegated = below[b"\x08customer"]
     assert delegated is not None
     assert delegated.rrtype == DS
-    # That one has a chain of its own, since a domain stands below it.
+    # DOMAIN needs its own NSEC chain, because another domain lies below it.
     assert set(found) == {ZONE, "mail", DOMAIN}
     assert set(found[DOMAIN].delegations) == {b"\1a"}
     assert found[DOMAIN].signer is found["mail"].signer

@@ -1,4 +1,4 @@
-"""The words of check-config for lists that others have."""
+"""Tests the output of `rrdns check-config` for external domain lists."""
 
 from pathlib import Path
 

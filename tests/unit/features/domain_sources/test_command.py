@@ -1,4 +1,4 @@
-"""Domains from real programs."""
+"""Tests the `command` domain source by running real programs."""
 
 import sys
 from pathlib import Path
@@ -17,7 +17,7 @@ async def _fetch(*run: str, timeout: float = 30) -> Texts | None:  # noqa: ASYNC
 
 async def test_what_it_prints_is_the_list() -> None:
     assert await _fetch("printf", r"one.test\ntwo.test\n") == {None: b"one.test\ntwo.test\n"}
-    # As PowerShell writes.
+    # UTF-16 with a byte order mark, as PowerShell writes it.
     assert await _fetch("printf", r"\377\376o\0\n\0") == {None: b"o\n"}
 
 
@@ -57,7 +57,7 @@ async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) 
     assert caught.value.trouble is Trouble.TIMEOUT
 
     def is_gone() -> bool:
-        # Nobody may be there to collect it: then it stays as a zombie.
+        # A zombie counts as gone, because there may be no init process to reap it.
         try:
             return " Z " in Path(f"/proc/{int(pid.read_text())}/stat").read_text()
         except FileNotFoundError:

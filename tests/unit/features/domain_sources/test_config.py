@@ -1,4 +1,4 @@
-"""What a configuration says of lists that come from elsewhere than files."""
+"""Tests the configuration of domain lists from SQL, URLs, commands and the API."""
 
 from pathlib import Path
 
@@ -87,7 +87,8 @@ sources: {max_shrink: 50%, keep: false}
         run=(f"{tmp_path}/bin/list", "--key", "top"), timeout=5, refresh=3600
     )
     assert api.origin == ApiDomains()
-    # Arguments may hold a secret, so that a number tells two commands apart.
+    # Arguments may hold a secret, so two sources with the same program are distinguished by a
+    # number.
     assert (command.name, other.name) == ("bin/list", "bin/list#2")
     assert "key" not in repr(found)
 
@@ -132,11 +133,11 @@ def test_whose_list_a_source_goes_on_with(tmp_path: Path) -> None:
     for item in items.values():
         one, two = _load(tmp_path, item % "a" + item % "b").config.sources.others
         before = {source.name: source.digest for source in (one, two)}
-        # The first one is gone, and the second one has its name now.
+        # The first source is removed. The second takes its name, but keeps its own saved list.
         (left,) = _load(tmp_path, item % "b").config.sources.others
         assert left.name == one.name
         assert former_lists(before, [left]) == {one.name: two.name}
-        # A new one comes before them, and one is corrected.
+        # A new source is inserted first, and the last source is changed.
         found = _load(tmp_path, item % "new" + item % "a" + item % "c").config.sources.others
         assert former_lists(before, found) == {two.name: one.name}
         assert former_lists({one.name: "", two.name: two.digest}, [one]) == {one.name: one.name}

@@ -1,4 +1,4 @@
-"""What all fetchers share: the choice of one, secrets, and the time that work may take."""
+"""Tests the code shared by all fetchers: choosing one, reading secrets, and timeouts."""
 
 import sys
 import threading

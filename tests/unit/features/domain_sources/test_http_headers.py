@@ -1,4 +1,4 @@
-"""Files of headers, as people write and copy them."""
+"""Tests `headers_file`, with plain headers and headers copied from curl commands."""
 
 from pathlib import Path
 

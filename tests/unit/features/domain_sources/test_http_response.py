@@ -1,4 +1,4 @@
-"""A reply over HTTP: unpacked and whole, its marks, and when to ask again."""
+"""Tests reading HTTP responses: decompression, truncation, cache validators and Retry-After."""
 
 import gzip
 import time
@@ -25,10 +25,10 @@ PACKED = gzip.compress(TEXT)
     [
         (TEXT, ""),
         (TEXT, "identity"),
-        # What servers write there, although they pack nothing.
+        # Content-Encoding values that servers send with an uncompressed body.
         (TEXT, "utf-8"),
         (TEXT, "gzip"),
-        # A file that is packed on the disk.
+        # A file that is stored gzipped, served without Content-Encoding.
         (PACKED, ""),
         (gzip.compress(PACKED), "gzip, gzip"),
         (PACKED, "gzip"),

@@ -1,4 +1,4 @@
-"""The domains in a JSON page."""
+"""Tests selecting domains from a JSON response by path."""
 
 import re
 from typing import Any
@@ -18,7 +18,8 @@ from rrdns.features.domain_sources.jsonpath import find, first_list, path
         ("data[*].name", {"data": [{"name": "a"}, {"name": "b"}]}, ["a", "b"]),
         ("$.data[1].names", {"data": [{}, {"names": ["a", "b"]}]}, ["a", "b"]),
         ("data[*].name", {"data": []}, []),
-        # One customer without a name is told as an odd name; the others stay.
+        # An item without a name yields None, which is reported as invalid; the other items are
+        # kept.
         ("[*].name", [{"name": "a"}, {"title": "b"}, 7], ["a", None, None]),
         ("a-b.c", {"a-b": {"c": "x"}}, ["x"]),
         ("[*]['Domain name']", [{"Domain name": "a"}], ["a"]),
@@ -26,7 +27,7 @@ from rrdns.features.domain_sources.jsonpath import find, first_list, path
         ("rows[*][1]", {"rows": [[1, "a"], [2, "b"]]}, ["a", "b"]),
         ("$.*~", {"a.test": {}, "b.test": {}}, ["a.test", "b.test"]),
         ("data.*~", {"data": {"a.test": {}}}, ["a.test"]),
-        # PHP's json_encode writes a list so once an item was taken out of it.
+        # PHP's json_encode writes a list as an object with numeric keys after an item is removed.
         ("", {"0": "a.test", "2": "b.test"}, ["a.test", "b.test"]),
         ("data[*].name", {"data": {"0": {"name": "a"}, "7": {"name": "b"}}}, ["a", "b"]),
         ("data", {"data": []}, []),

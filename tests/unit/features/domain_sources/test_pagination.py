@@ -1,4 +1,4 @@
-"""What pages say of further ones, in the words of many APIs."""
+"""Tests detecting pagination in the response formats of many APIs."""
 
 from typing import Any
 
@@ -69,7 +69,7 @@ def test_the_link_in_the_headers() -> None:
     [
         ("?page=2", "https://panel.example:8443/api/domains?page=2"),
         ("/api/2#x", "https://panel.example:8443/api/2"),
-        # Behind a proxy, the application does not know its own address.
+        # An application behind a proxy may put the wrong scheme and port into its links.
         ("http://panel.example/api/2", "https://panel.example:8443/api/2"),
         ("https://elsewhere.example/api/2", None),
         ("//elsewhere.example/api/2", None),

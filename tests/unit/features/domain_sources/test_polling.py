@@ -1,4 +1,4 @@
-"""One source: its list is taken, and a failure leaves the last good one in force."""
+"""Tests that a polled domain list is applied, and that a failure keeps the last good list."""
 
 from collections.abc import Sequence
 
@@ -15,7 +15,7 @@ SOURCE = Source("list", "default", ApiDomains())
 
 
 class _Fetcher(Fetcher):
-    """Gives one list after the other, or fails with what stands in its place."""
+    """Returns the prepared lists in order; an exception among them is raised instead."""
 
     refresh_seconds = 3600.0
 
@@ -92,7 +92,7 @@ async def test_the_same_list_is_taken_once_for_each_configuration(
         await until(lambda: len(taken) == 3, "the same list for another configuration")
     finally:
         found.close()
-    # The next fetcher knows no list that it could call unchanged.
+    # A new fetcher was created, so that the list could not be reported as unchanged.
     assert len(made) == before + 1
     assert taken == [b"a\n", b"b\n", b"b\n"]
 

@@ -1,4 +1,4 @@
-"""Whatever a source does, its list is asked for again, and each time later."""
+"""Tests that a failing domain source is always retried, with growing delays."""
 
 import asyncio
 import time
@@ -17,7 +17,7 @@ SOURCE = Source("list", "default", ApiDomains())
 
 
 class _Fetcher(Fetcher):
-    """Raises one error after the other, and gives a list then; `listen` likewise."""
+    """Raises the prepared errors in order, then returns a list; `listen` fails the same way."""
 
     refresh_seconds = 3600.0
 

@@ -1,4 +1,4 @@
-"""A new kind of source is one module, and one line in `schema.py`: here is one as an example."""
+"""Shows by example that a new kind of source needs one module and one line in `schema.py`."""
 
 from pathlib import Path
 from typing import Self, get_args
@@ -18,29 +18,29 @@ from rrdns.model.errors import ConfigError
 
 
 class Mailboxes(Kind):
-    """`mailboxes`: a directory with a subdirectory for each domain, as mail servers have it."""
+    """An example source: a mail store with one subdirectory for each domain."""
 
     directory: fields.FilePath
     refresh: fields.Refresh = 60.0
 
     @property
     def shown(self) -> str:
-        """The directory as it is written."""
+        """The directory as written in the configuration."""
         return self.directory
 
     def checked(self, here: Here) -> Self:
-        """Return the same with an absolute path."""
+        """Return these settings with an absolute path."""
         if self.directory == "/":
             here.error("directory", "name the directory of the mailboxes")
         return self.model_copy(update={"directory": here.absolute(self.directory)})
 
     def fetcher(self) -> Fetcher:
-        """Return what lists the directory."""
+        """Return the fetcher that lists the directory."""
         return MailboxesFetcher(self)
 
 
 class MailboxesFetcher(Fetcher):
-    """Lists the directory."""
+    """Fetches the domain list by listing the mail store's directory."""
 
     def __init__(self, mailboxes: Mailboxes) -> None:
         self.refresh_seconds = mailboxes.refresh
@@ -56,7 +56,7 @@ class MailboxesFetcher(Fetcher):
 
 
 class Item(schema.Item):
-    """One of `domains`."""
+    """An item of `domains` that also accepts the key `mailboxes`."""
 
     mailboxes: Mailboxes | None = None
 

@@ -23,7 +23,7 @@ async def _fetch(path: Path, query: str) -> Texts | None:
 
 @pytest.fixture
 def database(tmp_path: Path) -> Path:
-    """A database of a panel."""
+    """An SQLite database like that of a hosting control panel."""
     path = tmp_path / "the panel.db"
     with sqlite3.connect(path) as connection:
         connection.execute("create table domains (name, profile, active)")
@@ -82,7 +82,8 @@ async def test_a_database_at_rest_in_wal_mode_is_read_without_the_files_beside_i
     changes = [False]
 
     def as_a_reader(fetcher: SqlFetcher, url: Any) -> Texts:
-        # Who may not write in the directory cannot make the files that belong to this mode.
+        # Simulate a user who cannot write to the directory, and so cannot create SQLite's WAL
+        # files.
         if "immutable" not in url.query:
             raise FetchError(Trouble.REFUSED, "attempt to write a readonly database")
         if changes[0]:

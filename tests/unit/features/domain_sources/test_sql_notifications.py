@@ -1,4 +1,4 @@
-"""Messages of NOTIFY; a real PostgreSQL sends them in tests/e2e/test_databases.py."""
+"""Tests parsing NOTIFY payloads; tests/e2e/test_databases.py uses a real PostgreSQL."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Domains from a real HTTP server."""
+"""Tests the `url` domain source against a real HTTP server."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -77,7 +77,8 @@ async def test_json_and_headers_from_a_file(tmp_path: Path) -> None:
 
     async with _serving(handler) as url:
         found = await _page(url, "json", "data[*].name", str(secret)).fetch()
-        # What cannot be on a line stays one odd name.
+        # Characters that would break the line format are escaped, so each item stays one invalid
+        # name.
         assert found == {None: b"one.test\na\\010b\\035c\n(null)"}
 
 
@@ -113,7 +114,7 @@ async def test_a_server_that_is_not_there_or_says_nothing(monkeypatch: pytest.Mo
     enough = asyncio.Event()
 
     async def handler(_: web.BaseRequest) -> web.StreamResponse:
-        # The server ends when its handlers have ended.
+        # Wait on an event, not forever: the server can shut down only after its handlers return.
         await enough.wait()
         return web.Response()
 
@@ -141,7 +142,7 @@ NAMES = [f"customer{number}.test" for number in range(50)]
 
 
 def _part(request: web.BaseRequest) -> tuple[list[str], str | None]:
-    """Return the names on the page that is asked for, and the query of the next one."""
+    """Return the names on the requested page, and the query string of the next page."""
     page = int(request.query.get("page", 1))
     return NAMES[20 * (page - 1) : 20 * page], f"?page={page + 1}" if page < 3 else None
 
@@ -154,7 +155,7 @@ async def test_all_pages_of_a_list_are_read() -> None:
 
     async def json(request: web.BaseRequest) -> web.StreamResponse:
         names, more = _part(request)
-        # Behind a proxy, the application does not know its own address.
+        # The link has the wrong port, as from an application behind a proxy.
         link = f"http://127.0.0.1:1/{more}" if more else None
         data = [{"name": name} for name in names]
         return web.json_response({"data": data, "links": {"next": link}, "meta": {"total": 50}})
@@ -174,7 +175,7 @@ async def test_a_list_that_changes_between_its_pages_is_read_again() -> None:
     async def handler(request: web.BaseRequest) -> web.StreamResponse:
         names, more = _part(request)
         asked[0] += 1
-        # The first customer leaves after the first page: the others move up.
+        # Simulate a domain removed after the first page was read: the later domains shift forward.
         names = names if asked[0] == 1 else [name for name in names if name != NAMES[20]]
         return web.Response(
             text="\n".join(names), headers={"Link": f'<{more}>; rel="next"'} if more else {}

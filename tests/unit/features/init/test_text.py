@@ -1,4 +1,4 @@
-"""The text of the configuration and of the instructions."""
+"""Tests the configuration file and the instructions that `rrdns init` writes."""
 
 import yaml
 

@@ -1,4 +1,4 @@
-"""The policy by the name that a sender asks for, and whether a name has one."""
+"""Tests the HTTP routes that serve an MTA-STS policy and say whether a domain has one."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -102,7 +102,7 @@ async def test_the_list_of_customers_is_read_again_when_it_changed(backend):
         assert await ask("new.test") == 404
         path.write_text("new.test\n")
         assert await ask("new.test") == 200
-        # What was there last counts.
+        # After the file is deleted, its last contents are still used.
         path.unlink()
         assert await ask("new.test") == 200
 

@@ -1,4 +1,4 @@
-"""compare: its request, its table, its exit codes."""
+"""Tests the request, the output table and the exit codes of `rrdns compare`."""
 
 import json
 import socket

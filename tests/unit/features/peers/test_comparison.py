@@ -1,4 +1,4 @@
-"""What two servers answer, as sets of words: what makes a difference, and what does not."""
+"""Tests which differences between the answers of two name servers are reported."""
 
 import random
 import struct
@@ -82,7 +82,7 @@ async def test_what_another_server_lacks_is_told_in_words(tmp_path: Path) -> Non
     ("before", "after", "name", "told"),
     [
         ("role: primary", "ttl: 77, role: primary", "mx1", ("TTL 60", "TTL 77")),
-        # EXPIRE is for secondaries: releases may differ there.
+        # The SOA's EXPIRE is ignored: it matters only to secondaries, and differs between releases.
         (
             "    records",
             "    soa: {refresh: 77, expire: 5d}\n    records",

@@ -1,4 +1,4 @@
-"""The section `peers`."""
+"""Tests the configuration section `peers`."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Some of many names, wherever the dice fall."""
+"""Tests sampling names from large collections, for any random numbers."""
 
 from rrdns.features.peers.sampling import some_domains, some_names
 from rrdns.model.domains import DomainMap
@@ -23,7 +23,7 @@ def test_what_is_new_or_removed_is_found_at_once() -> None:
     new = from_text("new.test")
     domains = DomainMap.of(dict.fromkeys(NAMES, PROFILE)).changed({new: PROFILE}, NAMES[:1])
     assert {new, NAMES[0]} <= set(some_domains(domains, RANDOM_SAMPLES[::100]))
-    # As something that was removed, and not as a domain.
+    # A removed domain is picked only as a recent change, never from the current domains.
     few = DomainMap.of(dict.fromkeys(NAMES[:2], PROFILE)).changed({}, NAMES[:1])
     assert list(some_domains(few, RANDOM_SAMPLES)).count(NAMES[0]) == len(RANDOM_SAMPLES)
 

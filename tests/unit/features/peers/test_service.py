@@ -1,4 +1,4 @@
-"""A service beside another name server: differences, orders, reloads, and its own address."""
+"""Tests a server with a peer: differences, overrides, reloads, and skipping its own address."""
 
 import asyncio
 from pathlib import Path
@@ -65,7 +65,7 @@ async def test_a_drain_and_a_forgotten_reload_are_told(
             stage.write(ONE, THREE, check="none", domains="new.test")
             _name(stage.path, other.endpoint)
             assert not (await service.reload()).refused
-            # The other one still has the domain that is gone here.
+            # The peer still serves the domain that the reload removed here.
             await until(
                 lambda: len(service.features.get("peers").states[0].differences) == 3,
                 "after a reload",
@@ -76,14 +76,14 @@ async def test_a_drain_and_a_forgotten_reload_are_told(
                 (Kind.DOMAIN, "new.test"),
                 (Kind.DOMAIN, "customer.test"),
             }
-            # Without the key, nobody is asked.
+            # Without configured peers, no server is queried.
             stage.write(ONE, check="none")
             await service.reload()
             assert service.features.get("peers").states == ()
 
 
 def test_who_did_not_get_a_change_tells_within_two_minutes() -> None:
-    """The other server has it; here, late verdicts could explain the difference."""
+    """The worst case: the peer has the change, and lagging health checks could explain it."""
     seconds = others._ROUND_SECONDS + lapse_seconds(ProbeSettings()) + others._CONFIRM_SECONDS
     seconds += Conditions().after_seconds("RrdnsServersDiffer") + LOOK_SECONDS + TOGETHER_SECONDS
     assert seconds < 110
@@ -113,7 +113,8 @@ async def test_no_restart_and_no_new_server_begins_a_difference_anew(
                 seen.append(min(seen))
                 count = len(seen)
                 await until(lambda: len(seen) > count, "it is asked again")  # noqa: B023
-    # Two clocks are read one after the other, perhaps with a pause between.
+    # Allow a small error, because the monotonic and the system clock are not read at the same
+    # instant.
     assert max(seen) - min(seen) < 0.1
 
 
@@ -148,7 +149,8 @@ async def test_an_override_of_a_cluster_gets_time_to_arrive(
             done = await service.override(OverrideRequest("server2", Verdict.DOWN))
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 0.1)
             late = await service.features.get("peers").after(done, is_shared=True)
-            # On a busy machine, the other one gives no answer in this time.
+            # Check only the count: on a busy machine, the peer may be listed as not responding
+            # instead of as differing.
             assert len(late.unlike) == 1
             monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 60.0)
             waiting = asyncio.create_task(service.features.get("peers").after(done, is_shared=True))

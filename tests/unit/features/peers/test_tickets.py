@@ -1,4 +1,4 @@
-"""Replay protection."""
+"""Tests the replay protection of requests between peers."""
 
 from rrdns.features.peers.tickets import LIFETIME_SECONDS, Tickets
 

@@ -1,4 +1,4 @@
-"""When a difference counts, since when a server is silent, and what an operator is told."""
+"""Tests when a peer is reported as differing or not responding, and what the report says."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -37,7 +37,7 @@ async def test_a_difference_counts_after_its_time_and_ends(tmp_path: Path) -> No
         patience = 0.0
         asked = other.asked
         await watch.look_again()
-        # Only the first question, which any server answers, and the one that is open.
+        # A recheck sends two queries: one for reachability, and one for the known difference.
         assert other.asked == asked + 2
         assert (watch.state.state, watch.is_sure) == (OtherState.DIFFERS, True)
         assert watch.state.differences == (
@@ -54,7 +54,7 @@ async def test_a_difference_counts_after_its_time_and_ends(tmp_path: Path) -> No
 
 
 class Clock:
-    """The time of a watch."""
+    """A fake clock for the peer monitor."""
 
     def __init__(self) -> None:
         self.now = 0.0
@@ -82,7 +82,7 @@ async def test_each_address_has_a_time_of_its_own(
         watch = OtherWatch(other.endpoint, lambda: here, lambda _: 30.0)
 
         async def about(seconds: int, *addresses: str) -> tuple[str, ...]:
-            """Let the other server lack one address after the other for some seconds."""
+            """For `seconds`, make the peer omit each of `addresses` in rotation."""
             for _ in range(0, seconds, 10):
                 for address in addresses:
                     other.snapshot = lacking[address]
@@ -91,15 +91,15 @@ async def test_each_address_has_a_time_of_its_own(
             assert watch.state is not None
             return watch.state.about
 
-        # Some node is missing there all the time, and none for long: they flap.
+        # Flapping nodes are not reported: the peer always lacks some address, but none for long.
         assert await about(50, *lacking) == ()
         assert await about(40, "192.0.2.12") == ("192.0.2.12",)
-        # What comes later is told, too, once it has lasted.
+        # A second difference is also reported, once it has lasted long enough.
         two = THREE.replace("192.0.2.11, 192.0.2.12, ", "")
         lacking["both"] = snapshot(tmp_path, two)
         assert await about(30, "both") == ("192.0.2.12",)
         assert await about(10, "both") == ("192.0.2.11", "192.0.2.12")
-        # A restart forgets none of it.
+        # The differences and their ages survive a restart.
         again = OtherWatch(other.endpoint, lambda: here, lambda _: 30.0, watch.opened)
         await again.look(())
         assert again.state is not None

@@ -1,4 +1,4 @@
-"""The other name servers on the status page, in metrics, and in requests."""
+"""Tests peers on the status page, in metrics, and in API requests."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The members of a catalog zone of others."""
+"""Tests parsing a primary's catalog zone, and assigning each member to one catalog."""
 
 import pytest
 
@@ -59,12 +59,12 @@ SHOP, BANK, ONE, TWO_, THREE = (bytes([1, octet]) + b"\0" for octet in b"sb123")
     ("heirs", "before", "keeper"),
     [
         ({}, None, ONE),
-        # Who has it keeps it, until it is handed over.
+        # A member stays with its current catalog until that catalog hands it over.
         ({}, TWO_, TWO_),
         ({ONE: TWO_}, None, TWO_),
         ({ONE: TWO_}, ONE, TWO_),
         ({ONE: TWO_, TWO_: THREE}, ONE, THREE),
-        # To a catalog that does not list it, and in a circle.
+        # A handover to a catalog that does not list the member, and a cycle of handovers.
         ({TWO_: BANK}, TWO_, TWO_),
         ({ONE: TWO_, TWO_: ONE}, ONE, TWO_),
     ],

@@ -1,4 +1,4 @@
-"""Which members of a catalog can be answered, and what is told of the others."""
+"""Tests which members of a catalog zone are served, and how the others are logged."""
 
 from pathlib import Path
 

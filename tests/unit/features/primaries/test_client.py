@@ -1,4 +1,4 @@
-"""Transfers over TCP: from the first primary that answers well, and never from one that lies."""
+"""Tests that a zone is transferred from the first primary that gives a valid response."""
 
 import threading
 from collections.abc import Iterator
@@ -38,11 +38,11 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
         found = await fetch(APEX, [bad.at(), good.at()], None, PrimarySettings())
         assert found.version is not None
         assert (found.version.serial, found.kind, found.primary) == (7, "axfr", good.at())
-        # What is here already is not sent again.
+        # If the local version is current, the primary sends no new version.
         again = await fetch(APEX, [good.at()], found.version, PrimarySettings())
         assert (again.version, again.kind) == (None, "ixfr")
         assert good.asked == ["AXFR", "IXFR"]
-        # A primary that cannot say what changed gives the whole.
+        # If the primary rejects IXFR, the client falls back to AXFR.
         good.answers = lambda query: (
             [message(ident=query.id, rcode=4)]
             if good.asked[-1] == "IXFR"
@@ -51,7 +51,7 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
         found = await fetch(APEX, [good.at()], found.version, PrimarySettings())
         assert found.version is not None
         assert (found.version.serial, found.kind) == (8, "axfr")
-        # One that does not know IXFR may say nothing, and wait for the next question.
+        # A primary without IXFR support may send an empty response and keep the connection open.
         good.answers = lambda query: (
             [message(ident=query.id), None]
             if good.asked[-1] == "IXFR"
@@ -60,7 +60,7 @@ async def test_the_first_primary_that_answers_well_counts() -> None:
         found = await fetch(APEX, [good.at()], found.version, PrimarySettings())
         assert found.version is not None
         assert (found.version.serial, found.kind) == (9, "axfr")
-        # An old serial is told rather than that another one is away.
+        # The error reports one primary's old serial, not that the other primary is unreachable.
         good.answers = WHOLE
         with pytest.raises(TransferError, match="serial 7 is older than 9"):
             await fetch(
@@ -83,9 +83,10 @@ async def test_a_primary_that_does_not_answer_ixfr_is_asked_for_the_whole(
             found = await fetch(APEX, [server.at()], known, PrimarySettings(), mute)
             assert found.version is not None
             assert (found.version.serial, found.kind) == (8, "axfr")
-        # It is known now, and does not cost the wait again.
+        # The second fetch skips IXFR, because this primary is now known to ignore it.
         assert server.asked == ["AXFR", "IXFR", "AXFR", "AXFR"]
-        # An answer that is too long says nothing about the whole.
+        # An IXFR that exceeds the record limit falls back to AXFR, since the full zone may be
+        # smaller.
         server.answers = lambda query: (
             plainly(*[soa(9), NS] * 40)(query)
             if server.asked[-1] == "IXFR"
@@ -99,7 +100,7 @@ async def test_a_primary_that_does_not_answer_ixfr_is_asked_for_the_whole(
 async def test_a_primary_can_go_on_while_a_large_zone_is_read(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    # Knot ends the connection if nobody takes its next message for half a second.
+    # Knot closes the connection if the client does not read for half a second.
     sent, take, taken = threading.Event(), PrimaryTransfer.take, []
 
     def slowly(transfer: PrimaryTransfer, octets: bytes) -> bool:

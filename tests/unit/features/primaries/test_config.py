@@ -1,4 +1,4 @@
-"""Domains whose zones come from primaries, as the configuration says it."""
+"""Tests the configuration of zones that are transferred from primaries."""
 
 from pathlib import Path
 
@@ -63,7 +63,7 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
         timeout_seconds=2.0,
     )
     assert str(Primary("2001:db8::53")) == "[2001:db8::53]:53"
-    # Before the first transfer the mail goes on.
+    # Before the first transfer, the profile's MX records are served, so mail is still delivered.
     zone = config.zones[shop]
     assert zone.contents.is_partial
     assert zone.contents.rrsets[b""][MX].rdatas == (b"\0\x0a" + from_text("mx1.example.com"),)

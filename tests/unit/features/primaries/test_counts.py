@@ -1,4 +1,4 @@
-"""The zones of each feed are counted as they change."""
+"""Tests the incremental counts of transferred zones by source and state."""
 
 from rrdns.features.primaries.counts import PrimaryCounts
 from rrdns.features.primaries.model import Primary, PrimarySource
@@ -38,7 +38,7 @@ def test_zones_are_counted_where_they_stand() -> None:
     found.forget(TWO)
     state = _state(found)
     assert (state.domains, state.good_at, state.trouble) == (1, None, "catalog.test. is away, too")
-    # A reload may give a zone to another feed.
+    # A reload may move a zone to another source.
     other = PrimarySource("other", "default", FEED.primaries, ())
     found.note(CATALOG, other, GOOD, 1000.0)
     found.note(ONE, other, GOOD, 1000.0)

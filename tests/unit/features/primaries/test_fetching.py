@@ -1,4 +1,4 @@
-"""How many zones are asked for at a time, and what becomes of primaries that are away."""
+"""Tests the limit on concurrent transfers, and the handling of unreachable primaries."""
 
 import asyncio
 import time
@@ -22,7 +22,7 @@ SOURCE = PrimarySource("panel", "default", (ONE, OTHER), ())
 
 
 class Asking:
-    """Stands for the transfers: each takes a moment, and fails."""
+    """A fake for zone transfers: each one takes a moment, then fails."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("rrdns.features.primaries.fetching.fetch", self._fetch)
@@ -45,7 +45,7 @@ class Asking:
     async def ask(
         self, name: str, told_by: str | None = None, source: PrimarySource = SOURCE
     ) -> type[Exception]:
-        """Ask for a zone, and return how it failed."""
+        """Try to transfer a zone, and return the type of the exception."""
         settings = PrimarySettings()
         try:
             await self.fetches.fetch(from_text(name), source, self.held, told_by, settings)
@@ -69,9 +69,9 @@ async def test_primaries_that_are_away_are_left_alone_for_a_while(
     asking.fault = Fault.UNREACHABLE
     assert await asking.ask("shop.test", "192.0.2.2") is TransferError
     assert await asking.ask("bank.test") is AwayError
-    # A reload may give the source another address.
+    # A source whose primaries changed in a reload is tried again at once.
     assert await asking.ask("bank.test", source=replace(SOURCE, primaries=(ONE,))) is TransferError
-    # The one that tells of a change is asked first, and at once.
+    # After a NOTIFY, the primaries are tried again at once, starting with its sender.
     asking.fetches.is_back(SOURCE)
     assert await asking.ask("bank.test") is TransferError
     assert asking.asked == [[OTHER, ONE], [ONE], [ONE, OTHER]]

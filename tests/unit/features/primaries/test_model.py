@@ -1,4 +1,4 @@
-"""Primaries as messages show them."""
+"""Tests how a primary's address is formatted in messages."""
 
 from rrdns.features.primaries.model import Primary
 

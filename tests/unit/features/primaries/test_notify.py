@@ -1,4 +1,4 @@
-"""The cases of `judge` are those of test_secondaryrequests; here is what an operator reads."""
+"""Tests the log text for a rejected NOTIFY; `test_requests_notify` covers the decision."""
 
 from rrdns.features.primaries.notify import why_ignored
 from rrdns.model.names import from_text

@@ -1,4 +1,4 @@
-"""What an operator reads of NOTIFY from strangers: each cause once, and no flood."""
+"""Tests that rejected NOTIFY messages are logged once per cause, with a rate limit."""
 
 import pytest
 from support.waiting import until

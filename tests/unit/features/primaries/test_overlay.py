@@ -1,4 +1,4 @@
-"""What is answered of a zone from a primary."""
+"""Tests which records are served for a zone transferred from a primary."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Questions to primaries, and when their own versions expire."""
+"""Tests AXFR and IXFR queries, and the EDNS EXPIRE option."""
 
 import dns.message
 from support.stages.primary import message, soa
@@ -20,7 +20,7 @@ def test_a_request_tells_the_version_that_is_here() -> None:
     asked = dns.message.from_wire(request(APEX, IXFR, 9, OLD))
     assert (asked.id, asked.question[0].to_text()) == (9, "shop.test. IN IXFR")
     assert asked.authority[0][0].to_text().split()[2] == "4"
-    # It asks when the primary's own version expires (RFC 7314).
+    # The IXFR query requests the EDNS EXPIRE option (RFC 7314).
     assert [option.otype for option in asked.options] == [9]
     assert dns.message.from_wire(request(APEX, AXFR, 9)).question[0].rdtype == AXFR
 

@@ -1,4 +1,4 @@
-"""What a restart finds of the zones from primaries."""
+"""Tests saving transferred zones and restoring them after a restart."""
 
 import asyncio
 import threading
@@ -33,7 +33,7 @@ async def test_what_a_full_disk_refuses_is_written_later(
         saves.note(name, is_new=True)
     for _ in range(3):
         await saves.save()
-    # That it was confirmed meanwhile makes its version no older.
+    # A later timestamp-only update must not cancel the pending save of the zone's contents.
     saves.note(SHOP, is_new=False)
     del held[BANK]
     directory.mkdir()

@@ -1,4 +1,4 @@
-"""Zones from primaries in a whole service: refreshes, NOTIFY, EXPIRE, catalogs, restarts."""
+"""Tests transferred zones in a running server: refresh, NOTIFY, EXPIRE, catalogs, restarts."""
 
 import asyncio
 from base64 import b64encode
@@ -70,22 +70,23 @@ async def test_a_zone_follows_its_primary(stage: Stage) -> None:
         async with _running(stage) as service:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.7")
             assert await _ask(stage, "shop.test.", "MX") == ("NOERROR", ["10 mx1.example.com."])
-            # REFRESH is a second.
+            # The SOA's REFRESH is one second, so the new version is fetched without a NOTIFY.
             primary.answers = plainly(*_zone(8))
             await _answers(stage, "www.shop.test.", "A", "192.0.2.8")
-            # The next one would come in an hour, but the primary tells of it.
+            # The next refresh is an hour away, but a NOTIFY triggers it now.
             primary.answers = plainly(*_zone(9))
             service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
             await _answers(stage, "www.shop.test.", "A", "192.0.2.9")
             service.features.get("primaries").notice(from_text("nobody.test"), b"\x7f\0\0\1")
-        # A restart has the zone, and asks for what is new.
+        # After a restart, the saved zone is served even though the primary sends no data.
         primary.answers = plainly()
         async with _running(stage):
             assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.9"])
             reloaded = await stage.service.reload()
             assert not reloaded.refused
             assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.9"])
-        # Nobody was there when the primary told of this.
+        # The zone changed while the server was down, so the NOTIFY was missed. The restart
+        # refreshes it.
         primary.answers = plainly(*_zone(10))
         async with _running(stage):
             await _answers(stage, "www.shop.test.", "A", "192.0.2.10")
@@ -94,7 +95,8 @@ async def test_a_zone_follows_its_primary(stage: Stage) -> None:
 async def test_a_primary_that_lies_changes_nothing_and_is_told(
     stage: Stage, caplog: pytest.LogCaptureFixture
 ) -> None:
-    # A busy machine may time out before it sees the lie, and then tries again soon.
+    # Use a short RETRY: on a busy machine, a transfer may time out before it reaches the invalid
+    # data.
     timers = "3600 1 86400"
     seven, eight = soa(7, timers), soa(8, timers)
     start = [eight, NS]
@@ -125,7 +127,7 @@ async def test_a_primary_that_lies_changes_nothing_and_is_told(
                 service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
 
                 def is_told(why: str = why) -> bool:
-                    """What `rrdns status` shows of the source."""
+                    """Return whether the source's error in `rrdns status` contains `why`."""
                     (state,) = service.features.get("primaries").states().values()
                     return why in (state.trouble or "")
 
@@ -181,13 +183,15 @@ async def test_the_members_of_a_catalog_come_and_go(stage: Stage) -> None:
             service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await _answers(stage, "www.shop.test.", "A", "REFUSED")
             assert await _ask(stage, "www.bank.test.", "A") == ("NOERROR", ["192.0.2.7"])
-            # Under another label it is another zone (RFC 9432, section 5.4), which may begin anew.
+            # A new member label resets the zone (RFC 9432, section 5.4), so a lower serial is
+            # accepted.
             serials["bank.test."] = 3
             other = members[1].replace("1.zones", "other.zones")
             listed[:] = [soa(3, zone=catalog), *head[1:], other, soa(3, zone=catalog)]
             service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await _answers(stage, "www.bank.test.", "A", "192.0.2.3")
-            # One that is empty probably should not be, and waits for an operator.
+            # An empty catalog is probably a mistake, so it is held back until an operator accepts
+            # it.
             listed[:] = [soa(4, zone=catalog), *head[1:], soa(4, zone=catalog)]
             service.features.get("primaries").notice(from_text(catalog), b"\x7f\0\0\1")
             await until(
@@ -245,7 +249,8 @@ async def test_a_member_that_moves_is_asked_for_at_its_new_primary_at_once(stage
                 name = from_text(catalog)
                 service.features.get("primaries").notice(name, b"\x7f\0\0\1")
                 await until(lambda name=name: held[name].serial == 2, f"a change of {catalog}")
-            # Its serial is older there, but it is another zone now.
+            # The new primary has a lower serial. It is accepted, because changing catalogs resets
+            # the zone.
             await _answers(stage, "www.shop.test.", "A", "192.0.2.3")
 
 

@@ -1,4 +1,4 @@
-"""The file of zones that came from primaries."""
+"""Tests the SQLite file that stores transferred zones."""
 
 import sqlite3
 from contextlib import closing
@@ -26,7 +26,7 @@ def test_a_crash_in_the_middle_of_a_write_loses_only_that(tmp_path: Path) -> Non
     file.save({SHOP: (5.0, b"one"), BANK: (6.0, b"two" * 10_000)}, {}, ())
     crashed.path.parent.mkdir()
     with closing(sqlite3.connect(file.path)) as database:
-        # Without a cache, all is written before the end of the transaction.
+        # A tiny page cache forces SQLite to write to disk before the transaction commits.
         database.execute("PRAGMA cache_size = 1")
         database.execute("UPDATE zones SET octets = zeroblob(100000)")
         for each in tmp_path.glob("*.sqlite*"):

@@ -1,4 +1,4 @@
-"""Answers of primaries: good ones give a version, and of those that lie nothing is taken."""
+"""Tests parsing AXFR and IXFR responses; an invalid response must be rejected entirely."""
 
 import pytest
 from support.stages.primary import message, soa
@@ -24,7 +24,7 @@ def incoming(
 
 
 def version(*lines: str) -> Version:
-    """Return the version that a good answer with these lines gives."""
+    """Return the zone version parsed from a valid response with these records."""
     reader = incoming()
     assert reader.take(message(*lines))
     assert reader.version is not None
@@ -32,7 +32,7 @@ def version(*lines: str) -> Version:
 
 
 def fault_of(reader: PrimaryTransfer, *messages: bytes) -> tuple[Fault, str]:
-    """Return how an answer fails in its last message."""
+    """Parse the messages, and return the fault and error text that the last one causes."""
     for each in messages[:-1]:
         assert not reader.take(each)
     with pytest.raises(TransferError) as caught:
@@ -122,7 +122,7 @@ def test_a_zone_with_a_lie_is_refused(lines: list[str], why: str | None) -> None
 @pytest.mark.parametrize(
     "lines",
     [
-        # They remove what is not here, and end elsewhere than they said.
+        # Invalid IXFRs: they remove a record that the zone lacks, or their serials do not line up.
         [soa(6), soa(4), "x.shop.test. 60 IN A 192.0.2.1", soa(6), soa(6)],
         [soa(6), soa(4), WWW, soa(5), soa(4), soa(6)],
         [soa(6), soa(3), WWW, soa(6), soa(6)],
@@ -149,7 +149,7 @@ def test_what_no_zone_can_have_is_left_out_alone() -> None:
         "othershop.test. A is left out: it is outside of shop.test.",
         "www.shop.test. SOA is left out: it is below shop.test.",
     )
-    # Changes bring and remove them, too.
+    # Out-of-zone records are also ignored when an IXFR adds or removes them.
     reader = incoming(IXFR, OLD)
     assert reader.take(message(soa(5), soa(4), elsewhere[0], soa(5), elsewhere[1], soa(5)))
     assert reader.version == version(soa(5), NS_LINE, WWW, MAIL, soa(5))
@@ -164,7 +164,7 @@ def test_bounds_hold_while_messages_come() -> None:
     )
     small = PrimarySettings(max_octets=len(first))
     assert "transfers.max_octets" in fault_of(incoming(bounds=small), first, more)[1]
-    # Changes that are few themselves can make a zone too large.
+    # Even a small IXFR can push the zone over the size limit.
     known = version(
         soa(4), *(f"shop.test. 60 IN A 192.0.2.{number}" for number in range(5)), soa(4)
     )

@@ -1,4 +1,4 @@
-"""A version of a zone is the same after it was kept as octets."""
+"""Tests that a zone version survives serialization unchanged."""
 
 import pytest
 
@@ -39,7 +39,7 @@ def test_other_octets_are_no_version() -> None:
             found = unpack(octets[:end])
         except ValueError:
             continue
-        # Cut between two sets: the file that holds it has a digest.
+        # Data truncated exactly between two RRsets still parses; `unpack` cannot detect that.
         assert found.soa == VERSION.soa
     with pytest.raises(ValueError, match="not a saved zone"):
         unpack(b"")

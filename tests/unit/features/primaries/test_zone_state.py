@@ -1,4 +1,4 @@
-"""When a zone from a primary is asked for again, and when it expires."""
+"""Tests when a transferred zone is refreshed, and when it expires."""
 
 import pytest
 
@@ -34,7 +34,8 @@ def test_the_timers_of_the_soa_hold() -> None:
     late = held.failed("it is away", 5100.0)
     assert late.standing(5999.0) is Standing.LATE
     assert late.due_at(5100.0) == 5110.0
-    # EXPIRE is not slept through, and afterwards there is no such date any more.
+    # A retry is never scheduled past EXPIRE. Once the zone has expired, the normal interval
+    # applies.
     assert late.due_at(5995.0) == 6000.0
     assert late.standing(6000.0) is Standing.EXPIRED
     assert late.due_at(6000.0) == 6010.0
@@ -61,11 +62,12 @@ def test_an_older_serial_counts_once_all_primaries_keep_it() -> None:
     older = held.failed("older", 5001.0, 3)
     assert (older.begins_anew(5001.0), older.due_at(5001.0)) == (False, 5011.0)
     assert older.failed("older", 5011.0, 3).begins_anew(5011.0)
-    # Another one, or a moment without one, begins the time anew.
+    # The wait to accept a lower serial restarts after a different serial, another error or a
+    # success.
     assert not older.failed("older", 5011.0, 4).begins_anew(5011.0)
     assert not older.failed("it is away", 5011.0).begins_anew(5020.0)
     assert not older.confirmed(5011.0).begins_anew(5020.0)
-    # After EXPIRE there is nothing that an old serial could harm.
+    # After EXPIRE, any serial is accepted, because there is no valid version left to protect.
     assert held.begins_anew(6000.0)
 
 

@@ -1,4 +1,4 @@
-"""What a configuration gets of the zones from primaries."""
+"""Tests merging transferred zones into the configuration."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -27,7 +27,10 @@ VERSION = Version(START, {(b"", NS): SERVER, (b"\3www", A): WWW})
 
 
 def _listing(*names: str, heir: str | None = None, mark: bytes = b"") -> Version:
-    """Return a catalog whose members have their first letter as label; `heir` gets the first."""
+    """Return a catalog that lists `names`, each labelled with its first letter.
+
+    `heir` is the catalog that may take over the first member.
+    """
     labels = [names[0][:1].encode() + mark, *(name[:1].encode() for name in names[1:])]
     members = {
         (bytes([len(label)]) + label + b"\x05zones", PTR): RRset(PTR, 0, (from_text(name),))
@@ -122,7 +125,7 @@ def test_a_reload_makes_only_those_zones_anew_whose_profile_changed(config: Conf
     changed = Profile("default", replace(contents, rrsets={**contents.rrsets, b"": apex}))
     other = zones.completed(replace(config, profiles={"default": changed}))
     assert all(other.zones[name].contents.rrsets[b""][MX] == mail for name in names)
-    # To make each anew gives the same.
+    # Rebuilding all zones from scratch gives the same result as patching them.
     zones.in_force = None
     assert zones.completed(replace(config, profiles={"default": changed})).zones == other.zones
 
@@ -149,14 +152,14 @@ Step = dict[Name, Version]
 @pytest.mark.parametrize(
     ("steps", "is_kept"),
     [
-        # It is in both for a while.
+        # The zone is listed in both catalogs for a while.
         ([{OTHER: _listing("a.test")}, {CATALOG: _listing("b.test")}], False),
-        # Both changes are published at once, in either order.
+        # Both catalog updates are published in one batch, in either order.
         ([{OTHER: _listing("a.test"), CATALOG: _listing("b.test")}], False),
         ([{CATALOG: _listing("b.test"), OTHER: _listing("a.test")}], False),
-        # It is gone before it comes back.
+        # The zone leaves the old catalog before it appears in the new one.
         ([{CATALOG: _listing("b.test")}, {OTHER: _listing("a.test")}], False),
-        # The old catalog hands it over, and then nothing interrupts its answers.
+        # The old catalog hands the zone over, so it is served without interruption.
         (
             [
                 {OTHER: _listing("a.test")},
@@ -172,7 +175,7 @@ Step = dict[Name, Version]
             ],
             True,
         ),
-        # Under another label it is another zone.
+        # A handover under a different member label resets the zone.
         (
             [
                 {CATALOG: _listing("a.test", "b.test", heir="other.test")},
@@ -191,7 +194,7 @@ def test_a_member_moves_to_another_catalog(
     zones.anew.clear()
     found = zones.changed(found, {MOVED: VERSION}, refused)
     for step in steps:
-        # Meanwhile the old primary may send another version.
+        # During the move, the old primary may still send a new version of the zone.
         found = zones.changed(found, {MOVED: VERSION, **step} if is_kept else step, refused)
         zones.adopt(found)
         zones.anew, anew = set(), zones.anew
@@ -203,7 +206,7 @@ def test_a_member_moves_to_another_catalog(
     assert found.zones[MOVED].contents.is_partial != is_kept
     assert (MOVED in zones.held) == is_kept
     assert anew <= {MOVED}
-    # A reload and a restart see it there, too.
+    # After a reload or a restart, the zone still belongs to the new catalog.
     for members in (zones.members, {}):
         zones.members = members
         assert zones.completed(two_catalogs).zones[MOVED] == found.zones[MOVED]

@@ -1,4 +1,4 @@
-"""The catalog zone as RFC 9432 wants it."""
+"""Tests that the catalog zone conforms to RFC 9432."""
 
 import pytest
 

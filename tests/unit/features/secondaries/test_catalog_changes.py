@@ -1,4 +1,4 @@
-"""Zones and domains that come, go or change their profile; the catalog follows."""
+"""Tests catalog updates when zones and domains are added, removed or change profile."""
 
 from support.worlds.tables import CONFIGURATION, configure
 

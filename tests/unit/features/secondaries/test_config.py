@@ -1,4 +1,4 @@
-"""Who may transfer what, as the configuration says it."""
+"""Tests the configuration of outgoing zone transfers."""
 
 import ipaddress
 from pathlib import Path

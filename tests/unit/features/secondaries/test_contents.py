@@ -1,4 +1,4 @@
-"""What a zone's transfer holds."""
+"""Tests which records an outgoing zone transfer contains."""
 
 import warnings
 from dataclasses import replace
@@ -22,7 +22,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
 
 with warnings.catch_warnings():
-    # Deprecated algorithms that nothing here uses.
+    # Importing dns.dnssec warns about deprecated algorithms, which these tests do not use.
     warnings.simplefilter("ignore")
     import dns.dnssec
 
@@ -59,13 +59,11 @@ def test_a_host_has_all_its_selected_addresses_once() -> None:
     assert rows[b"\3mx1", 1].ttl_seconds == 60
 
 
-# --- signed zones -----------------------------------------------------------------------------
-
 Sets = dict[tuple[dns.name.Name, int], dns.rrset.RRset]
 
 
 def transferred(found: Snapshot, apex: bytes) -> tuple[Sets, Sets]:
-    """Return the RRsets of a transfer, and the signatures by what they cover."""
+    """Return the RRsets of a transfer, and its RRSIGs keyed by owner and covered type."""
     zone = place(found, apex)
     rows: dict[tuple[dns.name.Name, int, bool], tuple[int, list[dns.rdata.Rdata]]] = {}
     for owner, rrset in ((b"", soa_of(zone)), *records(found, zone)):

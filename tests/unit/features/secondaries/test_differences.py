@@ -1,4 +1,4 @@
-"""What changed between two versions of a zone, and how far back the journal goes."""
+"""Tests the differences between zone versions, and the length of the IXFR journal."""
 
 import struct
 from functools import reduce

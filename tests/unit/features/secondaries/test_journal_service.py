@@ -1,4 +1,4 @@
-"""Journals as a server keeps them: of whole zones and of the catalog, also over a restart."""
+"""Tests the IXFR journals of hosted zones and of the catalog, also across a restart."""
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -42,7 +42,7 @@ def path(tmp_path: Path) -> Path:
 
 @asynccontextmanager
 async def running(path: Path) -> AsyncIterator[Publisher]:
-    """Run until the end of the block, which is an end in good order."""
+    """Run a publisher with journals for the duration of the block, then shut down cleanly."""
     config, known = resumed(load(path).config)
     inputs = Inputs(
         settle=lambda config, served: zone_serials.settled(config, served),
@@ -57,14 +57,14 @@ async def running(path: Path) -> AsyncIterator[Publisher]:
 
 
 async def change(path: Path, publisher: Publisher) -> None:
-    """Add a domain and a record, each to what has it already."""
+    """Add a domain to the configuration and a record to the zone file, then publish both."""
     path.write_text(path.read_text().replace("customer.test", "customer.test, new.test", 1))
     (path.parent / "shop.test.zone").write_text(ZONE.format(8) + "www 60 A 192.0.2.1\n")
     await publisher.revise(lambda _: load(path).config)
 
 
 def known(snapshot: Snapshot) -> tuple[int, int]:
-    """Return how many changes a secondary gets that missed the last one: catalog, whole zone."""
+    """Return the number of IXFR changes since the previous serial, for catalog and zone."""
     listing, soa = snapshot.listing, snapshot.zones[SHOP].contents.soa.rdata(SHOP)
     assert listing is not None
     changes = listing.journal.changes

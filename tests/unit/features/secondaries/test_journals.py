@@ -1,4 +1,4 @@
-"""The journals of whole zones: what they note, and how much they keep."""
+"""Tests the contents and size limits of the IXFR journals of hosted zones."""
 
 from dataclasses import replace
 
@@ -17,7 +17,7 @@ SHOP, OTHER = from_text("shop.test."), from_text("other.test.")
 
 
 def version(serial: int, *texts: str, is_partial: bool = False) -> Contents:
-    """Return a version of a zone with these TXT records at `new`."""
+    """Return a zone version that has these TXT records at the name `new`."""
     records = rrset(TXT, *(bytes([len(text)]) + text.encode() for text in texts))
     sets = {**PLAIN.rrsets, **({b"\3new": {TXT: records}} if texts else {})}
     return Contents(replace(PLAIN.soa, serial=serial), sets, is_partial=is_partial)
@@ -32,7 +32,7 @@ def zones(**contents: Contents) -> ZoneMap:
 
 
 def changed(old: ZoneMap, apex: Name, contents: Contents) -> ZoneMap:
-    """Return zones of which one has another version."""
+    """Return a copy of `old` in which the zone at `apex` has these contents."""
     return old.changed({apex: Zone(apex, contents, WHOLE)})
 
 

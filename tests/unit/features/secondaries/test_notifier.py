@@ -1,4 +1,4 @@
-"""A secondary is told of changes until it has them."""
+"""Tests that NOTIFY is repeated until a secondary has the current serial."""
 
 import asyncio
 import socket
@@ -29,10 +29,10 @@ HAS_NOTHING = dict.fromkeys(map(to_text, ZONES), 1)
 
 
 class Secondary:
-    """A machine that is told; `answer` says what it replies to that, None for silence.
+    """A fake secondary; `answer` builds its reply to a NOTIFY, or returns None for no reply.
 
-    `held` has the serials of its zones, 0 for one that it never could fetch. With `is_closed` it
-    refuses all queries.
+    `held` has the serials of its zones, with 0 for a zone that it could never transfer. With
+    `is_closed` it refuses all queries.
     """
 
     def __init__(self, answer: Answer, held: dict[str, int]) -> None:
@@ -205,7 +205,7 @@ async def test_who_lacks_a_zone_is_not_behind_and_not_silent(
 
 
 async def test_a_refusal_without_a_signature_is_one() -> None:
-    # So NSD answers for a zone that it lacks, to whoever has a key.
+    # NSD replies with an unsigned NXDOMAIN to a signed NOTIFY for a zone that it lacks.
     async with stage(says(dns.rcode.NXDOMAIN, signed=False), held={}) as (_, notifier):
         notifier.tell(ZONES[0])
         await until(lambda: not notifier.behind, "its answer to the question")
@@ -214,7 +214,7 @@ async def test_a_refusal_without_a_signature_is_one() -> None:
 
 async def test_who_cannot_fetch_a_zone_is_behind(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(secondaryzones, "_LATE_SECONDS", 0.1)
-    # BIND, Knot and NSD answer SERVFAIL for a zone that they are to have.
+    # BIND, Knot and NSD answer SERVFAIL for a zone that is configured but not yet transferred.
     async with stage(says(), held={"zone0.test.": 0, "zone1.test.": 7}) as (secondary, notifier):
         notifier.tell_unsure(ZONES[:2])
         await until(lambda: secondary.asked.count("zone0.test.") > 2, "questions")
@@ -224,7 +224,7 @@ async def test_who_cannot_fetch_a_zone_is_behind(monkeypatch: pytest.MonkeyPatch
 
 
 async def test_who_was_asked_first_is_told_with_a_signature() -> None:
-    # Knot takes no other message from a primary with a key.
+    # Knot accepts only signed NOTIFY messages from a primary that has a TSIG key.
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
         notifier.tell_unsure(ZONES[:3])
         await until(lambda: len(secondary.told) >= 3, "a message for each")
@@ -297,7 +297,7 @@ async def test_only_what_is_missing_is_told_after_a_start(monkeypatch: pytest.Mo
     held = {to_text(zone): 7 for zone in ZONES}
     async with stage(says(), held=held | {"zone5.test.": 6}) as (secondary, notifier):
         notifier.tell_unsure(ZONES)
-        # The others it has, as far as anybody knows.
+        # Zones whose serial has not been queried yet are assumed to be up to date.
         assert notifier.behind == 0
         await until(lambda: len(secondary.asked) >= len(ZONES), "all questions")
         await until(lambda: secondary.told == [("zone5.test.", 7)], "the one that it lacks")

@@ -1,4 +1,4 @@
-"""NOTIFY as dnspython reads it, and the replies to it."""
+"""Tests NOTIFY messages by parsing them with dnspython, and tests reading the replies."""
 
 import dns.message
 import dns.opcode
@@ -32,7 +32,7 @@ def test_nothing_else_is_a_reply(message: bytes) -> None:
 
 
 def answered(owner: str = "example.com.", text: str = "a. b. 77 1 1 1 1") -> bytes:
-    """Return an answer to the question for a serial."""
+    """Return a secondary's reply to an SOA query."""
     reply = dns.message.make_response(dns.message.from_wire(question(ZONE, 4711)))
     reply.answer.append(dns.rrset.from_text(owner, 60, "IN", "SOA", text))
     return reply.to_wire()
@@ -40,7 +40,7 @@ def answered(owner: str = "example.com.", text: str = "a. b. 77 1 1 1 1") -> byt
 
 def test_a_secondary_says_which_serial_it_has() -> None:
     assert held(answered(), ZONE) == (0, 77)
-    # Of the zone above, and of none.
+    # A reply with the parent zone's SOA, or with no SOA, yields no serial.
     assert held(answered("com."), ZONE) == (0, None)
     refused = dns.message.make_response(dns.message.from_wire(question(ZONE, 4711)))
     refused.set_rcode(dns.rcode.REFUSED)
@@ -64,7 +64,8 @@ def test_a_reply_may_refuse() -> None:
     [
         (False, 0, ("ok", True)),
         (False, 5, ("refused", True)),
-        # NSD refuses what it does not serve without a signature; anybody could say yes.
+        # An unsigned refusal is trusted, because NSD sends those. An unsigned success could be
+        # forged.
         (True, 3, ("nxdomain", True)),
         (True, 0, ("badsig", False)),
     ],

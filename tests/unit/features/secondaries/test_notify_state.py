@@ -1,4 +1,4 @@
-"""How many zones a secondary is told of at a time, and from which address."""
+"""Tests the limit on outstanding NOTIFY messages, and the choice of their source address."""
 
 import pytest
 
@@ -23,7 +23,7 @@ def test_a_slow_secondary_is_told_of_fewer_zones_at_a_time() -> None:
     for _ in range(300):
         width.note(0.1, 5.0)
     assert width.zones == 100
-    # All that were under way are late: that counts once.
+    # Many slow transfers at the same moment halve the limit only once.
     for _ in range(50):
         width.note(3.0, 5.5)
     assert width.zones == 50

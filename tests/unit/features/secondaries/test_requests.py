@@ -1,4 +1,4 @@
-"""What secondaries get, by what they ask, from where, and with which key."""
+"""Tests the responses to transfer requests, by query type, client address and TSIG key."""
 
 import ipaddress
 import time
@@ -143,7 +143,7 @@ def test_over_udp_an_ixfr_gets_the_soa_alone() -> None:
     assert [record.rdtype.name for record in messages[0].answer] == ["SOA"]
     assert found.report is not None
     assert found.report.kind == "soa"
-    # It has still to transfer the zone.
+    # The client received only the SOA, so it still has to transfer the zone.
     assert found.report.is_question
 
 
@@ -264,7 +264,7 @@ def test_a_wrong_signature_is_notauth(rrtype: str) -> None:
     (reply,) = found.messages
     assert reply[3] & 15 == dns.rcode.NOTAUTH
     assert found.chain is None
-    # Without the SOA, a secondary does not even try to transfer the zone.
+    # A failed SOA query is reported too, because the secondary then never tries the transfer.
     told = None if rrtype == "A" else Report(rrtype.lower(), "badsig", APEX)
     assert found.report == told
 

@@ -1,4 +1,4 @@
-"""NOTIFY from primaries: a zone's own are heard, signed or not, and nobody else."""
+"""Tests that NOTIFY is accepted only from a zone's primaries, signed or unsigned."""
 
 import ipaddress
 import time
@@ -24,7 +24,7 @@ STRANGER = TsigKey(from_text("stranger"), "hmac-sha256", b"0123456789abcdef")
 
 
 def _world() -> Snapshot:
-    """Return a world in which example.com comes from a primary, and a catalog too."""
+    """Return a snapshot in which example.com and a catalog zone come from a primary."""
     snapshot = world(catalog=None)
     zone = replace(snapshot.zones[APEX], whole=Whole("default", "panel", {}))
     feeds = (
@@ -50,7 +50,7 @@ def _notify(zone: str, rrtype: str = "SOA") -> dns.message.Message:
         ("example.com", "192.0.2.99", None, "NOTAUTH", "add this address"),
         ("nowhere.test", ADDRESS, None, "NOTAUTH", "this zone is not transferred"),
         ("example.com", "192.0.2.98", None, "REFUSED", "add this address"),
-        # It has another address, too.
+        # The TSIG key identifies the primary even if it sends from another address.
         ("example.com", "2001:db8::1", FLEET, "NOERROR", None),
     ],
 )

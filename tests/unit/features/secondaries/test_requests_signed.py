@@ -1,4 +1,4 @@
-"""Secondaries of signed zones: they see new signatures, and nothing of a zone without its key."""
+"""Tests that secondaries get renewed signatures, and no transfer of a zone whose key is lost."""
 
 import ipaddress
 from dataclasses import replace

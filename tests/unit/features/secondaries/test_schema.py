@@ -1,4 +1,4 @@
-"""What the schema of `transfers` says of a secondary's address."""
+"""Tests the validation of a secondary's address in `transfers`."""
 
 import pytest
 

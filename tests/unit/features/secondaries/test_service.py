@@ -1,4 +1,4 @@
-"""Which secondaries are told, of what, and from which address."""
+"""Tests which secondaries get NOTIFY, for which zones, and from which source address."""
 
 import asyncio
 from contextlib import AsyncExitStack
@@ -53,13 +53,13 @@ async def test_who_asks_for_a_serial_has_taken_nothing() -> None:
 
 
 class _Refusing(asyncio.DatagramProtocol):
-    """A name server that nobody has told of our zones."""
+    """A name server that is not configured for our zones, and so replies REFUSED."""
 
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
 
     def datagram_received(self, data: bytes, client: tuple[str, int]) -> None:
-        # The question without the SOA of a NOTIFY.
+        # Echo only the question section, without the SOA that a NOTIFY carries.
         end = 12 + data[12:].index(0) + 5
         counts = bytes([0, 1, 0, 0, 0, 0, 0, 0])
         reply = data[:2] + bytes([data[2] | 0x80, 5]) + counts + data[12:end]

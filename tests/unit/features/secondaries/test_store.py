@@ -1,4 +1,4 @@
-"""The file of journals: what it keeps, and that a damaged one is as good as none."""
+"""Tests saving IXFR journals, and that a damaged file is treated as empty."""
 
 from functools import reduce
 from pathlib import Path

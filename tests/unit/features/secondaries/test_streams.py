@@ -1,4 +1,4 @@
-"""Records become messages that dnspython reads, whatever their number and the question's case."""
+"""Tests that dnspython can parse transfer messages, for any zone size and QNAME letter case."""
 
 import dns.message
 import dns.rrset
@@ -30,7 +30,7 @@ def query_for(name: str = "example.com.") -> Query:
 
 
 def read(wires: list[bytes]) -> list[dns.rrset.RRset]:
-    """Return the records of all messages, each alone."""
+    """Return the records of all messages, each as a separate RRset."""
     found = []
     for wire in wires:
         message = dns.message.from_wire(wire, one_rr_per_rrset=True)

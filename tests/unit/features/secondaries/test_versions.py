@@ -1,4 +1,4 @@
-"""Who has the version of another server gets ours, whatever serials both have."""
+"""Tests that a secondary with another server's version of a zone is made to transfer ours."""
 
 import asyncio
 
@@ -28,18 +28,18 @@ async def test_a_version_from_elsewhere_with_our_serial_is_outdone() -> None:
         versions.note_held("192.0.2.2", ZONE, 7)
     await until(lambda: renewed)
     assert renewed == [(ZONE, 7)]
-    # Whoever fetches it meanwhile had asked a moment too early.
+    # No conflict if the secondary transfers the zone from here during the delay.
     versions.note_held("192.0.2.2", ZONE, 7)
     versions.note_transfer("192.0.2.2", ZONE, 7)
     await until(lambda: not versions._suspects)
     assert renewed == [(ZONE, 7)]
-    # But for one among several.
+    # With two suspect secondaries, the serial is raised unless both transfer the zone from here.
     for address in ("192.0.2.2", "192.0.2.1"):
         versions.note_held(address, ZONE, 8)
     versions.note_transfer("192.0.2.2", ZONE, 8)
     await until(lambda: not versions._suspects)
     assert renewed == [(ZONE, 7), (ZONE, 8)]
-    # Of two changes in a moment, the last one counts.
+    # If the serial changes twice in quick succession, only the last one counts.
     for serial in (9, 10):
         versions.note_held("192.0.2.1", ZONE, serial)
     await until(lambda: not versions._suspects)
@@ -68,7 +68,7 @@ async def test_two_servers_do_not_outdo_each_other_for_ever() -> None:
 
     await hear(9)
     assert len(renewed) == 5
-    # A minute later.
+    # Simulate the end of the one-minute pause after too many conflicts.
     versions._forget(ZONE)
     await hear(1)
     assert len(renewed) == 6

@@ -1,4 +1,4 @@
-"""The names that the zones of files may have, and which of two files counts."""
+"""Tests which zone names are allowed, and which of two files for the same zone wins."""
 
 import pytest
 

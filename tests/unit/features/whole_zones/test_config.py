@@ -1,4 +1,4 @@
-"""Whole zones from files, under the profile of their domains."""
+"""Tests loading customers' zone files and overlaying their profile's records."""
 
 import shutil
 from dataclasses import replace
@@ -28,7 +28,7 @@ $TTL 3600
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """Return a configuration with the files `*.zone` beside it."""
+    """Return the path of a configuration that loads `*.zone` from its own directory."""
     found = tmp_path / "rrdns.yaml"
     found.write_text(OF_FILES)
     return found
@@ -111,7 +111,7 @@ def test_what_can_be_read_of_a_broken_file_is_answered(path: Path) -> None:
     assert loaded.broken_zones.keys() == {
         str(path.parent / f"{name}.test.zone") for name in ("shop", "empty")
     }
-    # Nothing is said about the names that could not be read.
+    # The zone is marked as partial, so names that could not be read get no negative answer.
     profile = loaded.config.profiles["default"].contents
     assert _zone(loaded.config, "empty.test").contents == replace(profile, is_partial=True)
 
@@ -176,9 +176,6 @@ def test_a_profile_that_is_missing_is_told_once(path: Path) -> None:
     assert len(caught.value.problems) == 1
 
 
-# --- a reload ---------------------------------------------------------------------------------
-
-
 def test_the_broken_examples_leave_the_good_ones(tmp_path: Path) -> None:
     shutil.copytree(BAD / "whole-zones", tmp_path / "whole-zones")
     shutil.copy(BAD / "whole-zones.yaml", tmp_path)
@@ -193,7 +190,7 @@ def test_the_broken_examples_leave_the_good_ones(tmp_path: Path) -> None:
 
 
 def test_a_zone_of_an_earlier_load_is_taken_as_it_is(path: Path) -> None:
-    # Without NS of its own it is told with a warning, each time.
+    # A zone without NS records at its apex gets a warning on every load.
     _write(path, "shop.test", HEAD.replace("@ NS", "sub NS"))
     first = load(path)
     again = load(path, known=first.known)
@@ -215,7 +212,7 @@ def test_another_text_of_a_plain_file_makes_its_zone_alone(path: Path, more: str
     _write(path, "shop.test", other)
     apex = from_text("shop.test.")
     if made is not None:
-        # Without the compiled reader, the whole configuration is read.
+        # Without the C extension, `remade` returns None and a full reload is needed.
         assert made == (apex, packed_zones(load(path).config.zones)[apex])
     assert earlier.remade("unknown", other.encode()) is None
 

@@ -1,4 +1,4 @@
-"""The quick way of common zone files: it gives what the long way gives, octet for octet."""
+"""Tests that the compiled zone file reader produces the same bytes as the Python reader."""
 
 from pathlib import Path
 from random import Random
@@ -44,7 +44,7 @@ OVERLAYS = {
 
 @pytest.fixture
 def quick(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
-    """Return a list that tells of each file whether it was read the quick way."""
+    """Return a list that records, for each file, whether the compiled reader handled it."""
     try:
         from rrdns.features.whole_zones import _fast_reader as _plainzones
     except ImportError:
@@ -61,7 +61,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
 
 
 def _both(path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Loaded, Loaded]:
-    """Load a configuration the quick way and the long way."""
+    """Load a configuration twice: with the compiled reader, and with the Python reader."""
     one = load(path, tolerant=True)
     monkeypatch.setattr(plainzones, "_pack_plain", pack_plain)
     return one, load(path, tolerant=True)
@@ -113,7 +113,7 @@ def test_files_after_accidents_are_read_alike(
     assert any(quick)
 
 
-# What is common, and what is not: each with whether it is read the quick way.
+# Zone file lines, each mapped to whether the compiled reader handles it.
 RECORD_LINES = {
     "": True,
     "www A 192.0.2.1\nwww A 192.0.2.2\n": True,
@@ -143,13 +143,13 @@ RECORD_LINES = {
     "1 PTR host\n": True,
     "$ORIGIN sub\nwww A 192.0.2.1\n$ORIGIN Shop.TEST.\nwww A 192.0.2.2\n": True,
     "$TTL 60\nwww A 192.0.2.1\n": True,
-    # What is worth a remark: most likely a dot is missing.
+    # These names probably lack a trailing dot, so the Python reader must warn about them.
     "www.shop.test A 192.0.2.1\n": False,
     "www CNAME www.shop.test\n": False,
-    # Cloudflare's automatic TTL.
+    # A TTL of 1 means "automatic" in Cloudflare exports, and needs a warning.
     "www 1 A 192.0.2.1\n": False,
     "$GENERATE 1-3 host$ A 192.0.2.$\n": False,
-    # What a provider answers with, and exports as a comment.
+    # A provider-specific record that an export hides in a comment, which must be reported.
     "; shop.test. 3600 IN ALIAS lb.test.\n": False,
     "other.test. A 192.0.2.1\n": False,
     "@ SOA a. b. 1 2 3 4 5\n": False,
@@ -173,7 +173,7 @@ def test_records_are_read_alike(
     assert any(quick) is RECORD_LINES[text]
 
 
-# How a file says what its names are relative to.
+# The different ways in which a zone file can set its origin.
 HEADS = (
     "shop.test. 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\n NS ns\n",
     "$ORIGIN shop.test.\n@ 60 SOA ns root 7 7200 900 1209600 300\n NS ns\n",

@@ -1,4 +1,4 @@
-"""The names of zone files, as servers, panels and people write them."""
+"""Tests deriving zone names from the file names that servers, control panels and people use."""
 
 import pytest
 
@@ -58,14 +58,14 @@ SHOP = from_text("shop.test")
 )
 def test_a_file_is_called_after_its_zone(name: str) -> None:
     assert named_after(name) == SHOP
-    # An old version of a file is worth a remark.
+    # A backup copy needs a warning, so the fast path rejects its name.
     assert plainly_named_after(name, b"") == (None if is_copy(name) else SHOP)
 
 
 @pytest.mark.parametrize(
     ("name", "zone"),
     [
-        # Domains that look like more than one.
+        # Real domain names that look as if they had a file name prefix or suffix.
         ("old-shop.test.zone", "old-shop.test."),
         ("db.de", "db.de."),
         ("db.de.zone", "db.de."),
@@ -75,7 +75,7 @@ def test_a_file_is_called_after_its_zone(name: str) -> None:
         ("b\u00fccher.test.zone", "xn--bcher-kva.test."),
         ("shop.zone", "shop."),
         ("shop.db.de", "shop.db.de."),
-        # The reverse zones of Debian and Webmin.
+        # Reverse zone files as Debian and Webmin name them.
         ("db.192.0.2", "2.0.192.in-addr.arpa."),
         ("192.0.2.rev", "2.0.192.in-addr.arpa."),
     ],
@@ -89,7 +89,7 @@ def test_a_domain_may_look_like_something_else(name: str, zone: str) -> None:
 def test_a_text_that_has_the_longer_name_decides() -> None:
     text = b"@ SOA ns root 1 2 3 4 5\nDB.shop.test. NS ns\n"
     assert named_after("db.shop.test", text) == from_text("db.shop.test")
-    # It was always read so with this ending.
+    # With the suffix .zone, the prefix "db." is always kept, for backward compatibility.
     for data in (text, b""):
         assert named_after("db.shop.test.zone", data) == from_text("db.shop.test")
 

@@ -1,4 +1,4 @@
-"""Files of whole zones, and the names that they have."""
+"""Tests reading and reloading zone files, and naming their zones."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -37,9 +37,6 @@ def test_a_file_that_cannot_be_read_still_has_its_name() -> None:
     ]
 
 
-# --- a reload ---------------------------------------------------------------------------------
-
-
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     """Return a configuration with two whole zones, of which one includes a file."""
@@ -74,7 +71,7 @@ def test_a_reload_reads_only_the_files_that_changed(path: Path, read: list[str])
     assert len(read) == 2
     assert _octets(again, "shop.test.") is _octets(first, "shop.test.")
     assert (again.config.sha256, again.files) == (first.config.sha256, first.files)
-    # A zone without NS at its apex: the warning is told again.
+    # The warning about missing NS records at the apex is repeated, although the file is not reread.
     assert again.problems == first.problems != ()
     (path.parent / "more").write_text("www 60 A 192.0.2.200\n")
     changed = load(path, known=again.known)
@@ -120,7 +117,7 @@ def test_zones_stay_while_nobody_can_look_into_their_directory(
     monkeypatch.setattr(reading, "find", fail)
     again = load(path, tolerant=True, known=first.known)
     assert packed_zones(again.config.zones).keys() == packed_zones(first.config.zones).keys()
-    # A watch sees the same, and the files once they are back.
+    # The recorded state matches what the file watcher sees, so it notices when the files return.
     pattern = str(path.parent / "*.zone")
     assert again.files[pattern] == stamp(pattern) != first.files[pattern]
     new = load(path, tolerant=True)
@@ -157,11 +154,12 @@ def test_changed_files_are_read_alone(path: Path) -> None:
     assert found.zones == {from_text("plain.test."): _octets(again, "plain.test.")}
     assert found.stamps.items() <= again.files.items()
     assert found.sha256 == again.config.sha256 != first.config.sha256
-    # Another name, an error, a file that is gone: all of it has to be looked at.
+    # A changed zone name, a syntax error and a deleted file each require a full reload.
     for text in (_SOA.replace("@", "other.test."), "www 60 A x\n", None):
         plain.unlink() if text is None else plain.write_text(text + more)
         assert read_changed([str(plain)], first.known, Reader()) is None
-    # One that includes others, one with a warning, and no zone file.
+    # A full reload is also needed for a file with includes, a file with a warning, and non-zone
+    # files.
     for name in ("shop.test.zone", "other.test.zone", "more", "rrdns.yaml"):
         assert read_changed([str(path.parent / name)], first.known, Reader()) is None
 
@@ -190,7 +188,7 @@ def test_of_two_files_for_a_zone_the_one_in_force_stays(path: Path) -> None:
         each.startswith("these files are not customer zones, so they are left out:")
         for each in told
     )
-    # It is the first one in the alphabet.
+    # A new duplicate does not displace the active file, even if its name sorts first.
     (zones / "a").write_text(text)
     again = load(path, tolerant=True, known=first.known)
     assert again.known.earlier.apexes == first.known.earlier.apexes

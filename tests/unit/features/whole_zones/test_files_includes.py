@@ -1,4 +1,4 @@
-"""Whole zone files, and the files that they may include."""
+"""Tests which files a zone file may read with `$INCLUDE`."""
 
 from pathlib import Path
 
@@ -59,7 +59,7 @@ def test_a_file_that_others_include_is_no_zone(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text(OF_FILES.replace("*.zone", "zones/*"))
     (tmp_path / "zones").mkdir()
-    # One has a fault by itself, one would be a zone of its own name.
+    # Two include fragments: read alone, one would be an error and the other a separate zone.
     (tmp_path / "zones" / "hosts.inc").write_text("www 60 IN A 192.0.2.1\n")
     (tmp_path / "zones" / "head.inc").write_text(START)
     (tmp_path / "zones" / "shop.test").write_text("$INCLUDE head.inc\n$INCLUDE hosts.inc\n")

@@ -1,4 +1,4 @@
-"""Hundreds of zone files of many makes: each is read, or refused with its line."""
+"""Tests hundreds of zone files in many formats: each loads, or fails with a line number."""
 
 from pathlib import Path
 from random import Random
@@ -17,13 +17,13 @@ from rrdns.selection.snapshot import make_snapshot
 from rrdns.zonefile.reader import read_zone
 
 FILES = 300
-# As these panels call the files: see docs/whole-zones.md.
+# The file name suffixes that these control panels use; see docs/whole-zones.md.
 ENDINGS = {"cpanel": ".db", "directadmin": ".db", "plesk": ""}
 
 
 @pytest.fixture(scope="module")
 def config(tmp_path_factory: pytest.TempPathFactory) -> Config:
-    """Return a configuration with all of them, and one among them that is broken."""
+    """Return a configuration with zone files in all formats, including one broken file."""
     directory = tmp_path_factory.mktemp("makes")
     (directory / "rrdns.yaml").write_text(OF_FILES.replace("*.zone", "zones/*"))
     zones = directory / "zones"

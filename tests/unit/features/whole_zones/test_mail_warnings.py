@@ -1,4 +1,4 @@
-"""What an owner's zone says about mail that does not hold any more."""
+"""Tests the warnings about a customer's mail records that no longer fit the profile's MX."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""What is left of an earlier reading of zone files."""
+"""Tests reusing the results of an earlier load of zone files."""
 
 from pathlib import Path
 

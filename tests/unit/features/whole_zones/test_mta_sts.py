@@ -1,4 +1,4 @@
-"""The MTA-STS records of a profile in whole zones: both or none, and only with the profile's MX."""
+"""Tests that a hosted zone gets both MTA-STS records or none, and only with the profile's MX."""
 
 from itertools import product
 

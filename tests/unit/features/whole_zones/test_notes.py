@@ -1,4 +1,4 @@
-"""What is told of whole zones."""
+"""Tests the notes and warnings about hosted zones."""
 
 from rrdns.config.lists.domains import MAX_TOLD
 from rrdns.features.whole_zones.notes import first_remarks, replaced_note

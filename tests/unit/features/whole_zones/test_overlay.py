@@ -1,4 +1,4 @@
-"""A profile's records over the zone of a domain's owner."""
+"""Tests overlaying a profile's records on a customer's zone."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The records of an owner's file, to what can be answered of them."""
+"""Tests converting the records of a customer's zone file into servable RRsets."""
 
 from rrdns.config.document import Document
 from rrdns.config.report import Report

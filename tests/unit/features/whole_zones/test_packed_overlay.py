@@ -1,4 +1,4 @@
-"""Packed zones with a profile's new records are what making them anew gives, octet for octet."""
+"""Tests that patching a profile's records in a packed zone gives the same bytes as a rebuild."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -33,7 +33,7 @@ from rrdns.model.zones import Profile, RRset
 Renew = Callable[[dict[Name, bytes], dict[Name, bytes], Following], Made]
 APEX = from_text("shop.test")
 MAIL_AND_MORE = "mx", "records"
-# Each with what it puts over whole zones.
+# Test profiles, each with the parts of it that are overlaid on hosted zones.
 PROFILES = [
     (Profile("default", contents(f"@ MX 10 mx1.filter.test.\n{text}", "any.")), parts)
     for text, parts in (
@@ -60,7 +60,7 @@ ZONES = [
             "@ 5 MX 10 mx1.filter.test.\nsub NS ns.sub\nwww.sub A 192.0.2.1\na.new 5 TXT x",
             "@ NS ns.filter.test.\nautodiscover 9 CNAME m.filter.test.",
             "sub NS ns\nmail.sub MX 10 mx1.filter.test.",
-            # Some records of the profiles have no place there.
+            # Zones with records that conflict with some of the profiles' records.
             "autodiscover A 192.0.2.9\nwww CNAME @",
             "new NS ns\na.new TXT x\nb.new MX 10 mail",
             "new DNAME other.test.\nwww MX 10 mail",
@@ -72,7 +72,7 @@ ZONES.append(Version(START, {(b"\3www", SOA): START, (b"\3new", SOA): START}))
 
 
 def _made(version: Version, profile: Profile, parts: tuple[str, ...]) -> tuple[bytes, bool]:
-    """Return the octets of a zone, and whether there is anything to tell about it."""
+    """Return a zone in packed form, and whether building it produced any remarks."""
     feed = PrimarySource("panel", "default", (), parts, (APEX,))
     zone, told = fed_zone(APEX, feed, profile, version, is_signed=False)
     assert zone.whole is not None
@@ -80,7 +80,7 @@ def _made(version: Version, profile: Profile, parts: tuple[str, ...]) -> tuple[b
 
 
 def _changed(change: Change, before: bytes, is_told: bool = False) -> bytes | None:
-    """Return the octets of a zone after a change of its profile, None for the long way."""
+    """Return a packed zone patched for a profile change; None if it needs a full rebuild."""
     told = {APEX} if is_told else ()
     made, left = recovered({APEX: before}, {change.new.profile: change}, told)
     assert list(made) == [APEX]
@@ -110,7 +110,7 @@ def test_what_depends_on_more_is_left_to_the_long_way() -> None:
     before, _ = _made(ZONES[0], *PROFILES[0])
     partial = bytes([before[0] | IS_PARTIAL]) + before[1:]
     assert _changed(change, partial) is None
-    # These are not the records that the zone has, or it does not say what it had.
+    # The zone was not built with the change's old overlay, so it cannot be patched.
     other, _ = _made(ZONES[0], *PROFILES[1])
     assert _changed(change, other) is None
 
@@ -142,10 +142,10 @@ def test_a_zone_gets_another_serial_exactly_if_it_says_something_else(renew: Ren
     (one, _), (other, _) = (_made(ZONES[0], *each) for each in PROFILES[:2])
     assert serial_in(one) == 7
     nine = with_serial(one, 9)
-    # The very object shows that nothing changed.
+    # An unchanged zone is returned as the same object, which is how callers detect it.
     assert after(nine, one) is nine
     assert after(nine, other) == with_serial(other, 10)
-    # Its owner has raised it.
+    # A serial that the customer raised is kept.
     assert after(one, with_serial(one, 8)) == with_serial(one, 8)
     assert after(one, one) is one
     partial = bytes([one[0] | IS_PARTIAL]) + one[1:]

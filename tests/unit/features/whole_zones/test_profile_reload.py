@@ -1,4 +1,4 @@
-"""New records of profiles in very many whole zones are answered before the files are looked at."""
+"""Tests that changed profile records are served before the many zone files are checked."""
 
 from itertools import product
 from pathlib import Path
@@ -38,7 +38,7 @@ def test_it_is_what_a_whole_reload_makes(tmp_path: Path) -> None:
     assert found.known.files == whole.known.files
 
 
-# What a profile may put over whole zones, one after the other.
+# Different overlay settings of a profile, which the test applies in sequence.
 OTHERS = (
     "overlay: [mx-below, mx]",
     "overlay: nameservers",
@@ -63,7 +63,8 @@ def test_zones_of_all_makes_are_what_a_restart_makes(tmp_path: Path) -> None:
         found = load_without_files(before.config, lambda *_: None, before.known)
         assert found is not None
         now, wanted = (packed_zones(each.config.zones) for each in (found, load(path)))
-        # The others have records of their own there, or more to tell.
+        # Compare only the patched zones. The rest have conflicting records or warnings, and need a
+        # rebuild.
         done = found.known.earlier.apexes.values()
         assert {apex: now[apex] for apex in done} == {apex: wanted[apex] for apex in done}
         assert len(done) > len(wanted) // 2

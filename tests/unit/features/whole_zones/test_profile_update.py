@@ -1,4 +1,4 @@
-"""Whole zones under new records of their profile, before their files are looked at."""
+"""Tests applying changed profile records to hosted zones without reading their files."""
 
 from pathlib import Path
 

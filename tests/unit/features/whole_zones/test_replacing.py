@@ -1,4 +1,4 @@
-"""Whole zones that take the place of others in a configuration."""
+"""Tests replacing some hosted zones in a configuration."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -22,7 +22,7 @@ $TTL 3600
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """Return a configuration with the files `*.zone` beside it."""
+    """Return the path of a configuration that loads `*.zone` from its own directory."""
     found = tmp_path / "rrdns.yaml"
     found.write_text(OF_FILES)
     return found
@@ -49,7 +49,7 @@ def test_a_broken_file_leaves_its_zone_as_it_was(path: Path) -> None:
     assert _zone(config, "shop.test") == _zone(before, "shop.test")
     assert _zone(config, "other.test") == _zone(loaded.config, "other.test")
     assert _zone(config, "example.com") is _zone(loaded.config, "example.com")
-    # A list of all customers changes nothing.
+    # The last good version is also kept if a domain list contains the same domain.
     listed = replace(loaded.config, domains={from_text("shop.test."): config.profiles["default"]})
     config = with_last_good(listed, before, loaded.broken_zones)
     assert _zone(config, "shop.test") == _zone(before, "shop.test")

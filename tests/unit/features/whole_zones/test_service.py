@@ -1,4 +1,4 @@
-"""Zones whose files take long to parse are kept for the next start."""
+"""Tests that zone files that are slow to parse are cached for the next start."""
 
 import os
 from pathlib import Path
@@ -18,7 +18,7 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.zone_map import packed_zones
 from rrdns.service.cold_start import load_or_recall
 
-# A text without quotes is left to the long way.
+# The unquoted TXT record forces the slow Python reader, so the zone is cached.
 ZONE = (
     "@ 60 IN SOA ns.panel.test. root.panel.test. 7 7200 900 1209600 300\nodd 60 IN TXT unquoted\n"
 )
@@ -35,7 +35,7 @@ def zones(stage: Stage) -> Path:
     text = stage.path.read_text().partition("\ndomains:")[0]
     text = text.replace("state_directory: null", "state_directory: state")
     stage.path.write_text(f'{text}\ndomains:\n  - {{zone_files: "zones/*.zone"}}\n')
-    # A warning, an included file, and nothing of both.
+    # Three zones: one with a warning, one with an included file, and one with neither.
     _write(directory / "shop.test.zone", f"{ZONE}www 60 A 192.0.2.1\n")
     _write(directory / "bank.test.zone", f"{ZONE}$INCLUDE more\n")
     _write(directory / "more", "@ 60 NS ns.panel.test.\n")
@@ -44,7 +44,7 @@ def zones(stage: Stage) -> Path:
 
 
 def _write(path: Path, text: str) -> None:
-    """Write a file that did not change lately."""
+    """Write a file and backdate it by ten seconds, so that it is old enough to be cached."""
     path.write_text(text)
     then = path.stat().st_mtime_ns - 10**10
     os.utime(path, ns=(then, then))
@@ -52,7 +52,7 @@ def _write(path: Path, text: str) -> None:
 
 @pytest.fixture
 def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Return a list of the zone files whose octets were read."""
+    """Return a list that records which zone files are read from disk."""
     names: list[str] = []
     real = zonefiles.ZoneFiles._file
 
@@ -69,7 +69,7 @@ def _octets(loaded: Loaded) -> dict[Name, bytes]:
 
 
 def _is_kept(stage: Stage, text: bytes, count: int = 3) -> bool:
-    """Return whether as many zones are kept, and one of them has this text."""
+    """Return whether exactly `count` zones are cached, and one of them contains `text`."""
     _, found = ZoneCacheFile(stage.path.parent / "state").load()
     return len(found) == count and any(text in each.octets for each in found)
 
@@ -98,13 +98,13 @@ async def test_a_reload_keeps_what_it_read(
 ) -> None:
     async with stage.running():
         await until(lambda: _is_kept(stage, b"panel"), "the zones to be kept")
-    # Another start goes by them.
+    # The next start loads the zones from the cache.
     monkeypatch.setattr(stage, "loaded", lambda: load_or_recall(str(stage.path)))
     stage.path.write_text(stage.path.read_text().replace("5399", str(free_port())))
     async with stage.running() as service:
         _write(zones / "plain.test.zone", f"{ZONE}@ 60 NS other.panel.test.\n")
         (zones / "shop.test.zone").unlink()
-        # It changed a moment ago: another change could leave it the same stamp.
+        # This file is too new to cache: a further change could leave its timestamp the same.
         (zones / "new.test.zone").write_text(ZONE)
         read.clear()
         assert not (await service.reload()).errors

@@ -1,4 +1,4 @@
-"""The cache of zones that were made of zone files."""
+"""Tests the SQLite cache of parsed zone files."""
 
 import sqlite3
 from contextlib import closing

@@ -1,4 +1,4 @@
-"""What is left out of an owner's zone, and why."""
+"""Tests which records are dropped from a customer's zone, and the reasons given."""
 
 import pytest
 
@@ -11,7 +11,10 @@ APEX = from_text("shop.test")
 
 
 def kept_and_left(*records: str) -> tuple[str, list[str]]:
-    """The names and types that are kept of some, each as NAME/TYPE[/NUMBER OF RECORDS]."""
+    """Return the kept records and the reasons for dropping the rest.
+
+    Records are written as NAME/TYPE[/NUMBER OF RECORDS].
+    """
     sets: dict[bytes, dict[int, RRset]] = {}
     for record in records:
         name, rrtype, *count = record.split("/")
@@ -35,7 +38,7 @@ HIDES = "which hides it"
     ("records", "kept", "left"),
     [
         ("@/NS www/CNAME d/NS a.d/A r/DNAME", "@/NS www/CNAME d/NS a.d/A r/DNAME", []),
-        # PowerDNS answers with the CNAME, BIND refuses the zone.
+        # A CNAME with other records: keep the CNAME, as PowerDNS does (BIND rejects the zone).
         (
             "@/NS www/CNAME www/TXT www/A",
             "@/NS www/CNAME",
@@ -48,11 +51,11 @@ HIDES = "which hides it"
             ["www.shop.test. CNAME is left out: a name has one"],
         ),
         ("@/NS a/DNAME/3", "@/NS a/DNAME", ["a.shop.test. DNAME is left out: a name has one"]),
-        # A wildcard does not answer for the name.
+        # A name that loses all its records still exists, so no wildcard matches it.
         ("www/TYPE65401 @/NS", "www/ @/NS", ["www.shop.test. TYPE65401 is left out: it is ALIAS"]),
         ("@/TYPE65402 @/NS", "@/NS", ["shop.test. TYPE65402 is left out: it is LUA of PowerDNS"]),
         ("b/SOA b/NS", "b/NS", ["b.shop.test. SOA is left out: a zone has one SOA, at its apex"]),
-        # BIND answers with the delegation.
+        # NS and DNAME at the same name: keep the delegation, as BIND does.
         ("d/NS d/DNAME x.d/A", "d/NS x.d/A", ["d.shop.test. DNAME is left out: the name is del"]),
         (
             "x.d/A d/DNAME y.x.d/MX",
