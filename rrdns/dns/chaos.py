@@ -1,4 +1,4 @@
-"""Class CH: a server's identity and version (RFC 4892), its nodes' states and hosts' rotations."""
+"""Answers class CH queries: server identity and version (RFC 4892), node states, host rotations."""
 
 from rrdns.dns.message import Record, Reply
 from rrdns.dns.options import Asker
@@ -12,7 +12,7 @@ _IDENTITY_NAMES = frozenset(map(from_text, ("id.server", "hostname.bind")))
 _VERSION_NAMES = frozenset(map(from_text, ("version.server", "version.bind")))
 _STATUS_NAME = from_text("status.rrdns")
 _ROTATION_SUFFIXES = {A: from_text("a.rotation.rrdns"), AAAA: from_text("aaaa.rotation.rrdns")}
-# The name that peers send signed requests to; `features/peers` answers them.
+# The QNAME of signed requests from peer rrdns servers; `features/peers` answers them.
 PEER_NAME = from_text("peer.rrdns")
 
 

@@ -42,7 +42,8 @@ from rrdns.model.rrtypes import (
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset, Soa
 
-# Takes a host and A or AAAA; returns how many such answers were given before this one.
+# A function that takes a host name and a type (A or AAAA), and returns the host's position in its
+# address rotation: the number of such answers given so far.
 Rotation = Callable[[Name, int], int]
 
 _MAX_CHAIN = 16
@@ -125,7 +126,7 @@ def follow(snapshot: Snapshot, name: Name, rrtype: int, rotation: Rotation) -> I
 
 
 def join(outcomes: Iterable[Outcome]) -> Outcome:
-    """Return the outcome of a whole chain: the last one, with the records of all."""
+    """Merge the outcomes along a CNAME chain: the last outcome, with the records of all of them."""
     answer: list[Record] = []
     authority: list[Record] = []
     outcome = Outcome(Kind.REFUSED)
@@ -151,7 +152,8 @@ def _alias(outcome: Outcome, rrtype: int) -> Name | None:
 def _in_zone(snapshot: Snapshot, place: Place, name: Name, rrtype: int, rotation: Rotation) -> Step:
     contents, prefix = place.contents, place.prefix
     is_unknown = contents.is_partial and not _is_known(place, rrtype)
-    # A partial signed zone gives no referral either: its NSEC would deny names that may exist.
+    # A signed zone that is only partially loaded returns SERVFAIL even for referrals, because its
+    # NSEC records would deny names that may exist.
     if place.withheld or (is_unknown and place.signed is not None):
         return Step(place, Outcome(Kind.SERVFAIL, place.apex))
     cut = cut_above(contents, prefix, rrtype)
@@ -258,10 +260,10 @@ def _made_by_signing(
 
     link = signed.link_at(owner)
     if link.owner != owner:
-        return None  # an empty non-terminal
+        return None  # the name is an empty non-terminal, so it has no NSEC or RRSIG record
     if rrtype == NSEC:
         return nsec_of(snapshot, place, link)
-    # As for ANY, the signature of one RRset is enough.
+    # An RRSIG query is answered like ANY: with the signature of just one RRset.
     found = _at_owner(snapshot, place, owner, ANY, lambda _host, _rrtype: 0)
     return None if found is None else signature_of(place, signed, owner, found[0])
 

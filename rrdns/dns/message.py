@@ -52,7 +52,7 @@ class Reply:
     ede: int | None = None
 
 
-# --- writing ----------------------------------------------------------------------------------
+# --- Encoding a reply in wire format ----------------------------------------------------------
 
 
 class _Buffer(dnslib.DNSBuffer):  # type: ignore[misc]

@@ -1,4 +1,4 @@
-"""Bytes to Query: a strict scanner for header, question and OPT.
+"""Parses a packet into a Query: a strict scanner for the header, question and OPT record.
 
 It never raises: a malformed packet is a Query whose `error` is the RCODE of the reply. dnslib's
 parser raises, and accepts packets that a server must refuse.
@@ -123,7 +123,10 @@ def scan(packet: bytes) -> Query | None:
 
 
 def is_self_check(packet: bytes) -> bool:
-    """Return whether a query, which has a whole header, is marked with FLAGS_SELF_CHECK."""
+    """Return whether a query has the flags with which rrdns marks its checks of name servers.
+
+    The packet must have a complete header.
+    """
     return int.from_bytes(packet[2:4], "big") == FLAGS_SELF_CHECK
 
 

@@ -57,7 +57,7 @@ def respond_to(
     rotation: Rotation,
     reserved_octets: int = 0,
 ) -> bytes:
-    """Return the reply to a query that `scan` has read; see `say`."""
+    """Return the encoded reply to a parsed query; `say` describes the other arguments."""
     return say(query, answer(query, snapshot, asker, rotation), snapshot, asker, reserved_octets)
 
 
@@ -130,7 +130,8 @@ def _from_outcome(outcome: Outcome) -> Reply:
         return Reply(REFUSED, ede=EDE_NOT_AUTHORITATIVE)
     return Reply(
         outcome.kind.rcode,
-        # AA is about the first owner name: a chain that ends in a referral keeps it.
+        # The AA flag describes the first owner name, so a CNAME chain that ends in a referral is
+        # still authoritative.
         outcome.kind not in (Kind.REFERRAL, Kind.SERVFAIL) or bool(outcome.answer),
         outcome.answer,
         outcome.authority,

@@ -54,7 +54,7 @@ def _detach(message: bytes, at: int) -> tuple[bytes, Tsig] | None:
     if found is None:
         return None
     key, position = found
-    # The framing of all records was checked before.
+    # No bounds check is needed here: the query parser has validated all record lengths.
     rrtype, rrclass, ttl, _length = struct.unpack_from("!HHIH", message, position)
     named = read_name(message, position + 10)
     if rrtype != TSIG or rrclass != _CLASS_ANY or ttl or named is None:

@@ -21,8 +21,9 @@ cdef struct limits_t:
     # The rate limit settings and token buckets ("accounts"). Executors may share them without a
     # lock: a race between two threads only makes a balance wrong by one reply.
     int64_t per_second
-    int64_t all_per_second      # 0: not limited
+    int64_t all_per_second      # limit on all replies to one client prefix; 0: no limit
     uint32_t slip
     const networks_t *exempt
     account_t *accounts
-    account_t *totals           # per client prefix only, so varying the name cannot evict one
+    # Buckets for `all_per_second`, kept apart so that queries for random names cannot evict them.
+    account_t *totals

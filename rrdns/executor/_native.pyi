@@ -21,10 +21,10 @@ class NativeTable:
     def __init__(self, table: Table, previous: NativeTable | None = None) -> None: ...
     @property
     def table(self) -> Table:
-        """The Python table."""
+        """The Python table from which this C table was converted."""
     @property
     def generation(self) -> int:
-        """The number of the table."""
+        """The table's version number, which increases with each new table."""
     @property
     def read(self) -> int:
         """The number of names converted from the Python table rather than shared."""
@@ -64,15 +64,15 @@ class NativeExecutor:
     def set_time(self, unix_now: float) -> None:
         """Set the Unix time used to create and validate DNS cookies."""
     def allow_plans(self, count: int) -> None:
-        """Do nothing: only `PythonExecutor` has slow hits that need a budget."""
+        """Do nothing: only `PythonExecutor` has to limit queries with uncached EDNS options."""
     @property
     def table(self) -> Table:
-        """The table that was offered last."""
+        """The newest table passed to this executor, which may not be in use yet."""
     @property
     def cookie_time(self) -> int:
-        """The time that goes into cookies, in unix seconds."""
+        """The timestamp for new DNS cookies, in Unix seconds."""
     def execute(self, packet: bytes, slot: int, client: bytes = ...) -> bytes | None:
-        """Return the reply to a packet from a packed address, or None for a miss."""
+        """Return the precompiled reply to a packet, or None if the table has none."""
     def execute_within(
         self, packet: bytes, capacity: int, slot: int, client: bytes = ...
     ) -> tuple[int, bytes]:
@@ -84,13 +84,13 @@ class NativeExecutor:
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
         """Rate-limit a reply: return it, a truncated one, or None; see `RateLimiter.limit`."""
     def turn(self, host: Name, rrtype: int) -> int:
-        """Return a host's rotation step and advance it; the responder uses this for misses."""
+        """Return and advance a host's rotation step, for answers that the responder builds."""
     @property
     def truncated(self) -> int:
         """The number of replies that were sent with TC."""
     def limited(self) -> Mapping[str, int]:
         """Return how many replies were limited, by action."""
     def answered(self) -> Mapping[tuple[str, int, int], int]:
-        """Return the number of hits since the start by (type label, RCODE, slot)."""
+        """Return the counts of answers from the table, by (QTYPE label, RCODE, transport)."""
     def leads(self) -> Counter[tuple[Name, bytes]]:
         """Return how often each (host, packed address) was listed first since the start."""

@@ -23,7 +23,7 @@ _MAX_MOVED = 4096
 _MAX_KEPT = 8192
 _MAX_KEPT_OCTETS = 2048
 _IN = CLASS_IN.to_bytes(2, "big")
-# QTYPEs that do not mean "the records of this type".
+# QTYPEs that need special handling, because they do not simply request one RRset.
 _SPECIAL = frozenset(number.to_bytes(2, "big") for number in (DS, *META_TYPES))
 # The DNSSEC record types, most of which are left to the responder.
 _OF_SIGNING = frozenset(number.to_bytes(2, "big") for number in (RRSIG, NSEC, DNSKEY, CDS, CDNSKEY))
@@ -51,11 +51,11 @@ class PythonExecutor:
         self._moved: dict[int, bytes] = {}
         self.adopt(table)
 
-    # --- tables and time ----------------------------------------------------------------------
+    # --- Updating the table and the clock -----------------------------------------------------
 
     def adopt(self, table: Table) -> None:
         """Switch to a new table; rotations resume at their current positions."""
-        # Replace it in one assignment, because other threads read it for the metrics.
+        # Replace the rotation state in one assignment: other threads read it for the metrics.
         self._rotation = self._rotation.followed_by(table.rotors, table.numbers, self._stagger)
         self._turns = self._rotation.turns
         for planner in self._planners:
@@ -68,7 +68,7 @@ class PythonExecutor:
         self._names_mask = table.names.mask
         self._domains = table.snapshot.domains
         self._presignatures = table.snapshot.presignatures
-        # Queries for packed whole zones are misses here: the responder answers them.
+        # This executor does not read packed hosted zones: the responder answers their queries.
         self._packed = packed_zones(table.snapshot.zones)
         self._is_signed = bool(table.snapshot.signed)
         self._profiles = table.profiles
@@ -79,19 +79,19 @@ class PythonExecutor:
             planner.set_time(unix_now)
 
     def allow_plans(self, count: int) -> None:
-        """Allow `count` more queries with uncached EDNS options; each is as slow as a miss."""
+        """Allow `count` more queries with uncached EDNS options, which are slow to answer."""
         for planner in self._planners:
             planner.allowance = count
 
     @property
     def cookie_time(self) -> int:
-        """The time that goes into cookies, in unix seconds."""
+        """The timestamp for new DNS cookies, in Unix seconds."""
         return self._planners[0].unix_now
 
-    # --- answering ----------------------------------------------------------------------------
+    # --- Answering queries --------------------------------------------------------------------
 
     def execute(self, packet: bytes, slot: int, client: bytes = _NOBODY) -> bytes | None:
-        """Return the reply to a packet from a packed address, or None for a miss."""
+        """Return the precompiled reply to a packet, or None if the table has none."""
         cached = self._reply_cache[slot].get(packet[2:])
         if cached is not None:
             tails, rotor, counter = cached
@@ -154,7 +154,8 @@ class PythonExecutor:
         cache.
         """
         bodies = entry.bodies if entry.rotor >= 0 else (body,)
-        # Another variant may be longer than the one that was just sent, and need truncation.
+        # The reply for another address order may be longer than the one just sent, and need
+        # truncation.
         longest = max(map(len, bodies)) if entry.answer_counts else len(body)
         if len(bodies) * longest > _MAX_KEPT_OCTETS or end + longest + len(plan.opt) > plan.limit:
             return
@@ -239,7 +240,8 @@ class PythonExecutor:
                 entry = _in_branch(node.branch, name[:offset], type_and_class)
             else:
                 entry = self.table.refused
-            # An entry with fixed bodies is valid only for its own name, so this is a miss.
+            # An answer that is not a template is valid only for its own name, so leave this query
+            # to the responder.
             return None if entry is None or entry.bodies else (entry, octets - offset)
         return None
 
@@ -280,13 +282,13 @@ class PythonExecutor:
         return packet[:2] + flags + counts + packet[12:end] + opt
 
     def turn(self, host: Name, rrtype: int) -> int:
-        """Return a host's rotation step and advance it; the responder uses this for misses."""
+        """Return and advance a host's rotation step, for answers that the responder builds."""
         return self._rotation.turn(host, rrtype)
 
-    # --- counts -------------------------------------------------------------------------------
+    # --- Counters for the metrics -------------------------------------------------------------
 
     def answered(self) -> Mapping[tuple[str, int, int], int]:
-        """Return the number of hits since the start by (type label, RCODE, slot)."""
+        """Return the counts of answers from the table, by (QTYPE label, RCODE, transport)."""
         return {
             (label, rcode, slot): count
             for index, (label, rcode) in enumerate(TALLY_KEYS)

@@ -23,7 +23,7 @@ from rrdns.table.table import Table
 PLACES = 1 << 16
 WINDOW_SECONDS = 15
 _MAX_CLIENTS = 1 << 15
-_PREFIX_OCTETS = {4: 3, 16: 7}  # /24 and /56
+_PREFIX_OCTETS = {4: 3, 16: 7}  # clients are grouped by /24 (IPv4) and /56 (IPv6)
 
 
 class Accounts:
@@ -37,7 +37,7 @@ class Accounts:
         self._limited = array("L", bytes(array("L").itemsize * PLACES))
 
     def debit(self, tag: int, now: int) -> bool:
-        """Charge one reply to the account with this tag, and return whether it had credit."""
+        """Charge one reply to the token bucket with this hash tag; return whether it had credit."""
         place = tag & PLACES - 1
         if self._tags[place] != tag:
             self._tags[place] = tag

@@ -27,7 +27,7 @@ class RateLimitKeys:
 
     def wildcard_of(self, name: Name) -> Name | None:
         """Return the wildcard that matches a name, or None if no wildcard applies."""
-        # Cached, because most names are queried repeatedly.
+        # The wildcard lookup is cached, because most names are queried repeatedly.
         if name in self._wildcard_cache:
             return self._wildcard_cache[name]
         if len(self._wildcard_cache) >= _MAX_KNOWN:

@@ -52,7 +52,7 @@ def _least_led(rotor: Rotor, led: Mapping[bytes, int]) -> int:
 
 
 def moved_rotors(old: Sequence[Rotor], new: Sequence[Rotor]) -> list[int]:
-    """Return the indexes of the rotors that were replaced, added or removed."""
+    """Return the indexes of the address rotations that were replaced, added or removed."""
     if old is new:
         return []
     shorter, longer = sorted((len(old), len(new)))

@@ -62,13 +62,16 @@ cdef int _insert(
 
 
 cdef inline bint _stands(bytearray blob, Py_ssize_t at, bytes name, Py_ssize_t size):
-    """Return whether `blob` has a name at an offset. Its memory may move when records are cut."""
+    """Return whether `blob` has a name at an offset.
+
+    The blob may move in memory when records are deleted from it.
+    """
     return at + size <= PyByteArray_GET_SIZE(blob) and not memcmp(
         PyByteArray_AS_STRING(blob) + at, PyBytes_AS_STRING(name), size
     )
 
 
-# --- names above ------------------------------------------------------------------------------
+# --- Counting the domains below each parent name ----------------------------------------------
 
 cdef struct parent_t:
     const uint8_t *name
@@ -119,7 +122,7 @@ cdef int _count(dict found, const parent_t *parent) except -1:
     return 0
 
 
-# --- two maps ---------------------------------------------------------------------------------
+# --- Comparing two domain maps ----------------------------------------------------------------
 
 
 def strangers(bytearray blob, bytearray other, object slots, list numbers, Py_ssize_t start):
@@ -232,7 +235,7 @@ cdef inline Py_ssize_t _find(
         place = (place + 1) & mask
 
 
-# --- lines ------------------------------------------------------------------------------------
+# --- Parsing the lines of a domain list -------------------------------------------------------
 
 
 def plain_names(bytes piece):

@@ -144,7 +144,7 @@ def number_of(blob: bytearray, record: int) -> int:
     return blob[record] << 8 | blob[record + 1]
 
 
-# --- comparing shards -------------------------------------------------------------------------
+# --- Comparing the shards of two mappings -----------------------------------------------------
 
 
 def have_same_keys(one: dict[Key, Value], other: dict[Key, Value], /) -> bool:

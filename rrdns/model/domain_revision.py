@@ -65,7 +65,8 @@ class Revision:
             names, start = unticked(known.blob, self._ticks, start)
             drop.update(names)
             self._require_few_changes(len(put) + len(drop))
-        # So far `put` and `drop` are relative to the old blob. Correct them for its overlay.
+        # So far `put` and `drop` are relative to the old map's packed records. Adjust them for the
+        # changes that the old map keeps in its overlay.
         for name, before in newer_domains(known).items():
             put.pop(name, None)
             drop.discard(name)

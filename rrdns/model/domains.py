@@ -146,10 +146,10 @@ class DomainMap(Mapping[Name, Profile]):
         del counts[b""]
         return +counts
 
-    # --- derived maps -------------------------------------------------------------------------
+    # --- Deriving a changed map from this one -------------------------------------------------
 
     def has_space(self, more: int) -> bool:
-        """Return whether the overlay can take `more` domains without a rebuild of the blocks."""
+        """Return whether `more` changes fit into the map's overlay without repacking the map."""
         return len(newer_domains(self)) + more <= _FEW_NEWER + self._count // 32
 
     def changed(self, put: Mapping[Name, Profile], drop: Collection[Name] = ()) -> "DomainMap":
@@ -255,9 +255,9 @@ class DomainMapBuilder:
         # Appending all names at once is much faster; `insert` deletes duplicates afterwards.
         blob += prefix + prefix.join(names)
         if blob.count(0, end) != len(names) * (1 + prefix.count(0)):
-            raise ValueError("the name of a domain ends in its first zero octet")
+            raise ValueError("a domain name must not contain a zero byte")
         if len(blob) > MAX_BLOB_OCTETS:
-            raise ValueError(f"more than {MAX_BLOB_OCTETS} octets of domains")
+            raise ValueError(f"more than {MAX_BLOB_OCTETS} bytes of domain names")
         needed = _slots_for(self._count + len(names))
         if needed > len(self._slots):
             self._resize(needed, end)

@@ -11,7 +11,7 @@ from rrdns.model.texts import escaped
 
 
 class Severity(StrEnum):
-    """How much a finding in a configuration matters: only an error refuses it."""
+    """The severity of a configuration problem; only an error makes the configuration invalid."""
 
     ERROR = "error"
     WARNING = "warning"

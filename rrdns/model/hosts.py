@@ -93,7 +93,7 @@ class Host:
 
     @cached_property
     def _by_family(self) -> Mapping[Family, tuple[Member, ...]]:
-        # Cached, because every change of a verdict needs them.
+        # The members by family are cached, because every change of health state needs them.
         return {
             family: tuple(member for member in self.members if member.target.family is family)
             for family in Family

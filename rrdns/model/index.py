@@ -1,4 +1,4 @@
-"""Lookup tables for a configuration, so that a changed verdict need not visit all hosts."""
+"""Lookup tables for a configuration, so that a health change need not visit all hosts."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

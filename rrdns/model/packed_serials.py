@@ -1,4 +1,4 @@
-"""Reads serials and compares packed whole zones without decoding their records."""
+"""Reads serials and compares packed hosted zones without decoding their records."""
 
 from rrdns.model.packed_zones import HEAD, IS_PARTIAL, IS_SERIAL_GIVEN, soa_end
 

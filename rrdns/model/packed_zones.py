@@ -1,4 +1,4 @@
-"""The packed format of whole zones: each zone is one byte string that is read in place.
+"""The packed format of hosted zones: each zone is one byte string that is read in place.
 
 A small zone takes less than 2 KB, has no objects for the garbage collector to scan, and can be read
 by a compiled executor without copying. All numbers are big-endian:
@@ -47,11 +47,11 @@ _TIMERS = struct.Struct("!5I")
 _APEX_HEAD_OCTETS: Final = 4
 
 
-# --- writing ----------------------------------------------------------------------------------
+# --- Serializing a zone to the packed format --------------------------------------------------
 
 
 def pack(contents: Contents, whole: Whole) -> bytes:
-    """Serialize a whole zone, which cannot contain health-checked hosts."""
+    """Serialize a hosted zone, which cannot contain health-checked hosts."""
     soa, rrsets = contents.soa, contents.rrsets
     owners = sorted(contents.prefixes)
     names, cuts, offsets = bytearray(), [], []
@@ -125,7 +125,7 @@ def soa_end(data: bytes) -> int:
     return int(at + _SET.size + _SET.unpack_from(data, at)[3])
 
 
-# --- reading ----------------------------------------------------------------------------------
+# --- Reading a packed zone --------------------------------------------------------------------
 
 
 class PackedSets(Described):
@@ -181,7 +181,7 @@ class PackedSets(Described):
 
 
 class _PackedItems(ItemsView[Prefix, Mapping[int, RRset]]):
-    """The items of `PackedSets`."""
+    """The (owner, RRsets) view that `PackedSets.items` returns."""
 
     _mapping: PackedSets
 

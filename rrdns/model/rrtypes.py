@@ -69,24 +69,24 @@ SPECIAL_TYPES: Final = frozenset(
 # Type -> (offset of the first name in RDATA, number of consecutive names), for the old types whose
 # names may be compressed in messages (RFC 3597, section 4). NAPTR is handled separately.
 NAMES_IN_RDATA: Final = {
-    2: (0, 1),  # NS
-    3: (0, 1),  # MD
-    4: (0, 1),  # MF
-    5: (0, 1),  # CNAME
-    6: (0, 2),  # SOA
-    7: (0, 1),  # MB
-    8: (0, 1),  # MG
-    9: (0, 1),  # MR
-    12: (0, 1),  # PTR
-    14: (0, 2),  # MINFO
-    15: (2, 1),  # MX
-    17: (0, 2),  # RP
-    18: (2, 1),  # AFSDB
-    21: (2, 1),  # RT
-    26: (2, 2),  # PX
-    33: (6, 1),  # SRV
-    36: (2, 1),  # KX
-    39: (0, 1),  # DNAME
+    2: (0, 1),  # NS record: the name server
+    3: (0, 1),  # MD record: the mail destination
+    4: (0, 1),  # MF record: the mail forwarder
+    5: (0, 1),  # CNAME record: the canonical name
+    6: (0, 2),  # SOA record: the primary server and contact mailbox
+    7: (0, 1),  # MB record: the mailbox host
+    8: (0, 1),  # MG record: the mail group member
+    9: (0, 1),  # MR record: the renamed mailbox
+    12: (0, 1),  # PTR record: the target name
+    14: (0, 2),  # MINFO record: the responsible mailbox and error mailbox
+    15: (2, 1),  # MX record: the mail host, after the preference
+    17: (0, 2),  # RP record: the contact mailbox and TXT owner
+    18: (2, 1),  # AFSDB record: the server, after the subtype
+    21: (2, 1),  # RT record: the intermediate host, after the preference
+    26: (2, 2),  # PX record: the RFC 822 and X.400 domains, after the preference
+    33: (6, 1),  # SRV record: the target, after priority, weight and port
+    36: (2, 1),  # KX record: the key exchanger, after the preference
+    39: (0, 1),  # DNAME record: the target name
 }
 
 CLASS_IN: Final = 1

@@ -77,7 +77,7 @@ class Limits:
 
     @cached_property
     def exempts_loopback(self) -> bool:
-        """Whether loopback clients are exempt from rate limits. Read at every publish."""
+        """Whether loopback clients are exempt from rate limits; cached, as each snapshot asks."""
         return any(str(network).startswith("127.") for network in self.exempt)
 
 
@@ -196,14 +196,14 @@ class Config:
             yield apex, self.profiles[profile]
 
     def profile_of(self, domain: Name) -> Profile | None:
-        """Return the profile of a filtered domain, None for any other."""
+        """Return the profile of a filtered domain, or None if the name is not such a domain."""
         zone = self.zones.get(domain)
         whole = None if zone is None else zone.whole
         return self.domains.get(domain) if whole is None else self.profiles[whole.profile]
 
     @cached_property
     def domain_count(self) -> int:
-        """The number of filtered domains, those with a whole zone included."""
-        # A domain list may also name a domain that has a whole zone: count it once.
+        """The number of filtered domains, those with a hosted zone included."""
+        # A domain list may also name a domain that has a hosted zone: count it once.
         fewer, more = sorted((self.domains, self.zones), key=len)
         return len(self.domains) + count_whole(self.zones) - sum(name in more for name in fewer)

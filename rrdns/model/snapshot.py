@@ -74,7 +74,7 @@ class Snapshot:
     Zone transfers:
 
     - `transfers` and `listing` (the catalog) are None if there are no secondaries.
-    - `journals` holds the last changes of whole zones.
+    - `journals` holds the last changes of hosted zones.
     - `feeds` names the primaries that may send NOTIFY.
     - `left_seconds` returns the time until a zone from a primary expires; None for other zones.
     """

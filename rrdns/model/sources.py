@@ -34,7 +34,7 @@ class SourceState:
     - `odd` counts the invalid names that were skipped.
     - `first_odd` describes the first invalid name.
     - `failures` counts failed refreshes by reason.
-    - `zones` counts whole zones by state. It is empty for plain lists.
+    - `zones` counts hosted zones by state. It is empty for plain lists.
     """
 
     domains: int = 0

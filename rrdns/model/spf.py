@@ -111,7 +111,7 @@ def _widest_of_all(record: str) -> str:
     for everywhere in _EVERYWHERE:
         family = [each for each in passing if each.networks[0].version == everywhere.version]
         networks = [each.networks[0] for each in family]
-        # The sum rules out ordinary records quickly.
+        # Summing the network sizes first is a cheap way to rule out ordinary records.
         is_large = sum(each.num_addresses for each in networks) >= everywhere.num_addresses
         if is_large and not without([everywhere], networks):
             return min(family, key=lambda each: each.networks[0].prefixlen).written

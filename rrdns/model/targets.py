@@ -1,4 +1,4 @@
-"""Targets and their probes: settings, results, verdicts, overrides.
+"""Targets (health-checked addresses): probe settings, results, health states, overrides.
 
 Frozen data only. Durations are seconds.
 """
@@ -66,7 +66,7 @@ class Dane(StrEnum):
 
 
 class CheckKind(StrEnum):
-    """One of the checks of a target. FAST is the one that `Check` describes."""
+    """A kind of health check. FAST is the frequent check, whose depth `Check` sets."""
 
     FAST = "fast"
     TRANSACTION = "transaction"

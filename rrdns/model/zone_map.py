@@ -1,4 +1,4 @@
-"""All zones of a server: zones with hosts as objects, and whole zones packed into bytes.
+"""All zones of a server: zones with hosts as objects, and hosted zones packed into bytes.
 
 A `ZoneMap` is read like any mapping of zones. A packed zone is unpacked on every access, so two
 accesses return equal but not identical objects. `changed_zones` therefore compares the packed bytes
@@ -54,7 +54,7 @@ class ZoneMap(Mapping[Name, Zone]):
     ) -> "ZoneMap":
         """Return a map with the zones of `put`, and without those of `drop`.
 
-        Whole zones are packed into bytes, except those in `keep_unpacked`: signed zones stay
+        Hosted zones are packed into bytes, except those in `keep_unpacked`: signed zones stay
         objects because their answers are compiled. The cost depends on the number of changed zones.
         """
         packed = {
@@ -113,7 +113,7 @@ def other_names(old: Mapping[Name, Zone], new: Mapping[Name, Zone]) -> list[Name
 
 
 def origins(zones: Mapping[Name, Zone]) -> Iterator[tuple[Name, tuple[str, str]]]:
-    """Yield (apex, (profile name, file name)) for each whole zone."""
+    """Yield (apex, (profile name, file name)) for each hosted zone."""
     for apex, zone in own_zones(zones).items():
         if zone.whole is not None:
             yield apex, (zone.whole.profile, zone.whole.file)
@@ -122,6 +122,6 @@ def origins(zones: Mapping[Name, Zone]) -> Iterator[tuple[Name, tuple[str, str]]
 
 
 def count_whole(zones: Mapping[Name, Zone]) -> int:
-    """Return the number of whole zones."""
+    """Return the number of hosted zones."""
     own = sum(zone.whole is not None for zone in own_zones(zones).values())
     return own + len(packed_zones(zones))

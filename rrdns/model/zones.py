@@ -14,7 +14,7 @@ from rrdns.model.hosts import Host
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import SOA
 
-# RFC 2181, section 8.
+# The largest valid TTL (RFC 2181, section 8).
 MAX_TTL_SECONDS = 2**31 - 1
 
 
@@ -144,7 +144,7 @@ class Contents:
 
 @dataclass(frozen=True, slots=True)
 class Whole:
-    """Describes how a whole zone was merged from the customer's zone file and a profile.
+    """Describes how a hosted zone was merged from the customer's zone file and a profile.
 
     - `file` is the zone file's name, for messages.
     - `covered` has the file's RRsets that the profile overrides, by owner and type. An RRset is
@@ -163,7 +163,7 @@ class Whole:
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """A zone from the configuration or, if `whole` is set, a filtered domain's whole zone."""
+    """A zone from the configuration or, if `whole` is set, a filtered domain's hosted zone."""
 
     apex: Name
     contents: Contents

@@ -22,7 +22,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.targets import Override, Verdict
 from rrdns.selection.select import Overrides
 
-# A node and a role of it; None is the whole node.
+# The scope of an override: a node and one of its roles, or None for the whole node.
 Place = tuple[str, str | None]
 
 _NEAR = 3
@@ -80,7 +80,7 @@ class OverrideResult:
 
 
 def place_text(place: Place) -> str:
-    """Return a place in the notation of patterns: ``server1`` or ``server1/primary``."""
+    """Return a node and optional role as an operator writes it: ``server1/primary``."""
     node, role = place
     return node if role is None else f"{node}/{role}"
 
@@ -134,7 +134,7 @@ def still_held(
         if role is not None and (node, None) in overrides:
             state = overrides[node, None].state
             command = shlex.join(["rrdns", "node", "auto", node])
-            yield f"{node}/{role} stays {state}, as the whole node is: {command}"
+            yield f"{node}/{role} stays {state} because the whole node is overridden: run {command}"
 
 
 def _without(overrides: Overrides, places: Iterable[Place]) -> dict[Place, Override]:
@@ -156,7 +156,7 @@ def _with_overridden(
     return found
 
 
-# --- patterns ---------------------------------------------------------------------------------
+# --- Matching node and role patterns ----------------------------------------------------------
 
 
 def _matching(pattern: str, roles: Mapping[str, Sequence[str]]) -> list[Place]:
@@ -193,7 +193,7 @@ def _listed(names: Sequence[str], word: str) -> str:
     return f"{', '.join(first)} {word} {last}" if first else last
 
 
-# --- time -------------------------------------------------------------------------------------
+# --- Expiry of overrides ----------------------------------------------------------------------
 
 
 def remaining_seconds(override: Override, unix_now: float) -> float | None:
@@ -216,7 +216,7 @@ def unexpired(overrides: Overrides, unix_now: float) -> dict[Place, Override]:
     }
 
 
-# --- what a request did -----------------------------------------------------------------------
+# --- Reporting the effects of an override request ---------------------------------------------
 
 
 def changes(before: Overrides, after: Overrides) -> tuple[Change, ...]:
@@ -234,7 +234,7 @@ def changes(before: Overrides, after: Overrides) -> tuple[Change, ...]:
 
 
 def override_of(overrides: Overrides, node: str, role: str) -> tuple[Place, Override] | None:
-    """Return the override for one role of a node, and the place that it was set for."""
+    """Return the override that applies to a node's role, and the (node, role) it was set on."""
     for place in ((node, role), (node, None)):
         if place in overrides:
             return place, overrides[place]
@@ -242,7 +242,7 @@ def override_of(overrides: Overrides, node: str, role: str) -> tuple[Place, Over
 
 
 def idle(overrides: Overrides, config: Config) -> list[Place]:
-    """Return the places of overrides that do not exist in the configuration."""
+    """Return the overridden (node, role) pairs that are not in the configuration."""
     # Usually there are no overrides, and a large configuration takes long to search.
     roles = known_roles(config) if overrides else {}
     return [

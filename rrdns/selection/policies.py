@@ -56,7 +56,8 @@ def round_robin(
     stride = _stride(count)
     leads = [(start + turn) % count for turn in range(0, count, stride)]
     size = min(count, max_answers)
-    # If each step advances by `stride` addresses, take that many neighbours so none is missed.
+    # When the rotation advances by `stride` addresses per step, an answer takes runs of that many
+    # neighbouring addresses, so that no address is skipped.
     offsets = [(n - n % stride) * count // size + n % stride for n in range(size)]
     twice = [ring[place] for place in places] * 2
     return Orders(
@@ -69,7 +70,7 @@ def _stride(count: int) -> int:
     return -(-count // MAX_VARIANTS) or 1
 
 
-# --- random -----------------------------------------------------------------------------------
+# --- The policy `random`: shuffled address orders ---------------------------------------------
 
 
 def shuffled(
@@ -98,7 +99,7 @@ def _shuffle(ring: Sequence[bytes], seed: bytes, number: int) -> list[bytes]:
     return sorted(ring, key=lambda address: blake2b(address, digest_size=8, key=salt).digest())
 
 
-# --- weighted ---------------------------------------------------------------------------------
+# --- The policy `weighted`: addresses are listed first in proportion to their weights ---------
 
 
 def weighted(
@@ -128,7 +129,8 @@ def weighted(
 
 def _shares(weights: Mapping[bytes, int], selected: Sequence[bytes]) -> dict[bytes, int]:
     """Return how often each address is listed first in a round of at most 256 answers."""
-    # Use the divisor of all weights, so that rotation positions do not depend on the selection.
+    # Reduce the weights by the GCD of all of them, selected or not, so that rotation positions do
+    # not change when an address is removed.
     divisor = math.gcd(*weights.values())
     shares = {address: weights[address] // (divisor or 1) for address in selected}
     if not any(shares.values()):
@@ -153,7 +155,8 @@ def _approximate(weights: Mapping[bytes, int]) -> dict[bytes, int]:
         ]
         return max(errors), sum(errors)
 
-    # Totals below 128 need no trial: each has a multiple in this range with equal proportions.
+    # Try only rounds of 128 to 256 answers: any shorter round has a multiple in that range with the
+    # same proportions.
     tried = (
         {address: max(1, round(weight * leads / total)) for address, weight in heaviest.items()}
         for leads in range(MAX_VARIANTS // 2, MAX_VARIANTS + 1)

@@ -33,7 +33,8 @@ def proportional(weights: Mapping[bytes, Fraction], *, start: int, max_answers: 
     total = sum(weights.values())
     shares = {address: weight / total for address, weight in weights.items()}
     rows = min(max_answers, max(2, math.floor(1 / max(shares.values()))))
-    # With this many columns, each address can also be the first in its exact share of the answers.
+    # Choose the number of answers (`columns`) so that each address can also be listed first in
+    # exactly its share of them.
     columns = min(MAX_VARIANTS, math.lcm(*(share.denominator for share in shares.values())))
     cells: list[bytes] = []
     filled = Fraction(0)
@@ -56,7 +57,8 @@ def _scattered(count: int) -> list[int]:
 
 def _with_fair_first(answers: Sequence[_Answer]) -> Iterator[_Answer]:
     """Yield the answers, rotated so that clients that take the first address follow the weights."""
-    # Stay in integers: being listed first once is worth `whole`, which all answer sizes divide.
+    # To avoid fractions, scale all credits by `whole`, the least common multiple of the answer
+    # sizes. Being listed first once costs `whole`.
     whole = math.lcm(*map(len, answers))
     due: Counter[bytes] = Counter()
     for answer in answers:

@@ -109,7 +109,7 @@ def select(
     }
 
 
-# --- steps 1 and 2 ----------------------------------------------------------------------------
+# --- Selecting among a host's healthy addresses (steps 1 and 2 of `select`) -------------------
 
 
 def _pools(
@@ -176,7 +176,7 @@ def _enough(usable: Sequence[Candidate], need: int) -> Sequence[Candidate]:
     return usable if len(usable) >= need else ()
 
 
-# --- steps 3 and 4 ----------------------------------------------------------------------------
+# --- Using the fallback host, or failing open (steps 3 and 4 of `select`) ---------------------
 
 
 def _answer(
@@ -232,7 +232,7 @@ def _is_ipv6_dispensable(ipv4: _Answer, ipv6: _Answer, *, has_alternative: bool)
     return ipv6.failopen and (has_alternative or any(each.is_working for each in ipv4.chosen))
 
 
-# --- the reasons ------------------------------------------------------------------------------
+# --- Explaining why each address is returned or left out --------------------------------------
 
 
 def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _Answer) -> Selection:
@@ -240,9 +240,9 @@ def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _An
     by_fallback = not chosen.isdisjoint(_identities(spare.candidates))
     instead = ""
     if by_fallback and host.fallback is not None:
-        instead = f"{to_text(host.fallback)} stands in"
+        instead = f"{to_text(host.fallback)} is used instead"
     elif not chosen:
-        instead = "IPv4 answers alone"
+        instead = "only IPv4 is returned"
     return Selection(
         host=host,
         family=family,
@@ -255,7 +255,8 @@ def _selection(host: Host, family: Family, own: _Pool, spare: _Pool, answer: _An
 
 
 def _identities(candidates: Iterable[Candidate]) -> set[int]:
-    # A host and its fallback may have equal members, and hashing a member is slow.
+    # Compare candidates by identity: a host and its fallback may have equal members, and hashing a
+    # member is slow.
     return set(map(id, candidates))
 
 
@@ -294,14 +295,16 @@ def _why_selected(one: Candidate, *, is_usable: bool) -> str:
         return ", returned because too few are healthy (fail open)"
     if one.standing is Standing.FULL:
         return ", returned because the other nodes are under load, too"
-    return ", returned because no other is healthy" if one.standing is Standing.PENDING else ""
+    return (
+        ", returned because no other address is healthy" if one.standing is Standing.PENDING else ""
+    )
 
 
 def _why_left_out(one: Candidate, instead: str, *, is_usable: bool) -> str:
     if is_usable and instead:
-        return f", but too few are: {instead}"
+        return f", but too few addresses are healthy: {instead}"
     if is_usable:
-        return ", kept in reserve: a lower tier has enough"
+        return ", kept in reserve: a lower tier has enough healthy addresses"
     if one.standing is Standing.PENDING:
         return ", stays out until its first check has a result"
     return ", kept in reserve: its weight is 0" if one.standing in _USABLE else ""

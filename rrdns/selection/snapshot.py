@@ -64,7 +64,8 @@ def make_snapshot(
         )
         changed = _distinct(_changed_hosts(previous, config, index, targets, zones, overrides))
         if len(previous.healthy_hosts) < 2:
-            # No other host was healthy, so the unchanged ones need not be searched again.
+            # The previous snapshot listed all healthy hosts (at most one), so only that host and
+            # the changed hosts can be healthy now.
             still_there = filter(None, map(index.hosts_by_name.get, previous.healthy_hosts))
             hosts = sorted(_distinct(chain(still_there, changed)), key=attrgetter("rank"))
         healthy_hosts = _healthy_hosts(hosts, healths, overrides, unfit)
@@ -163,7 +164,8 @@ def _healths_for(
         member.target.key: Health.UNFIT
         for member in (*host.members, *(fallback.members if fallback else ()))
         if name in unfit.get(member.target.key, ())
-        # Test the settings too, so a reload that drops the requirement applies immediately.
+        # Also check that certificate validation is still required, so that a reload that turns it
+        # off applies immediately.
         and (
             (settings := member.target.settings).verify
             or (host.tlsa and settings.dane is Dane.REQUIRE)

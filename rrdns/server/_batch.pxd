@@ -45,10 +45,10 @@ cdef enum:
     DATAGRAM_OCTETS = 4096
     # An odd number of cache lines, so that the datagrams do not all start in the same cache sets.
     STRIDE = DATAGRAM_OCTETS + 64
-    NAME_OCTETS = 28        # sockaddr_in6; sockaddr_in has 16
+    NAME_OCTETS = 28        # size of sockaddr_in6, the larger of the two address structures
     CONTROL_OCTETS = 64
-    INTERFACE_AT4 = 0       # in_pktinfo: interface, source, destination
-    INTERFACE_AT6 = 16      # in6_pktinfo: address, interface
+    INTERFACE_AT4 = 0       # offset of the interface index in in_pktinfo, which comes first
+    INTERFACE_AT6 = 16      # offset of the interface index in in6_pktinfo, after the address
 
 # The per-datagram buffers in which the kernel stores the source address and packet information.
 cdef struct envelope_t:
@@ -61,11 +61,12 @@ cdef struct envelope_t:
 cdef struct batch_t:
     mmsghdr *headers
     envelope_t *envelopes
-    uint8_t *data           # BATCH times STRIDE
+    uint8_t *data           # the datagram buffers: BATCH of them, STRIDE bytes apart
     uint32_t name_octets
     uint32_t client_at      # offset of the IP address within the sockaddr
     uint32_t client_octets
-    uint32_t control_octets # 0: the socket is bound to one address
+    # Size of the packet information; 0 if the socket is bound to a single address.
+    uint32_t control_octets
     uint8_t is_ipv6
 
 

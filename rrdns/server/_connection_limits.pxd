@@ -25,16 +25,17 @@ cdef extern from "<sys/socket.h>" nogil:
         SHUT_RDWR
 
 cdef enum:
-    CLIENTS = 4096          # a power of two
-    IPV6_CLIENT = 7         # a /56
+    CLIENTS = 4096          # number of hash buckets for clients; must be a power of two
+    IPV6_CLIENT = 7         # IPv6 addresses in one /56 (7 bytes) count as one client
 
 cdef struct limiter_t:
     pthread_mutex_t lock
-    connection_t ends       # sentinel of the circular list by activity
+    connection_t ends       # sentinel of the circular list of connections, ordered by activity
     connection_t *clients[CLIENTS]
     connection_t *first_miss
     connection_t *last_miss
-    uint8_t is_awake        # the control thread is already processing misses
+    # The control thread is already answering queued queries, and needs no wake-up.
+    uint8_t is_awake
     const networks_t *exempt
     uint32_t listed
     uint32_t most
@@ -169,10 +170,10 @@ cdef inline void end_reading(limiter_t *limiter) noexcept nogil:
     pthread_mutex_unlock(&limiter.lock)
 
 
-# --- the queue of misses ----------------------------------------------------------------------
+# --- The queue of connections whose query has no precompiled answer (a miss) ------------------
 
 cdef inline bint put_miss(limiter_t *limiter, connection_t *connection) noexcept nogil:
-    """Queue a connection with a miss for the control thread; return whether to wake it."""
+    """Queue a connection whose query the control thread must answer; True: wake that thread."""
     cdef bint is_asleep
     connection.later = NULL
     pthread_mutex_lock(&limiter.lock)
@@ -188,7 +189,7 @@ cdef inline bint put_miss(limiter_t *limiter, connection_t *connection) noexcept
 
 
 cdef inline void renew_waiting(limiter_t *limiter, int64_t now) noexcept nogil:
-    """Reset the idle time of connections in the miss queue: they are waiting for the server."""
+    """Reset the idle time of connections that are waiting for the control thread to answer."""
     cdef connection_t *connection
     pthread_mutex_lock(&limiter.lock)
     connection = limiter.first_miss
@@ -199,7 +200,10 @@ cdef inline void renew_waiting(limiter_t *limiter, int64_t now) noexcept nogil:
 
 
 cdef inline connection_t *first_miss(limiter_t *limiter) noexcept nogil:
-    """Return the first connection in the miss queue without removing it, or NULL."""
+    """Return the connection that has waited longest for the control thread, or NULL.
+
+    It stays in the queue.
+    """
     cdef connection_t *connection
     pthread_mutex_lock(&limiter.lock)
     connection = limiter.first_miss
@@ -208,7 +212,7 @@ cdef inline connection_t *first_miss(limiter_t *limiter) noexcept nogil:
 
 
 cdef inline connection_t *take_miss(limiter_t *limiter) noexcept nogil:
-    """Remove and return the first connection in the miss queue, or NULL."""
+    """Dequeue and return the connection that has waited longest for an answer, or NULL."""
     cdef connection_t *connection
     pthread_mutex_lock(&limiter.lock)
     connection = limiter.first_miss
@@ -219,7 +223,7 @@ cdef inline connection_t *take_miss(limiter_t *limiter) noexcept nogil:
 
 
 cdef inline bint may_sleep(limiter_t *limiter) noexcept nogil:
-    """Request a wake-up of the control thread at the next miss; False if one is queued."""
+    """Ask to wake the control thread when a query is queued for it; False if one already is."""
     cdef bint is_empty
     pthread_mutex_lock(&limiter.lock)
     is_empty = limiter.first_miss == NULL

@@ -38,7 +38,10 @@ class LoopCore:
     def take_up(self) -> None:
         """Switch to the offered table and limits now, not at the loop's next iteration."""
     def miss(self) -> tuple[bytes, bytes] | None:
-        """Return the oldest queued miss as (packet, packed client address), or None."""
+        """Return the oldest query that had no precompiled answer, or None.
+
+        The result is (packet, packed client address).
+        """
     def forget(self) -> tuple[bytes, bytes]:
         """Dequeue the oldest miss unanswered; return its addresses for a later reply.
 
@@ -50,14 +53,14 @@ class LoopCore:
         A failed send is counted in `dropped`.
         """
     def sleep(self) -> bool:
-        """Request a wake-up at the next miss; return False if one is already queued."""
+        """Ask for a wake-up when a query is queued for the responder; False if one already is."""
     def turn(self, host: Name, rrtype: int) -> int:
         """Return and advance the rotation of a host; see `NativeExecutor.turn`."""
     def limit(self, client: bytes, packet: bytes, reply: bytes) -> bytes | None:
-        """Rate-limit the reply to a miss; see `NativeExecutor.limit`."""
+        """Rate-limit a reply that the responder built; see `NativeExecutor.limit`."""
     @property
     def waiting(self) -> int:
-        """The number of misses that wait."""
+        """The number of queries that had no precompiled answer and await the responder."""
     @property
     def progress(self) -> int:
         """The number of loop iterations; it grows once a second even when idle."""

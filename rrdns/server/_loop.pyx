@@ -89,7 +89,7 @@ cdef class LoopCore:
         close_ring(&self._ring)
         pthread_mutex_destroy(&self._lock)
 
-    # --- the loop -----------------------------------------------------------------------------
+    # --- The receive-and-answer loop ----------------------------------------------------------
 
     def run(self):
         cdef int64_t deadline
@@ -227,7 +227,7 @@ cdef class LoopCore:
             count(&self._drops.responses, 1)
         return size
 
-    # --- for the control thread ---------------------------------------------------------------
+    # --- Methods that the control thread calls ------------------------------------------------
 
     def take_up(self):
         with nogil:
@@ -278,7 +278,8 @@ cdef class LoopCore:
         __atomic_store_n(&self._awake, 0, __ATOMIC_SEQ_CST)
         if first_miss(&self._ring) == NULL:
             return True
-        # A miss just arrived. If the loop set `_awake` first, it also wrote the eventfd.
+        # A query was queued just as the control thread was going to sleep. If the UDP loop set
+        # `_awake` first, it also wrote the eventfd, so sleeping is safe.
         return bool(__atomic_exchange_n(&self._awake, 1, __ATOMIC_SEQ_CST))
 
     def turn(self, object host, int rrtype):

@@ -14,7 +14,7 @@ from rrdns.model._shared cimport (
 from rrdns.server._batch cimport CONTROL_OCTETS, DATAGRAM_OCTETS, NAME_OCTETS, mmsghdr
 
 cdef enum:
-    MAX_WAITING = 256       # a power of two
+    MAX_WAITING = 256       # capacity of the ring buffer; must be a power of two
 
 cdef struct miss_t:
     uint32_t size
@@ -25,7 +25,7 @@ cdef struct miss_t:
 
 cdef struct ring_t:
     uint64_t head
-    uint8_t gap[56]         # keeps head and tail in separate cache lines
+    uint8_t gap[56]         # padding that keeps head and tail in separate cache lines
     uint64_t tail
     miss_t *misses
 
@@ -62,7 +62,7 @@ cdef inline bint put_miss(
 
 
 cdef inline miss_t *first_miss(ring_t *ring) noexcept nogil:
-    """Return the oldest miss, NULL where there is none."""
+    """Return the oldest queued query, or NULL if the ring buffer is empty."""
     if __atomic_load_n(&ring.head, __ATOMIC_SEQ_CST) == ring.tail:
         return NULL
     return &ring.misses[ring.tail % MAX_WAITING]
@@ -77,5 +77,5 @@ cdef inline tuple envelope_of(miss_t *miss, uint32_t name_octets):
 
 
 cdef inline void forget_miss(ring_t *ring) noexcept nogil:
-    """Remove the oldest miss from the ring, freeing its slot."""
+    """Remove the oldest query from the ring buffer, freeing its slot."""
     __atomic_store_n(&ring.tail, ring.tail + 1, __ATOMIC_RELEASE)

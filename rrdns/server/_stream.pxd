@@ -51,23 +51,23 @@ cdef enum:
     QUERY_OCTETS = 4096
 
 cdef struct connection_t:
-    connection_t *newer     # NULL: it is not listed any more
+    connection_t *newer     # next connection in order of activity; NULL once this one is unlisted
     connection_t *older
     connection_t *next      # the next connection in the client's hash bucket
     connection_t **place    # the pointer to this connection in that bucket
-    connection_t *later     # the next connection in the miss queue
-    int64_t active_at       # milliseconds
+    connection_t *later     # the next connection that waits for an answer from the control thread
+    int64_t active_at       # time of the last activity, in milliseconds
     int descriptor
     uint8_t is_listener
-    uint8_t is_watched      # registered with an epoll
-    uint8_t is_greedy       # it sent more than one turn can answer
+    uint8_t is_watched      # whether the descriptor is registered with an epoll instance
+    uint8_t is_greedy       # the client pipelined more queries than are answered per epoll event
     uint8_t slot
     uint8_t client_octets
     uint8_t client[16]
     uint32_t skip           # bytes of an oversized message still to be discarded
     uint32_t unread_size
     uint32_t unsent_size
-    uint8_t *unread         # received, and not answered yet
+    uint8_t *unread         # input that was received but is not answered yet
     uint8_t *unsent         # replies that could not be sent yet
 
 
@@ -97,7 +97,7 @@ cdef inline uint32_t taken(uint8_t **octets, uint32_t *size, uint8_t *to) noexce
 cdef inline bint kept(
     uint8_t **octets, uint32_t *size, const uint8_t *found, uint32_t count
 ) noexcept nogil:
-    """Save bytes in a new buffer for the connection's next turn; False if out of memory."""
+    """Save bytes in a new buffer until the connection's next event; False if out of memory."""
     if count:
         octets[0] = <uint8_t *> malloc(count)
         if octets[0] == NULL:

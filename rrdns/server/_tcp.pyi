@@ -17,11 +17,11 @@ class TcpCore(NativeExecutor):
     is_alone: bool
 
     def run(self) -> None:
-        """Answer until `stop`."""
+        """Answer queries in the calling thread until `stop` is called."""
     def stop(self) -> None:
         """Let each `run` end once no connection is ready."""
     def listen(self, descriptor: int, slot: int, is_ipv6: bool) -> None:
-        """Accept connections on a listening socket, for one slot of `table.SLOTS`."""
+        """Accept connections on a listening socket; `slot` is its index in `table.SLOTS`."""
     def end_reading(self) -> None:
         """Stop accepting; close each connection once its received queries are answered."""
     def limit_connections(self, most: int, most_of_client: int, exempt: NativeNetworks) -> None:
@@ -29,7 +29,7 @@ class TcpCore(NativeExecutor):
     def cut(self, count: int) -> int:
         """Close the longest idle connections, at most `count`; return how many."""
     def cut_idle(self, seconds: float) -> int:
-        """Close connections idle for `seconds`, except queued misses; return how many."""
+        """Close connections idle for `seconds`, unless they await an answer; return how many."""
     def take_shortage(self) -> int:
         """Return and clear the errno of an accept() that lacked resources; 0 if none did.
 
@@ -38,9 +38,12 @@ class TcpCore(NativeExecutor):
     def accept_again(self) -> None:
         """Resume accepting connections after running out of descriptors or memory."""
     def miss(self) -> tuple[bytes, bytes, int] | None:
-        """Return the oldest queued miss as (packet, packed client address, slot), or None."""
+        """Return the oldest query that had no precompiled answer, or None.
+
+        The result is (packet, packed client address, index in `table.SLOTS`).
+        """
     def post(self, reply: bytes | None) -> None:
-        """Dequeue the oldest miss and send `reply`, if any; LookupError if none is queued."""
+        """Dequeue the oldest waiting query and send `reply`, if any; LookupError if none waits."""
     def hand_over(self) -> tuple[int, bytes, bytes]:
         """Detach the connection of the oldest miss from the loops, without closing it.
 
@@ -48,7 +51,7 @@ class TcpCore(NativeExecutor):
         received after the miss. Raises LookupError if no miss is queued.
         """
     def sleep(self) -> bool:
-        """Request a wake-up at the next miss; return False if one is already queued."""
+        """Ask for a wake-up when a query is queued for the responder; False if one already is."""
     @property
     def connections(self) -> int:
         """The number of open connections."""

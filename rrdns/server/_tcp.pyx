@@ -41,7 +41,7 @@ _RESPONSE = b"\0\0\x80" + bytes(9)
 
 
 cdef class TcpCore(TcpLoops):
-    # --- connections, for the control thread --------------------------------------------------
+    # --- Connection management, called by the control thread ----------------------------------
 
     def listen(self, int descriptor, uint8_t slot, bint is_ipv6):
         cdef connection_t *listener = <connection_t *> calloc(1, sizeof(connection_t))
@@ -94,7 +94,7 @@ cdef class TcpCore(TcpLoops):
         __atomic_store_n(&self._stopping, 1, __ATOMIC_SEQ_CST)
         eventfd_write(self._end, 1)
 
-    # --- misses -------------------------------------------------------------------------------
+    # --- Queries without a precompiled answer (misses), which the control thread answers ------
 
     def miss(self):
         cdef connection_t *connection = first_miss(&self._limiter)
@@ -131,7 +131,8 @@ cdef class TcpCore(TcpLoops):
             memcpy(place + 2, <const uint8_t *> reply, len(reply))
             connection.unsent_size += size
         with nogil:
-            # Serve it in this thread: the next query is often a miss too, which saves a handoff.
+            # Continue serving the connection in this thread. Its next query often lacks a
+            # precompiled answer too, so this saves a handoff.
             self._serve(connection, self._own)
 
     def hand_over(self):
@@ -158,7 +159,7 @@ cdef class TcpCore(TcpLoops):
     def sleep(self):
         return bool(may_sleep(&self._limiter))
 
-    # --- the executor, which the loops share with the control thread --------------------------
+    # --- Access to the executor, which the loops share with the control thread ----------------
 
     def execute(self, bytes packet, uint32_t slot, bytes client=bytes(4)):
         # Locking while holding the GIL cannot deadlock, because the loops never take the GIL.

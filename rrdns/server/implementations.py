@@ -33,8 +33,8 @@ class PythonKind:
         """Return 1 UDP loop per endpoint, and log a warning if more were configured."""
         if wanted is not None and wanted > 1:
             _log.warning(
-                "event=one_udp_worker udp_workers=%d needs the native executor: each endpoint has"
-                " one loop",
+                "event=one_udp_worker udp_workers=%d needs the native executor: running one"
+                " UDP worker per listen address",
                 wanted,
             )
         return 1
@@ -63,7 +63,7 @@ class PythonKind:
         return UdpLoop(udp, bound, table, limits, stagger)
 
     def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:  # noqa: ARG002
-        """Do nothing: these loops answer their misses themselves."""
+        """Do nothing: the Python loops answer all queries themselves, precompiled or not."""
         return lambda: None
 
 
@@ -113,7 +113,10 @@ class NativeKind:
         return NativeUdpLoop(udp, bound, table, limits, stagger)
 
     def serve_misses(self, loops: Sequence[Any]) -> Callable[[], None]:
-        """Answer the loops' misses in this event loop, until the returned function is called."""
+        """Answer queries that have no precompiled reply in this event loop.
+
+        Calling the returned function stops that.
+        """
         return MissScheduler(loops).close
 
 

@@ -16,7 +16,7 @@ class Executor(Protocol):
 
     @property
     def table(self) -> Table:
-        """The newest table."""
+        """The newest table of precompiled answers."""
 
     @property
     def truncated(self) -> int:
@@ -24,7 +24,7 @@ class Executor(Protocol):
 
     @property
     def cookie_time(self) -> int:
-        """The time that goes into cookies, in unix seconds."""
+        """The timestamp for new DNS cookies, in Unix seconds."""
 
     def adopt(self, table: Any) -> None:
         """Answer from `table` from now on."""
@@ -33,16 +33,16 @@ class Executor(Protocol):
         """Set the Unix time used for DNS cookies."""
 
     def allow_plans(self, count: int) -> None:
-        """Allow `count` more queries with uncached EDNS options; each is as slow as a miss."""
+        """Allow `count` more queries with uncached EDNS options, which are slow to answer."""
 
     def execute(self, packet: bytes, slot: int, client: bytes = ...) -> bytes | None:
-        """Return the reply to a packet, None for a miss."""
+        """Return the precompiled reply to a packet, or None if the table has none."""
 
     def turn(self, host: Name, rrtype: int) -> int:
         """Return the current step of a host's rotation, and advance the rotation."""
 
     def answered(self) -> Mapping[tuple[str, int, int], int]:
-        """Return the number of hits by (type label, RCODE, slot)."""
+        """Return the counts of answers from the table, by (QTYPE label, RCODE, transport)."""
 
     def leads(self) -> Mapping[tuple[Name, bytes], int]:
         """Return how often each (host, packed address) was listed first."""

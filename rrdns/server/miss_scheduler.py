@@ -1,4 +1,4 @@
-"""Answers the table misses of compiled loops in an event loop, within a CPU time budget.
+"""Answers queries without a precompiled reply ("misses") in an event loop, within a CPU budget.
 
 A miss takes as long as a hundred hits. Misses are answered in slices of 0.5 ms, with other event
 loop work in between. If a UDP loop waits for a core more than 5% of the time, the budget shrinks.
@@ -18,7 +18,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 _SLICE_SECONDS = 0.0005
-_LEAST_SECONDS = 0.0002  # a slice shorter than this is not worth a wake-up
+_LEAST_SECONDS = 0.0002  # a shorter time slice is not worth waking the event loop for
 _BURST_SECONDS = 0.002
 _SAMPLE_SECONDS = 0.01
 _LEAST_SHARE = 0.02
@@ -28,7 +28,9 @@ _MUCH_WAITING = 0.05
 
 
 class Allowance:
-    """The CPU budget for misses: a share that grows slowly, and halves when loops are starved.
+    """The CPU budget for queries without a precompiled reply; it halves when UDP loops starve.
+
+    Otherwise the budget grows slowly.
 
     The caller passes all times, in seconds of one clock. `waited` has each loop's total time spent
     waiting for a core, or None if that is unknown.
@@ -41,7 +43,7 @@ class Allowance:
         self._waited = waited
 
     def credit(self, now: float, waited: Callable[[], Sequence[float | None]]) -> float:
-        """Return how many seconds the event loop may now spend on answering misses."""
+        """Return how many seconds the event loop may now spend on queued queries."""
         elapsed = now - self._sampled_at
         if elapsed >= _SAMPLE_SECONDS:
             self._sample(elapsed, waited())
@@ -57,14 +59,15 @@ class Allowance:
             _MUCH_WAITING if now is None or then is None else (now - then) / elapsed
             for now, then in zip(waited, before, strict=True)
         ]
-        # Use the maximum: perhaps only one of the loops shares a core with this thread.
+        # Judge by the loop that waited longest for a core: perhaps only one shares a core with this
+        # thread.
         if max(shares) >= _MUCH_WAITING:
             self.share = max(self.share / 2, _LEAST_SHARE)
         else:
             self.share = min(self.share + _MORE_SHARE, _LARGEST_SHARE)
 
     def spend(self, seconds: float) -> None:
-        """Subtract spent time."""
+        """Charge time that was spent answering queries to the CPU budget."""
         self._credit -= seconds
 
     def wait(self) -> float:
@@ -73,11 +76,11 @@ class Allowance:
 
 
 class Loop(Protocol):
-    """The interface of a loop whose misses are answered here."""
+    """A compiled UDP or TCP loop that queues the queries without a precompiled reply."""
 
     @property
     def wake(self) -> int:
-        """A descriptor that becomes readable when a miss is queued after a call of `sleep`."""
+        """A descriptor that becomes readable when a query is queued after a call of `sleep`."""
 
     @property
     def waited_seconds(self) -> float | None:
@@ -85,20 +88,20 @@ class Loop(Protocol):
 
     @property
     def is_owed(self) -> bool:
-        """Whether the miss that was answered last is exempt from the CPU budget."""
+        """Whether the query that was answered last is exempt from the CPU budget."""
 
     def awake(self) -> None:
         """Reset `wake`, so that it is no longer readable."""
 
     def answer_miss(self) -> bool:
-        """Answer the oldest miss; return whether there was one."""
+        """Answer the oldest query that had no precompiled reply; return whether there was one."""
 
     def sleep(self) -> bool:
-        """Request a `wake` signal at the next miss; return False if one is already queued."""
+        """Ask for a `wake` signal when a query is queued; return False if one already is."""
 
 
 class MissScheduler:
-    """Answers the misses of some loops in this thread's event loop, until it is closed."""
+    """Answers the queries that compiled loops queue, in this thread's event loop, until closed."""
 
     def __init__(self, loops: Sequence[Loop]) -> None:
         self._loops = loops
@@ -126,7 +129,7 @@ class MissScheduler:
             self._work()
 
     def _work(self) -> None:
-        """Answer misses from the loops in round-robin order, for one time slice."""
+        """Answer the loops' queued queries in round-robin order, for one time slice."""
         self._next = None
         now = time.monotonic()
         # Charge CPU time, not wall time: waiting for a core takes nothing from other threads.

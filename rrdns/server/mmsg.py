@@ -19,9 +19,9 @@ MSG_DONTWAIT = 0x40
 MSG_WAITFORONE = 0x10000
 MSG_TRUNC = 0x20
 
-_NAME_OCTETS = 28  # sockaddr_in6; sockaddr_in has 16
+_NAME_OCTETS = 28  # size of sockaddr_in6, the larger of the two address structures
 _CONTROL_OCTETS = 64
-# 16 bytes on 64-bit systems, 12 on 32-bit ones.
+# The size of a control message header (cmsghdr): 16 bytes on 64-bit systems, 12 on 32-bit ones.
 _CMSGHDR_OCTETS = socket.CMSG_LEN(0)
 
 

@@ -24,7 +24,10 @@ _ACCEPT_AGAIN_SECONDS = 0.05
 
 
 class NativeTcpServer(TcpServer):
-    """Serves TCP with `threads` compiled loops; misses are queued for a `MissScheduler`."""
+    """Serves TCP with `threads` compiled loops.
+
+    Queries without a precompiled reply are queued for a `MissScheduler`.
+    """
 
     def __init__(self, limits: Limits, table: NativeTable, stagger: int, threads: int) -> None:
         self._core = TcpCore(table, stagger)
@@ -42,7 +45,7 @@ class NativeTcpServer(TcpServer):
     @property
     def dropped(self) -> Counter[str]:
         """The number of aborted connections and unanswered packets, by reason."""
-        # A copy, because the event loop continues to count.
+        # Copy the counter, because the event loop keeps updating it.
         return Counter(super().dropped) + Counter(self._core.dropped)
 
     @property
@@ -103,16 +106,16 @@ class NativeTcpServer(TcpServer):
             self.limiter.limits.tcp_idle_timeout_seconds
         )
 
-    # --- the interface for `MissScheduler` ----------------------------------------------------
+    # --- Methods through which `MissScheduler` answers queries without a precompiled reply ----
 
     @property
     def waited_seconds(self) -> float:
-        """Always 0: only starved UDP loops reduce the CPU budget for misses."""
+        """Always 0: only UDP loops that wait for a core reduce the responder's CPU budget."""
         return 0.0
 
     @property
     def is_owed(self) -> bool:
-        """Whether the miss that was answered last is exempt from the CPU budget."""
+        """Whether the query that was answered last is exempt from the responder's CPU budget."""
         return self.misses.is_owed
 
     def awake(self) -> None:
@@ -126,7 +129,7 @@ class NativeTcpServer(TcpServer):
             loop.call_later(_ACCEPT_AGAIN_SECONDS, self._core.accept_again)
 
     def answer_miss(self) -> bool:
-        """Answer the oldest miss; return whether there was one."""
+        """Answer the oldest query that had no precompiled reply; return whether there was one."""
         found = self._core.miss()
         if found is None:
             return False
@@ -157,5 +160,5 @@ class NativeTcpServer(TcpServer):
         return True
 
     def sleep(self) -> bool:
-        """Request a `wake` signal at the next miss; return False if one is already queued."""
+        """Ask for a `wake` signal when a query is queued; return False if one already is."""
         return self._core.sleep()

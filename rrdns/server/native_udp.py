@@ -109,10 +109,10 @@ class NativeUdpLoop:
         self._core.take_up()
         self.executor.release()
 
-    # --- misses -------------------------------------------------------------------------------
+    # --- Answering queries that have no precompiled reply (misses) ----------------------------
 
     def answer_miss(self) -> bool:
-        """Answer the oldest miss; return whether there was one."""
+        """Answer the oldest query that had no precompiled reply; return whether there was one."""
         found = self._core.miss()
         if found is None:
             return False
@@ -141,7 +141,7 @@ class NativeUdpLoop:
 
     @property
     def is_owed(self) -> bool:
-        """Whether the miss that was answered last is exempt from the CPU budget."""
+        """Whether the query that was answered last is exempt from the responder's CPU budget."""
         return self.misses.is_owed
 
     def awake(self) -> None:
@@ -149,10 +149,10 @@ class NativeUdpLoop:
         os.eventfd_read(self.wake)
 
     def sleep(self) -> bool:
-        """Request a `wake` signal at the next miss; return False if one is already queued."""
+        """Ask for a `wake` signal when a query is queued; return False if one already is."""
         return self._core.sleep()
 
-    # --- counts -------------------------------------------------------------------------------
+    # --- Counters for the metrics and the watchdog --------------------------------------------
 
     @property
     def progress(self) -> int:

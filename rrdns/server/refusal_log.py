@@ -16,19 +16,19 @@ _log = logging.getLogger("rrdns.server")
 _LINES = 10
 _WINDOW_SECONDS = 10.0
 _WORDS = {
-    "refused": "no entry of transfers.secondaries has this address with this key",
+    "refused": "no entry in transfers.secondaries matches this address and key",
     "notauth": "there is no such zone here",
     "udp": "zones are transferred over TCP only",
-    "busy": "too many transfers are under way",
+    "busy": "too many zone transfers are in progress",
     "withheld": "the zone is signed, and its key is missing",
     "expired": "the zone was never received from its primary, or it has expired",
     "formerr": "the request is malformed",
-    "badkey": "the key's name or its algorithm is unknown here",
+    "badkey": "the TSIG key's name or algorithm is not configured here",
     "badsig": "the signature is wrong: the TSIG secrets differ",
     "badtime": "the clocks of both machines differ by more than five minutes",
     "badtrunc": "the signature is truncated",
     "otherkey": "only the key in acme.key may send updates",
-    "cut": "the connection ended before the transfer did",
+    "cut": "the connection closed before the transfer was complete",
 }
 
 

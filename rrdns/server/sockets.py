@@ -26,7 +26,7 @@ _BACKLOG = 511
 _QUERIES_OCTETS = 16 * 1024
 _REPLIES_OCTETS = 32 * 1024
 _PORT_ATTEMPTS = 20
-# Linux's numbers; Python's socket module does not have them all.
+# Socket option numbers of Linux; Python's socket module does not define them all.
 _SO_SNDBUFFORCE = 32
 _SO_RCVBUFFORCE = 33
 _IP_PKTINFO = 8
@@ -136,7 +136,7 @@ def _prepare_tcp(tcp: socket.socket) -> None:
 def _prepare_udp(udp: socket.socket, family: Family, *, wildcard: bool) -> None:
     for forced, asked in (
         (_SO_RCVBUFFORCE, socket.SO_RCVBUF),
-        (_SO_SNDBUFFORCE, socket.SO_SNDBUF),  # a whole batch of replies is sent at once
+        (_SO_SNDBUFFORCE, socket.SO_SNDBUF),  # the send buffer must hold a whole batch of replies
     ):
         try:
             udp.setsockopt(socket.SOL_SOCKET, forced, _BUFFER_OCTETS)
@@ -182,7 +182,7 @@ def _advice(endpoint: Endpoint, error: OSError) -> str:
     if error.errno in (errno.EACCES, errno.EPERM):
         return (
             f"{place}: ports below 1024 need CAP_NET_BIND_SERVICE"
-            f" (uid {os.getuid()} lacks it): start by systemd or choose another port"
+            f" (uid {os.getuid()} lacks it): start it with systemd or choose another port"
         )
     if error.errno == errno.EADDRNOTAVAIL:
         return f"{place}: no interface of this machine has that address; see server.listen"

@@ -25,7 +25,8 @@ from rrdns.server.tcp_transfers import Transfers
 
 _log = logging.getLogger("rrdns.server")
 
-# Small, so that a pipelining client gets about 100 queries answered before others have a turn.
+# The receive buffer is small, so that a pipelining client gets about 100 queries answered before
+# other clients are served.
 _RECEIVE_OCTETS = 4 * 1024
 _LAST_OCTETS = 64 * 1024
 _WRITE_HIGH_OCTETS = 64 * 1024

@@ -25,11 +25,11 @@ class Turns:
 
     @property
     def is_over(self) -> bool:
-        """Whether the event loop has no more time for misses in this turn."""
+        """Whether this event loop iteration has used up its quota of non-precompiled answers."""
         return self._answered >= MISSES_A_TURN
 
     def note_miss(self) -> None:
-        """Count a miss."""
+        """Count one query without a precompiled answer against this iteration's quota."""
         if not self._answered:
             asyncio.get_running_loop().call_soon(self._next)
         self._answered += 1

@@ -132,8 +132,8 @@ class Transfers:
         else:
             self._drop_stream(outgoing)
             if not outgoing.streams:
-                # The entry stays until the connection ends. A slow client still has megabytes to
-                # read from the buffers, and `is_taking` must keep it from counting as idle.
+                # Keep tracking the connection until it closes. A slow client may still have
+                # megabytes to read from the buffers, and must not count as idle meanwhile.
                 if outgoing.is_last:
                     transport.close()
                 return

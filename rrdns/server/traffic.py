@@ -66,7 +66,7 @@ def traffic(loops: Iterable[Loop], tcp: TcpServer) -> TrafficCounts:
     )
 
 
-# Cached, because every loop has counts for thousands of addresses.
+# The text form is cached, because every loop has counts for thousands of addresses.
 _name_text = lru_cache(maxsize=4096)(to_text)
 
 

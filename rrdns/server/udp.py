@@ -50,7 +50,7 @@ _DRAIN_SECONDS = 1.0
 
 
 class _Waiting(NamedTuple):
-    """A miss that waits for its answer."""
+    """A queued query that has no precompiled reply and awaits the responder."""
 
     packet: bytes
     client: bytes
@@ -140,7 +140,7 @@ class UdpLoop:
         if self._thread.is_alive():
             self._thread.join()
 
-    # --- turns --------------------------------------------------------------------------------
+    # --- The receive-and-answer loop ----------------------------------------------------------
 
     def _run(self) -> None:
         while not self._stopping:
@@ -155,7 +155,7 @@ class UdpLoop:
             pass
 
     def _turn(self, flags: int) -> bool:
-        """Answer up to 64 datagrams and one miss; return whether there were any datagrams."""
+        """Answer up to 64 datagrams and one queued query; return whether any datagram arrived."""
         count = self._batch.receive(self._descriptor, flags)
         self.progress += 1
         now = int(time.monotonic())
@@ -226,7 +226,7 @@ class UdpLoop:
             if failures:
                 self._failed(failures)
 
-    # --- misses -------------------------------------------------------------------------------
+    # --- Answering queries that have no precompiled reply (misses) ----------------------------
 
     def _wait(self, packet: bytes, client: bytes, index: int) -> None:
         if len(self._waiting) >= MAX_WAITING:
@@ -251,7 +251,7 @@ class UdpLoop:
     def _post_later(self, envelope: Envelope, reply: bytes) -> None:
         post_later(self._descriptor, self._family, envelope, reply, wildcard=self._wildcard)
 
-    # --- cookies and errors -------------------------------------------------------------------
+    # --- Cookie timestamps and error handling -------------------------------------------------
 
     def _is_known(self, query: Query, client: bytes) -> bool:
         given = None if query.edns is None else query.edns.cookie

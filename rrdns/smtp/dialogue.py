@@ -33,7 +33,7 @@ class Received(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The line, printable."""
+        """The line as text, with unprintable bytes replaced."""
         return printable(self.line)
 
 

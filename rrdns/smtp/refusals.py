@@ -10,7 +10,7 @@ _RATE_LIMIT: Final = re.compile(
     # Postfix's anvil and Exim's smtp_accept_max_per_host name the client ("from ..."). The reply of
     # an overloaded server does not, and must not match.
     r"\btoo (?:many|much) [a-z ]+ from\b"
-    # postscreen_client_connection_count_limit
+    # Matches postscreen's reply at its postscreen_client_connection_count_limit.
     r"|^4\.7\.0 (?:\S+ )?Error: too many connections$"
     # rspamd's ratelimit module, and the usual messages of Exim ACLs and policy services.
     r"|\brate.?limit|\brate exceed|\bthrottl|\btoo many (?:recipients|messages|e?mails)\b"

@@ -53,8 +53,8 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     turned = _changed_hosts(old.answers, snapshot.answers)
     rotors, numbers = _rotors(previous, snapshot.answers, turned)
     profiles, names = previous.profiles, {}
-    # Without signed zones, a change of health state affects only the hosts' entries: skip this
-    # step.
+    # Skip recompiling profiles and names if only health states changed and no zone is signed: then
+    # only the hosts' address entries are affected.
     if snapshot.signed or not all(map(is_, _sources(old), _sources(snapshot))):
         profiles = _profiles(previous, snapshot)
         resigned = _resigned_zones(old, snapshot, turned)
@@ -63,7 +63,7 @@ def compile_table(snapshot: Snapshot, generation: int, previous: Table | None = 
     for key in turned:
         host, rrtype = key
         node = hosts.get(host) or previous.names.get(host)
-        # A host below a delegation has no node.
+        # A host below a delegation has no precompiled answers to update.
         if node is not None and host not in names:
             had = old.answers.get(key)
             hosts[host] = _updated_node(snapshot, node, host, rrtype, numbers[key], had)
@@ -116,7 +116,7 @@ def _profile(snapshot: Snapshot, profile: Profile) -> Node:
     return replace(node, signed=presigned_node(profile, signed, node))
 
 
-# --- hosts ------------------------------------------------------------------------------------
+# --- Compiling the answers of hosts, whose addresses rotate -----------------------------------
 
 
 def _changed_hosts(
@@ -136,7 +136,7 @@ def _changed_hosts(
 def _rotors(
     previous: Table, answers: Mapping[HostKey, HostAnswer], turned: Sequence[HostKey]
 ) -> tuple[tuple[Rotor, ...], Mapping[HostKey, int]]:
-    """Return the rotors and their numbers; a host keeps its number for as long as it exists."""
+    """Return the address rotations and their indexes; a host keeps its index while it exists."""
     if not turned:
         return previous.rotors, previous.numbers
     rotors, numbers = list(previous.rotors), dict(previous.numbers)
@@ -181,7 +181,7 @@ def _rotor(host: Name, rrtype: int, found: HostAnswer) -> Rotor:
     return Rotor(host, rrtype, leads, found.marks or tuple(range(len(leads))))
 
 
-# --- names ------------------------------------------------------------------------------------
+# --- Compiling the answers of the names that changed ------------------------------------------
 
 
 def _changed_names(
@@ -242,7 +242,8 @@ def _touched_names(old: Snapshot, new: Snapshot) -> Iterator[Name]:
         for zone in (had.get(apex), has.get(apex)):
             if zone is not None:
                 yield from (prefix + apex for prefix in zone.contents.prefixes)
-    # Skip this at a start: there may be 100,000 new zones, and no existing names for them to hide.
+    # Yield the existing names that added or removed zones affect. At startup there are no such
+    # names, so the search through possibly 100,000 new zones is skipped.
     for apex in other_names(old.zones, new.zones) if had or before or now else ():
         if had:
             yield from _names_beneath(apex, has)

@@ -88,7 +88,7 @@ class Entry:
     answer_counts: tuple[int, ...] = ()
 
     def head_of(self, head: int, variant: int) -> bytes:
-        """Return `heads[head]` for one of the bodies."""
+        """Return the reply header `heads[head]`, with the ANCOUNT of one address order."""
         octets = self.heads[head]
         if not self.answer_counts:
             return octets
@@ -112,7 +112,7 @@ class Denial:
     nodes: Mapping[tuple[int, Prefix], "Node"]
 
     def find(self, prefix: Prefix, encloser: Prefix) -> "Node | None":
-        """Return the node that answers a name, or None for a miss."""
+        """Return the signed answers for a nonexistent name, or None if none are precompiled."""
         return self.nodes.get((bisect_right(self.order, sort_key(prefix)) - 1, encloser))
 
 
@@ -174,7 +174,7 @@ class Rotor:
     marks: tuple[int, ...]
 
 
-# Fills the slot of a removed host, so that the other rotors keep their numbers.
+# A placeholder for a removed host's rotation, so that the other rotations keep their indexes.
 NO_ROTOR = Rotor(b"", 0, (), ())
 
 

@@ -18,7 +18,8 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, Profile
 from rrdns.table.table import Branch, Entry, Heads, Node, Template, tally
 
-_TYPES = range(65534, 0, -1)  # those for private use come first (RFC 6895, section 3.1)
+# Candidate types for NODATA samples, private-use types first (RFC 6895, section 3.1).
+_TYPES = range(65534, 0, -1)
 # Apexes and prefixes of various lengths for sample queries. Their labels use bytes that no
 # configuration is likely to have. A sample whose full name would be too long is skipped.
 SAMPLE_APEXES = (
@@ -101,7 +102,7 @@ def _wildcard_node(contents: Contents, owner: Prefix, stages: Sequence[Stage]) -
 def _samples(
     prefixes: Sequence[Prefix], stages: Sequence[Stage]
 ) -> list[tuple[Snapshot, Name, Name]]:
-    """Return (snapshot, QNAME, apex) samples that use each prefix and stage at least once."""
+    """Return (snapshot, QNAME, apex) samples that use each prefix and each apex at least once."""
     count = max(len(prefixes), len(stages))
     return [
         (snapshot, prefixes[index % len(prefixes)] + apex, apex)
@@ -200,7 +201,7 @@ def refused() -> Entry:
     """Return the answer to names outside of all zones."""
     entry = _template_entry([(Snapshot({}, {}, {}, {}), SAMPLE_APEXES[0], ROOT)], A)
     if entry is None:  # pragma: no cover  (one sample always makes a template)
-        raise AssertionError("no answer for names outside our zones")
+        raise AssertionError("the responder gave no reply for a name outside our zones")
     return entry
 
 

@@ -10,7 +10,8 @@ from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
 
 _TIMEOUT_SECONDS = 2.0
-# The retry is an ordinary query. A marked one is a table miss, and a flood may crowd out misses.
+# Only the first try carries the self-check flags. Such queries bypass the precompiled answers and
+# may be dropped during a flood, so the retry is an ordinary query.
 _FLAGS_BY_TRY = (FLAGS_SELF_CHECK, 0)
 
 

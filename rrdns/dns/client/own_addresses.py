@@ -8,7 +8,7 @@ from rrdns.model.settings import Endpoint
 
 _PORT = 9
 
-ONLY_THIS_ONE = "this is the server itself, so no other one is asked: name the others"
+ONLY_THIS_ONE = "this is the server itself, so no answers are compared: list the other servers"
 
 
 def is_local(address: str) -> bool:

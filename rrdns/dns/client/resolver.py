@@ -82,17 +82,17 @@ class Asker:
         if reply is None:
             raise CannotAskError(
                 f"the resolver {self.resolver} does not answer: name another one with --resolver,"
-                " or in the configuration's audit.resolver"
+                " or set audit.resolver in the configuration"
             )
         if reply.rcode == REFUSED:
             raise CannotAskError(
-                f"the resolver {self.resolver} refuses to answer this machine: let it ask, or name"
-                " another resolver"
+                f"the resolver {self.resolver} refuses queries from this machine: allow them there,"
+                " or use another resolver"
             )
         if reply.rcode == SERVFAIL and self._failures >= _RESOLVER_FAILURES:
             raise CannotAskError(
-                f"the resolver {self.resolver} answers SERVFAIL to all questions: let it reach the"
-                " Internet, or name another resolver"
+                f"the resolver {self.resolver} answers SERVFAIL to all queries: check that it can"
+                " reach the Internet, or use another resolver"
             )
         self._failures = 0
 

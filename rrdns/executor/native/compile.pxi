@@ -2,7 +2,7 @@
 # control thread, once per table, and adds no DNS logic to that of `rrdns.table.table`.
 
 
-# --- entries ----------------------------------------------------------------------------------
+# --- Converting precompiled answers to C structures -------------------------------------------
 
 cdef void fill_entry(entry_t *to, Arena arena, object entry, int rrtype) except *:
     cdef object template = entry.template
@@ -129,10 +129,10 @@ cdef size_t octets_of(object node) except 0:
     return total if node.signed is None else total + octets_of(node.signed)
 
 
-# --- names ------------------------------------------------------------------------------------
+# --- Converting the names below a zone apex to C structures -----------------------------------
 
 cdef void fill_map(map_t *to, Arena arena, dict numbers) except *:
-    """Fill a map from prefixes to their numbers."""
+    """Fill a C hash table that maps each name relative to the apex to its index."""
     cdef uint64_t mask = 7, place
     cdef key_t *keys
     cdef bytes name
@@ -161,7 +161,7 @@ cdef void fill_branch(branch_t *to, Arena arena, object branch) except *:
     cdef below_t *each
     for prefix, number in numbers.items():
         each = &below[<Py_ssize_t> number]
-        # The apex (empty prefix) needs no node here: the lookup finds it before its branch.
+        # The apex needs no node among the names below it: a lookup finds the apex's node first.
         each.node = new_node(arena, branch.nodes.get(prefix)) if prefix else NULL
         each.is_cut = prefix in branch.cuts
         each.has_wildcard = prefix in branch.wildcards

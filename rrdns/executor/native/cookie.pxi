@@ -2,7 +2,7 @@
 
 cdef enum:
     CLIENT_COOKIE = 8
-    WHOLE_COOKIE = 24       # a client cookie and a server cookie of ours
+    WHOLE_COOKIE = 24       # bytes: an 8-byte client cookie plus our 16-byte server cookie
     SECRET = 16
     MAX_AGE_SECONDS = 3600
     RENEWAL_SECONDS = 1800

@@ -5,12 +5,16 @@ cdef enum:
 
 
 cdef class _Edition:
-    """Owns the memory of one `edition_t`, and keeps its table and rate limits alive."""
+    """Owns the memory of one `edition_t`: a version of the table, rate limits and rotations.
+
+    It also keeps that table and those limits alive.
+    """
 
     cdef edition_t raw
     cdef NativeTable table
     cdef NativeLimits limits
-    cdef list moved          # the numbers of the rotors that changed since the previous edition
+    # Indexes of the address rotations that changed since the previous table.
+    cdef list moved
     cdef Arena arena
 
     def __cinit__(
@@ -45,7 +49,7 @@ cdef class _Edition:
         self.raw.moved_count = len(moves)
 
     cdef void add_leads(self, object leads, object numbers) except *:
-        """Add to `leads` how often each address was listed first by the rotors in `numbers`."""
+        """Add to `leads` how often the given rotations listed each address first."""
         cdef tuple rotors = self.table.table.rotors
         cdef Py_ssize_t number
         for number in numbers:
@@ -83,7 +87,7 @@ cdef class NativeExecutor:
         free(self.state)
         free(self._scratch)
 
-    # --- tables, limits and time --------------------------------------------------------------
+    # --- Updating the table, the rate limits and the clock ------------------------------------
 
     def offer(self, object table):
         cdef _Edition newest = self._editions[-1]
@@ -134,7 +138,7 @@ cdef class NativeExecutor:
     def cookie_time(self):
         return counted(&self.state.cookie_time)
 
-    # --- answering ----------------------------------------------------------------------------
+    # --- Answering queries --------------------------------------------------------------------
 
     def execute(self, bytes packet, uint32_t slot, bytes client=bytes(4)):
         cdef int32_t size
@@ -194,7 +198,7 @@ cdef class NativeExecutor:
         step(rotor)
         return turn
 
-    # --- counts -------------------------------------------------------------------------------
+    # --- Counters for the metrics -------------------------------------------------------------
 
     @property
     def truncated(self):
@@ -219,7 +223,7 @@ cdef class NativeExecutor:
         return found
 
     def leads(self):
-        # Copy the state first: another thread may release editions while this runs.
+        # Copy the rotation state first: another thread may free old tables while this runs.
         cdef uint64_t adopted = published_number(&self.state.adopted)
         cdef list editions = list(self._editions)
         cdef object earlier = self._earlier

@@ -8,8 +8,8 @@ cdef enum:
     SLIPPED = 1
     RCODE_NOERROR = 0
     RCODE_NXDOMAIN = 3
-    IPV4_PREFIX = 3     # bytes: a /24
-    IPV6_PREFIX = 7     # a /56
+    IPV4_PREFIX = 3     # IPv4 clients are grouped by /24 (3 bytes)
+    IPV6_PREFIX = 7     # IPv6 clients are grouped by /56 (7 bytes)
     LONGEST_ACCOUNT = 1 + IPV6_PREFIX + MAX_NAME + 1 + 4
 
 

@@ -31,7 +31,7 @@ cdef void read_ahead(const executor_t *state, const asked_t *asked) noexcept nog
 
 
 cdef bint find_entry(const table_t *table, const asked_t *asked, found_t *found) noexcept nogil:
-    """Look up the table entry for a question; return False for a miss."""
+    """Look up the precompiled answer to a question; return False if there is none."""
     cdef const node_t *node
     cdef const whole_t *whole
     cdef const uint8_t *name
@@ -106,7 +106,7 @@ cdef inline bint is_of_signing(uint32_t rrtype) noexcept nogil:
 cdef inline bint at_node(
     const node_t *node, const asked_t *asked, uint32_t apex_at, found_t *found,
 ) noexcept nogil:
-    """Select the node's entry for the QTYPE, or its NODATA entry; return False for a miss."""
+    """Select a name's precompiled answer for the QTYPE, or NODATA; False if there is none."""
     cdef uint32_t index
     found.apex_at = apex_at
     for index in range(node.entry_count):
@@ -117,12 +117,12 @@ cdef inline bint at_node(
     return node.nodata != NULL and is_common(asked)
 
 
-# --- below an apex ----------------------------------------------------------------------------
+# --- Looking up names below a zone apex -------------------------------------------------------
 
 cdef bint in_branch(
     const branch_t *branch, const asked_t *asked, uint32_t apex_index, found_t *found,
 ) noexcept nogil:
-    """Look up a name below the apex, which starts at label `apex_index`; False is a miss."""
+    """Look up a name below the apex at label `apex_index`; False if no answer is precompiled."""
     cdef const below_t *below = find_below(branch, asked, 0, apex_index)
     cdef const below_t *encloser = NULL
     cdef const node_t *node
@@ -163,7 +163,7 @@ cdef const node_t *find_denial(
     """Return the signed answer for a nonexistent name, by binary search for its NSEC gap."""
     cdef uint8_t key[2 * MAX_NAME + MAX_LABELS]
     cdef uint32_t size = write_sort_key(key, asked, apex_index)
-    # Start at 1: gap 0 belongs to the apex, which sorts before every other name.
+    # Search from index 1: NSEC range 0 starts at the apex, which sorts before every other name.
     cdef uint32_t low = 1, high = branch.gap_count, middle, index
     cdef const gap_t *gap
     cdef int order
@@ -220,7 +220,7 @@ cdef inline const below_t *find_below(
     return branch.below + number
 
 
-# --- hash table lookups -----------------------------------------------------------------------
+# --- Hash table lookups for names and domains -------------------------------------------------
 
 cdef inline bint has_depth(const uint64_t *depths, uint32_t count) noexcept nogil:
     """Return whether the bitmap `depths` says that some name has `count` labels."""

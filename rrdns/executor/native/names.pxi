@@ -1,8 +1,8 @@
-# The hash tables that index the names of our zones and the apexes of whole zones.
+# The hash tables that index the names of our zones and the apexes of hosted zones.
 
 cdef struct named_t:
     uint64_t hash
-    const uint8_t *octets    # NULL: an empty slot
+    const uint8_t *octets    # the name in wire format; NULL marks an empty hash slot
     const node_t *node
     uint32_t size
 
@@ -18,19 +18,20 @@ cdef struct names_t:
     uint64_t depths[2]
 
 cdef struct whole_t:
-    # A whole zone, in the serialized format of `rrdns.model.packed_zones`.
+    # A hosted zone, in the serialized format of `rrdns.model.packed_zones`.
     uint64_t hash
-    const uint8_t *apex      # NULL: an empty slot
+    const uint8_t *apex      # the apex in wire format; NULL marks an empty hash slot
     const uint8_t *zone
-    uint32_t size            # of the apex
+    uint32_t size            # length of the apex in bytes
 
 cdef struct whole_part_t:
     const whole_t *places
     uint64_t mask
 
 cdef struct wholes_t:
-    # The whole zones by apex, sharded like `names_t`.
+    # The hosted zones by apex, sharded like `names_t`.
     const whole_part_t *parts
     uint64_t mask
     uint64_t depths[2]
-    uint8_t is_left          # some are signed, so all are left to the responder
+    # Some hosted zones are signed, so the responder answers for all of them.
+    uint8_t is_left

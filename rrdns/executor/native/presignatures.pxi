@@ -13,7 +13,7 @@ cdef struct presigned_t:
     # The template of a signed answer, to be filled with each domain's precomputed signatures.
     uint8_t layout[8]
     uint32_t presignature_octets     # minimum size of a domain's signature data
-    uint32_t size            # of the body, not counting the copies of the apex name
+    uint32_t size            # size of the reply body, not counting the copies of the apex name
     uint32_t apexes
     uint32_t step_count
     const step_t *steps

@@ -20,10 +20,11 @@ cdef int32_t read_query(const uint8_t *packet, uint32_t size, asked_t *asked) no
         return SHORT
     if rare(packet[2] & 0x80):
         return RESPONSE
-    # Opcode QUERY, and one question.
+    # Only queries with opcode QUERY and exactly one question have precompiled answers.
     if rare((packet[2] & 0x78) or packet[4] or packet[5] != 1):
         return MISS
-    # FLAGS_SELF_CHECK of dns/query.py: such queries are counted among the misses.
+    # Pass checks by rrdns servers (FLAGS_SELF_CHECK in dns/query.py) to the responder, which counts
+    # them apart from real queries.
     if rare(packet[3] == 0x30 and not packet[2]):
         return MISS
     if rare(not read_question(packet, size, asked)):

@@ -1,4 +1,4 @@
-# Encodes the records of a whole zone's answer exactly as `rrdns.dns.message` does. The input is in
+# Encodes the records of a hosted zone's answer exactly as `rrdns.dns.message` does. The input is in
 # the format of `rrdns.model.packed_zones`.
 
 cdef struct writer_t:
@@ -20,7 +20,7 @@ cdef bint has_made(
     memset(&found.made, 0, sizeof(entry_t))
     for index in range(4):
         head = found.made.heads[index]
-        head[0] = 0x84 | (index & 1)    # QR and AA
+        head[0] = 0x84 | (index & 1)    # set the QR and AA flags, and copy RD
         head[1] = RCODE_NXDOMAIN if is_missing else 0
         head[3] = 1
         store16(head + 4, answers)

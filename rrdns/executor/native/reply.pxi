@@ -4,7 +4,8 @@
 cdef enum:
     FLAG_TC = 0x02
     NO_EDNS_LIMIT = 512
-    IPV6_LIMIT = 1280 - 40 - 8      # no router on the way may fragment it (RFC 8200, section 5)
+    # A reply must fit the minimum IPv6 MTU, because routers do not fragment (RFC 8200, section 5).
+    IPV6_LIMIT = 1280 - 40 - 8
     TCP_LIMIT = 65535
     FIRST_TCP_SLOT = 2
     OPT_HEAD = 11
@@ -66,7 +67,8 @@ cdef inline int32_t write_reply(
     if entry.rotor >= 0:
         body = &entry.bodies[state.edition.rotors[entry.rotor].position]
         body_size = body.size
-    # Truncation depends on the client's size limit only; a buffer that is too small is a miss.
+    # Truncate only for the client's size limit. If just our buffer is too small, leave the query to
+    # the responder.
     is_truncated = rest + body_size > limit_of(table, asked, client_octets, slot)
     if rare(rest + (0 if is_truncated else body_size) > capacity):
         return MISS
@@ -130,7 +132,7 @@ cdef inline void move_pointers(
         )
 
 
-# --- the OPT of the reply ---------------------------------------------------------------------
+# --- Writing the reply's OPT record -----------------------------------------------------------
 
 cdef inline uint32_t size_of_opt(
     const table_t *table, const asked_t *asked, uint32_t slot, bint tells_why,

@@ -22,7 +22,7 @@ cdef void adopt_offered(executor_t *state) noexcept nogil:
 
 
 cdef void take_over(const edition_t *old, edition_t *edition) noexcept nogil:
-    """Copy the old edition's rotation state to the new one, then reposition changed rotors."""
+    """Carry the address rotations over to a new table, then reposition those that changed."""
     cdef uint32_t index, shared = min(old.rotor_count, edition.rotor_count)
     cdef const rotor_t *before
     cdef const move_on_t *move
@@ -46,5 +46,5 @@ cdef void take_over(const edition_t *old, edition_t *edition) noexcept nogil:
 
 cdef void set_clock(executor_t *state, int64_t unix_now) noexcept nogil:
     state.unix_now = unix_now
-    # Round down to the minute, like `rrdns.dns.options.cookie_time`.
+    # Round the cookie timestamp down to the minute, like `rrdns.dns.options.cookie_time`.
     __atomic_store_n(&state.cookie_time, unix_now - unix_now % 60, __ATOMIC_RELAXED)

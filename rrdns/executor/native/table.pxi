@@ -99,7 +99,7 @@ cdef class _Part:
 
     cdef part_t raw
     cdef uint64_t depths[2]
-    cdef dict names          # the Python shard; keeps the names' bytes alive
+    cdef dict names          # the Python dict of this shard, which keeps the names' bytes alive
     cdef dict nodes          # the `_Node` that owns each name's memory
     cdef int read
     cdef Arena arena
@@ -145,7 +145,7 @@ cdef class _Names:
     """
 
     cdef names_t raw
-    cdef object shards       # the Python names
+    cdef object shards       # the sharded Python mapping from which this index was built
     cdef list parts
     cdef int read
     cdef Arena arena
@@ -179,7 +179,7 @@ cdef class _Names:
 
 
 cdef int check_bodies(object node, object rotors) except -1:
-    """Raise ValueError unless each rotating entry has one body per step of its rotor."""
+    """Raise ValueError unless each rotating answer has one body for each rotation step."""
     for entry in node.entries.values():
         if entry.rotor >= 0 and len(entry.bodies) != len(rotors[entry.rotor].leads):
             raise ValueError("an entry has as many bodies as its rotor has leads")
@@ -286,5 +286,5 @@ cdef class NativeTable:
 
     @property
     def generation(self):
-        """The table's generation."""
+        """The table's version number, which increases with each new table."""
         return self.table.generation

@@ -1,4 +1,4 @@
-# Answers queries from whole zones in the format of `rrdns.model.packed_zones`. The reply is byte
+# Answers queries from hosted zones in the format of `rrdns.model.packed_zones`. The reply is byte
 # for byte the responder's; any case not handled here is a miss.
 
 cdef enum:
@@ -15,7 +15,7 @@ cdef enum:
     SET_HEAD = 12
     SOA_NUMBERS = 20
     MAX_ALIASES = 4     # longer CNAME chains and loops are left to the responder
-    RECORD_HEAD = 12    # a pointer, type, class, TTL and length
+    RECORD_HEAD = 12    # bytes before the RDATA: owner pointer, type, class, TTL and length
 
 # The offset of the NXDOMAIN counters within the counters of one QTYPE.
 cdef uint32_t nxdomain_tally = tally(0, RCODE_NXDOMAIN) - tally(0, RCODE_NOERROR)
@@ -23,14 +23,14 @@ cdef uint32_t nxdomain_tally = tally(0, RCODE_NXDOMAIN) - tally(0, RCODE_NOERROR
 cdef enum source_t:
     IS_MISSING
     IS_THERE
-    IS_UNKNOWN          # at or below a delegation or redirection
+    IS_UNKNOWN          # the name is at or below a delegation or DNAME
 
 
 
 cdef inline const whole_t *find_whole(
     const wholes_t *wholes, const uint8_t *name, uint32_t size, uint64_t hashed,
 ) noexcept nogil:
-    """Return the whole zone with this apex, NULL for none."""
+    """Return the hosted zone with this apex, NULL for none."""
     cdef const whole_part_t *part = &wholes.parts[hashed & wholes.mask]
     cdef uint64_t place = hashed >> 32 & part.mask
     cdef const whole_t *whole
@@ -46,7 +46,7 @@ cdef inline const whole_t *find_whole(
 cdef bint in_whole(
     const table_t *table, const whole_t *whole, const asked_t *asked, found_t *found,
 ) noexcept nogil:
-    """Build the answer to a question from a packed whole zone; return False for a miss."""
+    """Build an answer from a packed hosted zone; return False if the responder must do it."""
     cdef writer_t writer
     cdef const uint8_t *source
     cdef const uint8_t *found_set
@@ -119,7 +119,7 @@ cdef bint leads_to(
         at += 1 + name[at]
 
 
-# --- reading a packed zone --------------------------------------------------------------------
+# --- Reading names and RRsets from a packed zone ----------------------------------------------
 
 cdef source_t find_source(
     const uint8_t *zone, const uint8_t *name, uint32_t size, const uint8_t **source,
@@ -151,7 +151,7 @@ cdef source_t find_source(
     if not zone[0] & HAS_WILDCARDS:
         return IS_MISSING
     wildcard[0] = 1
-    wildcard[1] = 42  # an asterisk
+    wildcard[1] = 42  # the wildcard label "*"
     memcpy(wildcard + 2, name + encloser, size - encloser)
     each = find_owner(zone, wildcard, size - encloser + 2)
     if each == NULL:

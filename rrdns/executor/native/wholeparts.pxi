@@ -1,7 +1,7 @@
-# The sharded C index of a table's whole zones. It points to their packed bytes without copying.
+# The sharded C index of a table's hosted zones. It points to their packed bytes without copying.
 
 cdef class _WholePart:
-    """The C hash table for one shard of the whole zones; it keeps their bytes alive."""
+    """The C hash table for one shard of the hosted zones; it keeps their bytes alive."""
 
     cdef whole_part_t raw
     cdef uint64_t depths[2]
@@ -32,7 +32,7 @@ cdef class _WholePart:
 
 
 cdef class _Wholes:
-    """The C index of all whole zones; unchanged shards are shared with `previous`."""
+    """The C index of all hosted zones; unchanged shards are shared with `previous`."""
 
     cdef wholes_t raw
     cdef object shards

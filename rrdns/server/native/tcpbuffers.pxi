@@ -4,9 +4,11 @@ cdef enum:
     EVENTS = 8
     ACCEPTED_AT_ONCE = 16
     IDLE_MILLISECONDS = 1000
-    # The most input handled per connection and turn: about a hundred pipelined queries.
+    # The most input handled for one connection before others are served: about a hundred pipelined
+    # queries.
     INPUT_OCTETS = 2 + QUERY_OCTETS
-    # With more than this unsent, a client has to read before it gets further answers.
+    # When more reply bytes than this are unsent, the client must read before it gets further
+    # answers.
     ENOUGH_OCTETS = 64 * 1024
     REPLY_OCTETS = 65535
     OUTPUT_OCTETS = ENOUGH_OCTETS + 2 * (2 + REPLY_OCTETS)

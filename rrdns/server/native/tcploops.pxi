@@ -6,12 +6,16 @@ cdef class TcpLoops(NativeExecutor):
     cdef limiter_t _limiter
     cdef pthread_mutex_t _lock       # protects the executor's mutable state
     cdef NativeNetworks _exempt
-    cdef connection_t *_listeners    # linked by `later`
+    # List of the listening sockets, linked through their `later` field.
+    cdef connection_t *_listeners
     cdef worker_t *_own              # the control thread's buffers
     cdef int _epoll
-    cdef int _greedy                 # a second epoll for heavy pipeliners, nested in the first
-    cdef connection_t _crowd         # marks the events of `_greedy` in the first epoll
-    cdef public bint is_alone        # only one thread, so listeners need no EPOLLONESHOT
+    # A second epoll, nested in the first, for clients that pipeline many queries.
+    cdef int _greedy
+    # Placeholder connection that represents the nested epoll in the main one.
+    cdef connection_t _crowd
+    # Whether only one thread runs, so that listeners need no EPOLLONESHOT.
+    cdef public bint is_alone
     cdef int _end
     cdef readonly int wake
     cdef uint64_t _stopping
@@ -60,7 +64,7 @@ cdef class TcpLoops(NativeExecutor):
             raise OSError(errno, "the TCP loops cannot wait for anything")
         return 0
 
-    # --- the loops ----------------------------------------------------------------------------
+    # --- The event loop of each worker thread -------------------------------------------------
 
     def run(self):
         cdef worker_t *worker = <worker_t *> malloc(sizeof(worker_t))
@@ -82,7 +86,8 @@ cdef class TcpLoops(NativeExecutor):
         count(&self._progress, 1)
         pthread_mutex_unlock(&self._lock)
         for index in range(found):
-            # An event of the greedy epoll may stand for many connections, so it counts as busy.
+            # An event of the nested epoll for pipelining clients may stand for many connections, so
+            # the loop counts as busy.
             is_busy |= worker.events[index].data.ptr == <void *> &self._crowd
         for index in range(found):
             connection = <connection_t *> worker.events[index].data.ptr
@@ -117,7 +122,7 @@ cdef class TcpLoops(NativeExecutor):
             count += accepted[count] != NULL
             most -= 1
         if not self.is_alone and not __atomic_load_n(&self._shortage, __ATOMIC_SEQ_CST):
-            # Another thread may accept the next ones meanwhile.
+            # Rearm the listener first, so that another thread can accept while this one serves.
             self._arm(EPOLL_CTL_MOD, listener, EPOLLIN)
         for index in range(count):
             self._serve(accepted[index], worker)
@@ -126,7 +131,7 @@ cdef class TcpLoops(NativeExecutor):
         self, connection_t *listener, connection_t **accepted
     ) noexcept nogil:
         """Accept one connection into `accepted` (NULL if rejected); False if accept() failed."""
-        cdef uint8_t name[28]        # sockaddr_in6
+        cdef uint8_t name[28]        # large enough for a sockaddr_in6
         cdef uint32_t octets = sizeof(name)
         cdef connection_t *connection
         cdef int shortage
@@ -229,7 +234,7 @@ cdef class TcpLoops(NativeExecutor):
     cdef void _answer(
         self, connection_t *connection, worker_t *worker, turn_t *turn
     ) noexcept nogil:
-        """Answer buffered queries until one is a miss or the output buffer is full."""
+        """Answer buffered queries until one has no precompiled reply, or the output is full."""
         cdef uint8_t *place
         cdef uint32_t length, octets
         cdef int32_t size
@@ -268,14 +273,14 @@ cdef class TcpLoops(NativeExecutor):
     cdef void _wait(
         self, connection_t *connection, uint32_t events, bint is_greedy
     ) noexcept nogil:
-        """Rearm a connection in the main epoll, or in the greedy one if it pipelines heavily."""
+        """Rearm a connection in the main epoll, or in the nested one if it pipelines heavily."""
         cdef int operation = EPOLL_CTL_MOD if connection.is_watched else EPOLL_CTL_ADD
         if connection.is_greedy != is_greedy:
             if connection.is_watched:
                 epoll_ctl(self._line(connection), EPOLL_CTL_DEL, connection.descriptor, NULL)
             connection.is_greedy = is_greedy
             operation = EPOLL_CTL_ADD
-        # Set this first: once the connection is armed, another thread may own it.
+        # Set `is_watched` first: once the connection is armed, another thread may own it.
         connection.is_watched = True
         if not self._arm(operation, connection, events):
             self._close(connection)

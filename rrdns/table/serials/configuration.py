@@ -83,9 +83,10 @@ def _above(config: Config, change: Membership, unix_now: int | None) -> Config:
 def is_ahead(snapshot: Snapshot, name: Name, held: int, unix_now: int) -> bool:
     """Return whether a secondary's serial `held` is newer than any that we or a peer could serve.
 
-    For a whole zone only our own serial counts, because a peer may already use time-based serials
-    while we serve the owner's. The same holds just after an address change: a peer that made quick
-    changes is a few seconds ahead of the clock, and a failover must not wait for that.
+    For a hosted zone, `held` is compared with our own serial only, because a peer may already use
+    time-based serials while we serve the one from the zone's source. The same applies just after an
+    address change: a peer that made quick changes is a few seconds ahead of the clock, and a
+    failover must not wait for the clock to catch up.
     """
     from rrdns.features.secondaries.contents import soa_of, zone_at
     from rrdns.features.secondaries.differences import serial_of

@@ -47,18 +47,18 @@ def lower_bound_of(contents: Contents) -> int:
 
 
 def with_serial(contents: Contents, serial: int, lower_bound: int | None = None) -> Contents:
-    """Return the same contents under another serial."""
+    """Return a copy of a zone's contents with a different SOA serial."""
     lower_bound = lower_bound_of(contents) if lower_bound is None else lower_bound
     return replace(contents, soa=replace(contents.soa, serial=serial, lower_bound=lower_bound))
 
 
-# --- contents ---------------------------------------------------------------------------------
+# --- Serials after a change of a zone's records -----------------------------------------------
 
 
 def fresh(contents: Contents, unix_now: int | None) -> Contents:
     """Give a time-based serial to contents whose last served serial is unknown.
 
-    Whole zones keep their serial, as do all zones if transfers are off (`unix_now` is None).
+    Hosted zones keep their serial, as do all zones if transfers are off (`unix_now` is None).
     """
     if unix_now is None or isinstance(contents.rrsets, PackedSets):
         return contents
@@ -79,7 +79,7 @@ def _next(
     serial: int, last: int, lower_bound: int, unix_now: int | None, is_whole: bool
 ) -> tuple[int, int]:
     """Return the serial after `last` and its lower bound; `serial` is the contents' own serial."""
-    # Keep a whole zone's own serial if possible, because its owner compares it with the served one.
+    # Keep a hosted zone's own serial if possible, because its owner compares it with ours.
     if unix_now is None or (is_whole and is_newer(serial, last)):
         return following(last, serial), lower_bound
     if is_whole:
@@ -111,7 +111,7 @@ def renewed(new: Contents, old: Contents, unix_now: int | None) -> Contents:
 
 
 def renewed_octets(new: bytes, old: Contents, unix_now: int | None) -> bytes:
-    """Do the same as `renewed` for a packed zone."""
+    """Like `renewed`, for a packed zone: raise its serial if its records changed."""
     contents = renewed(packedzones.contents_of(new), old, unix_now)
     return packedzones.with_serial(new, contents.soa.serial)
 
@@ -183,7 +183,8 @@ def restored(new: Contents, known: Numbered, unix_now: int | None, *, in_doubt: 
     serial, lower_bound = known.serial, max(known.lower_bound, lower_bound_of(new))
     if new.is_partial:
         return with_serial(new, serial)
-    # An owner's own serial is the same on all servers, whatever was served since.
+    # A serial from the hosted zone's own source is the same on all servers, so it stays valid even
+    # if the saved state may be out of date.
     is_owners = isinstance(new.rrsets, PackedSets) and new.soa.serial == serial
     is_raised = new.soa.is_serial_given and is_newer(new.soa.serial, serial)
     if digest(new) != known.contents or is_raised or (in_doubt and not is_owners):
@@ -191,7 +192,7 @@ def restored(new: Contents, known: Numbered, unix_now: int | None, *, in_doubt: 
     return with_serial(new, serial, lower_bound)
 
 
-# --- addresses --------------------------------------------------------------------------------
+# --- Serials after a change of host addresses or DNSSEC keys ----------------------------------
 
 
 def addresses(contents: Contents, answers: Answers) -> str:
@@ -216,7 +217,7 @@ def caught_up(zones: Mapping[Name, Zone], served: Mapping[Name, Zone]) -> Mappin
 
     The served serials can get ahead if addresses change while a reload is being prepared.
     """
-    # Only zones with hosts can be concerned.
+    # Only zones with health-checked hosts change their serial between reloads.
     before, now, updated = own_zones(served), own_zones(zones), {}
     for apex in differing(before, now):
         old, zone = before.get(apex), now.get(apex)
@@ -277,8 +278,8 @@ def resigned(snapshot: Snapshot, served: Snapshot | None, unix_now: int) -> Mapp
         if signed is not None and is_newer(since, contents.soa.serial):
             updated[apex] = replace(zone, contents=with_serial(contents, since))
         elif served is not None and served.signed.get(apex) is not signed and apex in served.zones:
-            # The signer's time misses two changes: a copied key has old times, and a child's DS has
-            # none.
+            # Raise the serial for two changes that the signing time does not reflect: a copied key,
+            # which has old timestamps, and a child zone's DS record, which has none.
             last = served.zones[apex].contents.soa.serial
             if contents.soa.serial == last:
                 updated[apex] = replace(zone, contents=changed(contents, last, unix_now))

@@ -1,4 +1,4 @@
-"""Class CH: identity, version and states, and who is told."""
+"""Class CH queries for identity, version and node states, and which clients may send them."""
 
 import dataclasses
 

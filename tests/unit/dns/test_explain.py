@@ -1,4 +1,4 @@
-"""The explanation of an answer."""
+"""The text and JSON that explain to an operator why a query gets its answer."""
 
 import dataclasses
 
@@ -51,7 +51,7 @@ def test_a_whole_zone_shows_what_its_owner_wrote(world: Snapshot) -> None:
     ]
     assert found.as_dict()["replaced"] == ["zone.test. 60 IN MX 10 mail.zone.test."]
     assert tell(whole, "www.zone.test.", "A").replaced == ()
-    # The file of such a zone has an error, and no earlier version is known.
+    # A zone is partial if its file has an error and no earlier version is available.
     partial = dataclasses.replace(zone.contents, is_partial=True)
     whole = dataclasses.replace(world, zones={apex: dataclasses.replace(zone, contents=partial)})
     assert tell(whole, "other.zone.test.", "A").lines()[0] == (
@@ -188,7 +188,8 @@ zones:
             "  in  192.0.2.21  server2/primary, tier 1, weight 1: unknown, counts as healthy",
             "  out 192.0.2.31  server3/primary, tier 1, weight 1: down",
             "  out 192.0.2.41  server4/primary, tier 2, weight 0:"
-            " unknown, counts as healthy, kept in reserve: a lower tier has enough",
+            " unknown, counts as healthy,"
+            " kept in reserve: a lower tier has enough healthy addresses",
         ]),
         ("mx1", set(), {("server2", None): Override(Verdict.DOWN, 1.0, None, "new disks")}, [
             "host: mx1.example.com. ipv4 (weighted)",
@@ -197,7 +198,8 @@ zones:
             " down by an operator's override (new disks)",
             "  in  192.0.2.31  server3/primary, tier 1, weight 1: unknown, counts as healthy",
             "  out 192.0.2.41  server4/primary, tier 2, weight 0:"
-            " unknown, counts as healthy, kept in reserve: a lower tier has enough",
+            " unknown, counts as healthy,"
+            " kept in reserve: a lower tier has enough healthy addresses",
         ]),
         ("mx4", set(), {}, [
             "host: mx4.example.com. ipv4 (round-robin)",
@@ -211,7 +213,8 @@ zones:
             "  out 192.0.2.21  server2/primary, tier 1: down",
             "  out 192.0.2.31  server3/primary, tier 1: down",
             "  out 192.0.2.41  server4/primary, tier 2:"
-            " unknown, counts as healthy, kept in reserve: a lower tier has enough",
+            " unknown, counts as healthy,"
+            " kept in reserve: a lower tier has enough healthy addresses",
         ]),
     ],
 )  # fmt: skip

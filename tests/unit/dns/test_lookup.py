@@ -1,4 +1,4 @@
-"""From a name and a type to an outcome, over worlds of a few records."""
+"""The outcome of looking up a name and type, in small test zones."""
 
 import pytest
 from support.worlds.snapshots import contents, host, snapshot, soa
@@ -100,7 +100,7 @@ MX1 = ["mx1.zone.test. 60 A 192.0.2.1", "mx1.zone.test. 60 A 192.0.2.2"]
             "a.wild-alias.zone.test. 300 CNAME www.zone.test.", 'www.zone.test. 300 TXT "text"',
         ]),
         ("sub", "DS", [f"sub.zone.test. 300 DS 1 13 2 {'00' * 31}ff"]),
-        # RFC 8482: one RRset, the more telling ones first.
+        # An ANY query returns a single RRset (RFC 8482), preferring the most useful type.
         ("www", "ANY", WWW),
         ("mx1", "ANY", MX1),
         ("v6", "ANY", ["v6.zone.test. 30 AAAA 2001:db8::2"]),
@@ -136,7 +136,7 @@ def test_answers(world: Snapshot, name: str, rrtype: str, records: list[str]) ->
         ("x.deep.er.most", "A", Kind.NXDOMAIN),
         ("*", "A", Kind.NXDOMAIN),
         ("nothere", "DS", Kind.NXDOMAIN),
-        # Children whose parent has no delegation for them: their names exist.
+        # A child zone that we serve exists even if its parent has no delegation, so DS gets NODATA.
         ("child", "DS", Kind.NODATA),
         ("kunde", "DS", Kind.NODATA),
         ("x.wild", "DS", Kind.NODATA),

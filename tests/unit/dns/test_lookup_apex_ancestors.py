@@ -1,4 +1,4 @@
-"""Names between an apex of ours and the one above it exist, although no zone has records there."""
+"""Names between two of our zone apexes exist as empty non-terminals, even without records."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -44,7 +44,7 @@ domains: [{names: [a.b.c.example.com, customer.test, x.w.customer.test, alone.te
 
 @pytest.fixture(params=KINDS, autouse=True, scope="module")
 def loops(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Every test is for the loops in Python and for the compiled ones."""
+    """Run every test with both the Python and the Cython version of the domain map code."""
     with pytest.MonkeyPatch.context() as patch:
         use_loops(request.param, patch)
         yield
@@ -119,7 +119,7 @@ def test_they_are_all_that_stand_between_two_apexes(data: st.DataObject) -> None
         # The closest encloser is an empty non-terminal, and has no wildcard below it.
         ("q.c.example.com", A, Kind.NXDOMAIN),
         ("q.w.customer.test", A, Kind.NXDOMAIN),
-        # Others are the wildcard's, or are not there.
+        # Any other name matches a wildcard or gets NXDOMAIN.
         ("q.example.com", A, Kind.ANSWER),
         ("q.customer.test", A, Kind.NXDOMAIN),
         ("a.b.c.example.com", MX, Kind.ANSWER),

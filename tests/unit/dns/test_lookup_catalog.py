@@ -1,4 +1,4 @@
-"""The catalog zone has no names for anybody but secondaries, wherever it lies."""
+"""Ordinary queries cannot read the catalog zone, wherever its apex is; only secondaries can."""
 
 from dataclasses import replace
 

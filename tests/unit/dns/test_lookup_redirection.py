@@ -86,7 +86,7 @@ _END = (from_text("www.new.example.com."), "A", 3600)
     [
         ("www.old.example.com.", "A", [*_REDIRECTED, _END]),
         ("www.old.example.com.", "ANY", [*_REDIRECTED, _END]),
-        # The synthesised CNAME is what was asked for.
+        # A CNAME query is answered by the synthesized CNAME, which is not followed.
         ("www.old.example.com.", "CNAME", _REDIRECTED),
         ("alias.example.com.", "A", [(from_text("alias.example.com."), "CNAME", 3600),
                                      *_REDIRECTED, _END]),
@@ -156,7 +156,8 @@ def test_the_table_says_what_the_responder_says(
 def test_a_referral_has_the_addresses_that_are_available(snapshot: Snapshot) -> None:
     outcome = _lookup(snapshot, "x.cut.example.com.", "A")
     assert outcome.kind is Kind.REFERRAL
-    # One from a wildcard and one of glue; nothing is synthesised below the other delegation.
+    # The referral has one address from a wildcard and one from glue. No wildcard applies to a name
+    # server below another delegation.
     assert [(record.owner, record.rdata) for record in outcome.additional] == [
         (from_text("ns.wild.example.com."), bytes([192, 0, 2, 81])),
         (from_text("ns.cut.example.com."), bytes([192, 0, 2, 82])),

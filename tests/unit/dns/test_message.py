@@ -1,4 +1,4 @@
-"""Replies to bytes: compression, flags, OPT, truncation; read back by dnspython."""
+"""Encoding replies (compression, flags, OPT, truncation), verified by parsing with dnspython."""
 
 import struct
 from typing import Any
@@ -90,7 +90,8 @@ def test_names_in_rdata_share_ends_but_never_with_the_question(rrtype: int, head
     records = tuple(Record(OWNER, rrtype, 60, head + name) for name in names)
     found = encode_records(query(), Reply(0, True, records))
     body = found.wire[12 + len(QNAME) + 4 :]
-    # The first name is complete, in its own letter case; the second shares `test`, the third all.
+    # The first name is written in full and keeps its case. The second is compressed to share
+    # `test`, and the third is only a pointer.
     assert body.count(b"test\0") == 1
     assert b"\3Mx1" in body
     assert b"\3mx2\xc0" in body
@@ -100,7 +101,8 @@ def test_names_in_rdata_share_ends_but_never_with_the_question(rrtype: int, head
 
 
 def test_an_owner_points_into_the_question_even_when_rdata_has_it_too() -> None:
-    # A domain whose name server lies in it: where owners point must not depend on that.
+    # The SOA's name server is inside the domain here. Owner names must still point into the
+    # question, not into that RDATA.
     record = Record(APEX, SOA, 60, APEX + b"\4root" + APEX + TIMERS, rname_in_owner=True)
     found = encode_records(query(APEX), Reply(0, True, (), (record, record)))
     pointers = [found.wire[offset + 1] for offset in found.pointers]
@@ -121,7 +123,7 @@ def test_the_rname_of_a_profile_ends_in_the_owner(apex: Name) -> None:
 
 
 def test_other_types_are_never_compressed() -> None:
-    # RFC 3597, section 4: a name in SRV stays whole.
+    # The target name in an SRV record must not be compressed (RFC 3597, section 4).
     record = Record(OWNER, 33, 60, b"\0\1\0\2\0\3" + OWNER)
     assert encoded(Reply(0, True, (record,))).endswith(b"\0\x10\0\1\0\2\0\3" + OWNER)
 

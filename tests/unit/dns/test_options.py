@@ -1,4 +1,4 @@
-"""The options of a reply's OPT: each only when it was asked for and there is something to say."""
+"""The EDNS options of a reply: each is sent only if it was requested and has a value."""
 
 import dataclasses
 import struct

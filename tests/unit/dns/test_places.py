@@ -1,4 +1,4 @@
-"""Where a name belongs: its zone or domain, the delegation or wildcard above it."""
+"""Finding the zone or domain of a name, and the delegation or wildcard that applies to it."""
 
 from dataclasses import replace
 
@@ -112,7 +112,7 @@ def test_a_missing_name_has_the_records_of_a_wildcard() -> None:
     place = Place(TEST, b"", CONTENTS)
     assert source_of(SNAPSHOT, place, b"\3www") == b"\3www"
     assert source_of(SNAPSHOT, place, b"\1a\1b\4wild") == b"\1*\4wild"
-    # The wildcard is not above a name that exists between them (RFC 4592, section 3.3.1).
+    # A wildcard does not match if a name exists between it and the QNAME (RFC 4592, section 3.3.1).
     assert wildcard_of(SNAPSHOT, place, b"\1a\5there\4wild") == b"\1*\5there\4wild"
     assert source_of(SNAPSHOT, place, b"\1a\5there\4wild") is None
     assert source_of(SNAPSHOT, Place(TEST, b"", PLAIN["default"]), b"\1a") is None

@@ -1,6 +1,6 @@
-"""The scanner: what it reads of a packet, and what it finds wrong with it.
+"""The query parser: the fields that it reads from a packet, and the errors that it detects.
 
-The golden cases say what is answered; here is what is read.
+The replies to such packets are tested by the golden cases.
 """
 
 import struct

@@ -1,4 +1,4 @@
-"""The order of checks and the choice of RCODE; the golden cases have the bytes."""
+"""The order in which a query is validated, and its RCODE; the golden cases test the bytes."""
 
 import dataclasses
 import struct
@@ -134,7 +134,7 @@ def test_only_udp_has_a_limit(
     assert bool(reply[2] & 0x02) is truncated
     assert (len(reply) < 512) is truncated
     if edns is not None:
-        # The OPT has our own size in each reply.
+        # The reply's OPT record always advertises our own UDP payload size.
         assert reply[reply.rindex(b"\0\0\x29") + 3 :][:2] == (1000).to_bytes(2, "big")
 
 
@@ -144,7 +144,7 @@ def test_silence(world: Snapshot) -> None:
 
 
 def test_without_a_question_there_is_nothing_to_say(world: Snapshot) -> None:
-    # The scanner lets this through only with a cookie (RFC 7873, section 5.4).
+    # The parser accepts a query without a question only if it has a cookie (RFC 7873, section 5.4).
     assert answer(Query(1, 0, False), world, NOBODY, still) == Reply(NOERROR)
     packet = message(opt(options=[(10, b"cccccccc")]), counts=(0, 0, 0, 1), ident=1)
     reply = respond(packet, world, NOBODY, rotation=still)
@@ -155,7 +155,7 @@ def test_without_a_question_there_is_nothing_to_say(world: Snapshot) -> None:
 def test_class_ch_tells_of_the_server(world: Snapshot) -> None:
     named = dataclasses.replace(world, identity=b"node")
     assert answer(query("id.server.", TXT, 3), named, NOBODY, still).answer[0].rdata == b"\4node"
-    # The class comes before the type: nobody transfers a zone of class CH.
+    # The class is checked before the type, so AXFR in class CH is not treated as a zone transfer.
     assert answer(query("id.server.", type_number("AXFR"), 3), named, NOBODY, still).rcode == (
         NOERROR
     )

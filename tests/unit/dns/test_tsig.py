@@ -1,4 +1,4 @@
-"""TSIG: what we sign dnspython accepts, and the other way round; every error has its own word."""
+"""TSIG signing and verification interoperate with dnspython; each failure has its own error."""
 
 import time
 
@@ -36,7 +36,7 @@ def theirs(key: TsigKey = KEY) -> dns.tsig.Key:
 
 
 def asked(key: TsigKey = KEY, **changes: object) -> tuple[dns.message.Message, bytes]:
-    """Return dnspython's signed query, and its octets."""
+    """Return a query signed by dnspython, as a message object and in wire format."""
     query = dns.message.make_query("example.com", "SOA")
     query.use_tsig(theirs(key), **changes)  # type: ignore[arg-type]
     return query, query.to_wire()
@@ -101,7 +101,8 @@ def test_both_ends_of_a_conversation_of_ours_agree() -> None:
     first, second, third = (plain_reply(query) + bytes(0) for _ in range(3))
     assert client.verify(server.chain.sign(first, NOW), NOW) == first
     assert client.is_complete
-    # One in between goes unsigned; the next signature is over both (RFC 8945, section 5.3.1).
+    # A message in the middle may be unsigned; the next MAC then covers it too (RFC 8945, section
+    # 5.3.1).
     assert client.verify(second, NOW) == second
     assert not client.is_complete
     server.chain._unsigned.append(second)
@@ -187,12 +188,12 @@ def test_a_wrong_time_is_told_with_a_signature_and_our_own_time() -> None:
 
 
 def _with_mac(octets: int) -> bytes:
-    """Return a signed query whose MAC has another length, with the right octets first."""
+    """Return a signed query whose correct MAC is truncated or zero-padded to `octets` bytes."""
     _, packet = asked()
     at = packet.index(b"\0\x20", packet.index(b"hmac-sha256"))
     mac = (packet[at + 2 : at + 34] + bytes(100))[:octets]
     changed = packet[:at] + octets.to_bytes(2, "big") + mac + packet[at + 34 :]
-    # The RDATA's length stands right before the algorithm's name.
+    # The TSIG record's RDLENGTH field directly precedes the algorithm name.
     rdlength = packet.index(b"\x0bhmac-sha256") - 2
     length = int.from_bytes(packet[rdlength : rdlength + 2], "big") + octets - 32
     return changed[:rdlength] + length.to_bytes(2, "big") + changed[rdlength + 2 :]

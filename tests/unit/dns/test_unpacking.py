@@ -1,4 +1,4 @@
-"""RDATA of messages loses its compression, and is refused where it is none of its type."""
+"""Received RDATA is decompressed, and rejected if it is malformed for its type."""
 
 import pytest
 
@@ -26,7 +26,7 @@ POINTER = b"\xc0\0"
         (TXT, b"\1a\3bc", None),
         (TXT, b"", None),
         (257, b"\0\5issueca.test", b"\0\5issueca.test"),
-        # Whatever the owner's server answers with.
+        # RDATA of other types is opaque: it is kept as the primary sent it, even if malformed.
         (52, b"\3\1\1\xab", b"\3\1\1\xab"),
         (257, b"\0\x50issue", b"\0\x50issue"),
         (65280, b"anything", b"anything"),

@@ -37,7 +37,7 @@ def test_the_executor_says_what_the_responder_says(make_executor, signatures, de
     executor = make_executor(compile_table(snapshot, 2, compile_table(first, 1)))
     edns = opt(1232, flags=0x8000 * signatures)
     packet = message(question(from_text("mx1.example.com."), A) + edns, counts=(1, 0, 0, 1))
-    # Twice around, because the executor in Python keeps whole replies.
+    # Run through the rotation twice, so that the Python executor's reply cache is tested too.
     replies = [executor.execute(packet, 0, CLIENT) for _ in range(2 * len(sizes))]
     asker = Asker(Transport.UDP, CLIENT)
     assert replies == [

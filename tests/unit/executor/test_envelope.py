@@ -1,4 +1,4 @@
-"""Plans: the flags and the OPT of replies, made once for each kind of query."""
+"""Reply plans: the header flags and OPT record, computed once for each kind of query."""
 
 import struct
 from dataclasses import replace
@@ -20,7 +20,8 @@ END = 12 + len(NAME) + 4
 ONE = bytes([192, 0, 2, 1])
 OTHER = bytes([192, 0, 2, 2])
 COOKIE = b"\0\x0a\0\x08" + b"clientck"
-NOW = 1_700_000_080  # second 40 of its minute
+# 40 seconds past a full minute; cookie timestamps are rounded down to the minute.
+NOW = 1_700_000_080
 
 
 def planner(transport: Transport = Transport.UDP, snapshot: Snapshot = SNAPSHOT) -> Planner:
@@ -59,7 +60,7 @@ def test_an_opt_is_made_for_the_reply() -> None:
     assert (made().opt, made().refused_opt) == (b"", b"")
     plan = made(opt(4096, flags=0xFFFF))
     assert plan.opt == opt(1232, flags=0x8000)
-    # A refusal has the reason (RFC 8914).
+    # A REFUSED reply carries an extended DNS error that gives the reason (RFC 8914).
     assert plan.refused_opt == opt(1232, flags=0x8000, options=b"\0\x0f\0\2\0\x14")
     assert made(opt(options=b"\0\3\0\0")).opt == opt(options=b"\0\3\0\4node")
     keepalive = opt(options=b"\0\x0b\0\0")
@@ -76,7 +77,8 @@ def test_an_opt_is_made_for_the_reply() -> None:
         query(opt() * 2, additional=2),
         query(b"junk", additional=0),
         query(opt(options=b"\0\x0a\0\1c")),
-        # The first zero octet is within a label: the question does not end where it seemed to.
+        # The QNAME has a zero byte inside a label, which the fast path mistakes for the end of the
+        # name.
         make_query(b"\3a\0b\4test\0"),
     ],
 )
@@ -161,7 +163,8 @@ def test_only_so_many_queries_with_new_options_are_planned_for() -> None:
     packets = [query(opt(options=b"\0\x0a\0\x08" + bytes([number]) * 8)) for number in range(4)]
     plans = [found.make(packet, END, ONE) for packet in packets]
     assert [plan is not None for plan in plans] == [True, True, False, False]
-    # What is known, and what has no options, is answered all the same.
+    # After the limit is reached, queries with cached EDNS options or without options are still
+    # served.
     assert found.make(packets[0], END, ONE) is plans[0]
     assert found.make(query(opt()), END, ONE) is not None
     found.allowance = 1

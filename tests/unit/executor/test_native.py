@@ -1,4 +1,4 @@
-"""What only the compiled executor has: tables that are offered, parts that are shared, buffers."""
+"""Features that only the compiled executor has: table handover, shared memory, fixed buffers."""
 
 import gc
 import tracemalloc
@@ -45,12 +45,12 @@ def native(table: Table, previous: Any = None) -> Any:
 
 
 def without(*ends: str, generation: int = 2, previous: Table = TABLE) -> Table:
-    """The table in which targets with these ends of their addresses are down."""
+    """Return a table in which the targets whose addresses end in one of `ends` are down."""
     down = {t.key: Health.DOWN for t in targets_of(CONFIG) if t.address.endswith(ends)}
     return compile_table(make_snapshot(CONFIG, down), generation, previous)
 
 
-# --- tables that are offered ------------------------------------------------------------------
+# --- Switching to a new table -----------------------------------------------------------------
 
 
 def test_what_is_offered_waits_until_it_is_looked_for() -> None:
@@ -59,7 +59,8 @@ def test_what_is_offered_waits_until_it_is_looked_for() -> None:
     leads = [first_address(executor.execute(make_query(MX1), UDP4)) for _ in range(3)]
     assert leads == [ONE, TWO, THREE]
     assert executor.table.generation == 2
-    # A turn for the responder looks for it, as a loop does after each receive.
+    # Advancing a rotation for the responder also switches to the new table, as a server loop does
+    # after each receive.
     executor.turn(MX1, A)
     assert first_address(executor.execute(make_query(MX1), UDP4)) == TWO
 
@@ -165,7 +166,7 @@ def test_publishes_leave_nothing_behind() -> None:
     assert after - before < 20_000
 
 
-# --- buffers, codes, tables that no compiler makes --------------------------------------------
+# --- Buffer sizes, return codes and malformed tables ------------------------------------------
 
 
 def test_a_reply_too_large_for_the_buffer_is_a_miss_that_leaves_all_as_it_was() -> None:

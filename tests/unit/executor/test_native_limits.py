@@ -1,4 +1,4 @@
-"""The compiled rate limiting against the one in Python, which says what is right."""
+"""The compiled rate limiter must behave like the Python one, which is the reference."""
 
 import ipaddress
 from collections import Counter
@@ -37,7 +37,8 @@ QUESTIONS = (
 EXEMPT = [ipaddress.ip_network(text) for text in ("198.51.100.0/29", "2001:db8:0:ff::/64")]
 
 
-# The client, the question, the cookie, and the seconds since the query before.
+# One query of a test: the client, the question, the cookie, and the seconds since the previous
+# query.
 Step = tuple[bytes, tuple[str, str], str, int]
 
 
@@ -65,7 +66,7 @@ def _native_key(client: bytes, reply: bytes) -> bytes:
 
 
 def _collide(replies: Iterable[tuple[bytes, bytes]]) -> bool:
-    """Return whether two accounts share a place in either limiter."""
+    """Return whether two token buckets collide in the hash table of either rate limiter."""
     pairs = list(replies)
     python = {
         (client[: 3 if len(client) == 4 else 7], account(reply, RATE_LIMIT_KEYS))
@@ -137,7 +138,7 @@ def test_valid_cookies_of_any_secret_exempt() -> None:
     assert not passes(cookie(client, SECRETS[1], NOW + 301))
     assert not passes(cookie(client, bytes(16), NOW))
     assert not passes(cookie(CLIENTS[1], SECRETS[0], NOW))
-    # What stands there of the query before does not speak for the next one.
+    # A valid cookie left over from the previous query must not exempt the next one.
     assert not passes(opt())
     assert not passes(b"")
 

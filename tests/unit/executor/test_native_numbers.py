@@ -1,4 +1,4 @@
-"""Numbers of the compiled executor that have to follow one in Python."""
+"""Constants in the compiled executor must equal their Python counterparts."""
 
 from support.stages.executors import require_native
 
@@ -18,7 +18,8 @@ def test_numbers_in_c_are_those_in_python() -> None:
     from rrdns.executor._native import NUMBERS
 
     expected = {
-        # A type with a mnemonic has counters of its own, and C finds them in an array.
+        # Each record type with a mnemonic has its own counters, in a C array indexed by type
+        # number.
         "TYPE_PLACES": max(TYPE_MNEMONICS) + 1,
         "SLOT_COUNT": len(SLOTS),
         "MAX_NAME": MAX_NAME_OCTETS,

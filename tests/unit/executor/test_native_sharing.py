@@ -1,4 +1,4 @@
-"""What compiled tables share with the one before them, and with the Python table."""
+"""A compiled table shares memory with its predecessor and with the Python table."""
 
 from dataclasses import replace
 from typing import Any
@@ -65,7 +65,8 @@ def test_names_are_found_however_many_there_are() -> None:
 
 
 def test_domains_are_read_where_they_stand() -> None:
-    # Python's own hash of names, and their octets: nothing is copied but what a dict needs.
+    # The C code reads a DomainMap in place, using Python's own hash of the names. Only a plain dict
+    # has to be converted first.
     profile = SNAPSHOT.profiles["default"]
     names = [from_text(f"customer{number}.test.") for number in range(500)]
     for domains in (dict.fromkeys(names, profile), DomainMap.of(dict.fromkeys(names, profile))):

@@ -52,7 +52,7 @@ def texts(count: int) -> RRset:
     return RRset(TXT, 60, tuple(b"\xff" + b"%0255d" % number for number in range(count)))
 
 
-# --- what is a hit, what a miss ---------------------------------------------------------------
+# --- Which queries have precompiled answers ---------------------------------------------------
 
 
 def test_case_and_id_of_the_query_come_back(make_executor: Maker) -> None:
@@ -167,7 +167,7 @@ def test_octets_of_any_kind_raise_nothing(make_executor: Maker, packet: bytes) -
     assert said is None or said == expected(packet, SNAPSHOT)
 
 
-# --- size -------------------------------------------------------------------------------------
+# --- Reply size limits and truncation ---------------------------------------------------------
 
 
 def test_a_reply_too_large_for_udp_is_empty_with_tc(make_executor: Maker) -> None:
@@ -216,7 +216,7 @@ def test_what_no_message_can_hold_is_truncated(make_executor: Maker) -> None:
     assert len(reply) > 50_000
 
 
-# --- counts and memory ------------------------------------------------------------------------
+# --- Query counters and memory use ------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

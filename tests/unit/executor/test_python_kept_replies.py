@@ -1,4 +1,4 @@
-"""Replies that are kept whole: they rotate, count and end like those put together anew."""
+"""Cached replies must rotate, be counted and expire just like newly built ones."""
 
 from dataclasses import replace
 

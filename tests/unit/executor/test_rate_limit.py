@@ -1,4 +1,4 @@
-"""Rate limiting by what replies have in common, against replies that the responder really makes."""
+"""Rate limiting groups similar replies; tested with real replies from the responder."""
 
 import ipaddress
 from collections import Counter
@@ -118,7 +118,7 @@ def test_negative_answers_and_referrals_are_counted_by_their_zone() -> None:
     assert account_of("b.c.EXAMPLE.com") == apex
     assert account_of("www.example.com", AAAA) == apex
     assert account_of("example.com", MX) == apex
-    # The domains of a profile have the same ones.
+    # All domains of a profile have the same negative answers, so they share one rate limit.
     assert account_of("x.customer.test") == account_of("shop.test", AAAA) == "default"
     assert account_of("host.sub.example.com") == from_text("sub.example.com")
 
@@ -136,7 +136,7 @@ def test_names_below_a_wildcard_are_counted_by_it() -> None:
         "{}.customer.test",
         "{}.shop.test",
         r"a\000{}.example.com",
-        # A pointer to so late an apex has more than eight bits.
+        # With a QNAME this long, the compression pointer to the apex needs more than eight bits.
         pytest.param(LONGEST + ".a.test", id="longest-in-domain"),
         pytest.param(LONGEST + ".b.test", id="longest-in-zone"),
     ],
@@ -160,7 +160,8 @@ def test_each_account_gets_its_replies_a_second_and_no_more(kind: str) -> None:
     limits = limiter(kind, per_second=5, counts=counts)
     assert passed(limits, 20, now=100) == 5
     assert counts["dropped"] == 15
-    # Debts are paid first, by what every second credits.
+    # The bucket is overdrawn, so the next second's credit only reduces the debt and no reply
+    # passes.
     assert passed(limits, 20, now=101) == 0
     assert passed(limits, 20, now=100 + 2 * WINDOW_SECONDS) == 5
 
@@ -252,7 +253,7 @@ def test_a_client_that_is_known_is_never_limited() -> None:
 
     limits = RateLimiter(TABLE, 1, 2, (), is_known, Counter())
     assert passed(limits, 10, now=1) == 10
-    # Only asked once a reply would be limited: the check costs more than the rest.
+    # The cookie is validated only when a reply would be limited, because validation is expensive.
     assert asked == [(from_text("www.example.com"), CLIENT)] * 9
 
 
@@ -272,7 +273,7 @@ def test_a_prefix_has_an_account_for_all_that_it_asks(kind: str) -> None:
     names = [f"n{number}.wild.example" for number in range(10)]
     assert sum(passed(limits, 1, name=name, now=1) for name in names) == 5
     assert passed(limits, 1, client=bytes([198, 51, 100, 7]), now=1) == 1
-    # Names that collide with others' accounts change nothing about it.
+    # Querying so many names that their buckets collide does not evade the client's total limit.
     assert sum(passed(limits, 1, name=f"x{n}.wild.example", now=2) for n in range(2000)) <= 5
 
 

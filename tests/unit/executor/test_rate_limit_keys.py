@@ -1,4 +1,4 @@
-"""What names have in common, by the table that answers them."""
+"""Names that match the same wildcard or profile share one rate-limit key."""
 
 from dataclasses import replace
 

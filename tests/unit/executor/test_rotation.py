@@ -63,7 +63,7 @@ def test_equal_leads_go_on_where_they_are_though_a_reload_numbers_them_anew() ->
 
 
 def test_after_the_last_leader_comes_the_next_in_the_ring() -> None:
-    # Positions of the next step: a, b, c, d; the last leaders were d, a, b, c.
+    # The four old positions would list a, b, c, d first next; they last listed d, a, b, c first.
     assert continuation(of("abcd"), of("abd")) == (0, 1, 2, 2)
     assert continuation(of("abd"), of("abcd")) == (0, 1, 2)
     assert continuation(of("abd"), of("acd")) == (0, 1, 1)
@@ -108,7 +108,7 @@ def test_those_that_stay_lead_for_their_share_whoever_flaps(
 
 
 def check_shares(policy: str, seen: Counter[bytes]) -> None:
-    """In any stretch of its sequence each has led for its share, but for less than one lead."""
+    """Check that each address was listed first in proportion to its weight, to within one."""
     given = HALVES if policy == "weighted, halves" else WEIGHTS
     weights = {name: given[name] if "weighted" in policy else 1 for name in NAMES[::2]}
     for one, other in permutations(weights, 2):

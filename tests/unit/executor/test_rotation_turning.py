@@ -23,7 +23,7 @@ SERVER1_DOWN = {target.key: Health.DOWN for target in targets_of(CONFIG) if "11"
 TC = 0x02
 
 
-# --- rotation ---------------------------------------------------------------------------------
+# --- Address rotation in the executors --------------------------------------------------------
 
 
 @pytest.mark.parametrize("slot", [UDP4, UDP6, TCP4, TCP6])

@@ -1,4 +1,4 @@
-"""A message has the first names of a long list, and says how many there are."""
+"""Long lists in messages are shortened to the first names and a count of the rest."""
 
 import pytest
 

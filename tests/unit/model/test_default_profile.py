@@ -1,4 +1,4 @@
-"""The profile of a domain that names none."""
+"""Choosing the profile for a domain that is listed without one."""
 
 import pytest
 from support.worlds.configurations import load_text

@@ -1,4 +1,4 @@
-"""What two maps of domains have not in common, whether they share blocks or not."""
+"""The differences between two domain maps, whether or not the maps share memory."""
 
 from collections.abc import Iterator
 
@@ -22,7 +22,7 @@ _domains = st.dictionaries(_names, st.sampled_from(PROFILES))
 
 @pytest.fixture(params=KINDS, autouse=True, scope="module")
 def loops(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Every test is for the loops in Python and for the compiled ones."""
+    """Run every test with both the Python and the Cython version of the domain map code."""
     with pytest.MonkeyPatch.context() as patch:
         use_loops(request.param, patch)
         yield

@@ -16,7 +16,7 @@ SLOTS = 8
 
 @pytest.fixture(params=KINDS)
 def loops(request: pytest.FixtureRequest) -> ModuleType:
-    """The Python loops, or the compiled ones."""
+    """The module with the domain map's loops: the Python or the Cython version."""
     if request.param == "python":
         return domainloops
     try:
@@ -27,7 +27,7 @@ def loops(request: pytest.FixtureRequest) -> ModuleType:
 
 
 def records(*names: Name, profile: int = 0) -> bytearray:
-    """Return the records of names with the number of their profile."""
+    """Return domain map records: each name preceded by the two-byte number of its profile."""
     return bytearray(b"".join(profile.to_bytes(2, "big") + name for name in names))
 
 

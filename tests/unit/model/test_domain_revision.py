@@ -1,4 +1,4 @@
-"""A new version of a list: the same domains as in a map made anew, in the memory of the old one."""
+"""Reloading a domain list as a diff gives the same map as a rebuild, and reuses the old memory."""
 
 from collections.abc import Iterator
 
@@ -22,7 +22,7 @@ _lists = st.lists(st.tuples(st.lists(st.sampled_from(NAMES)), st.sampled_from(PR
 
 @pytest.fixture(params=KINDS, autouse=True, scope="module")
 def loops(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Every test is for the loops in Python and for the compiled ones."""
+    """Run every test with both the Python and the Cython version of the domain map code."""
     with pytest.MonkeyPatch.context() as patch:
         use_loops(request.param, patch)
         yield

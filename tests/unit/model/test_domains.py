@@ -1,4 +1,4 @@
-"""The domain map: behaves as a dict of names and profiles, in a few octets for each."""
+"""The domain map behaves like a dict from name to profile, with only a few bytes per entry."""
 
 import sys
 from collections import Counter
@@ -18,7 +18,7 @@ from rrdns.model.zones import Profile
 PROFILES = tuple(Profile(name, contents("", "test.")) for name in ("default", "parked", "third"))
 ONE, TWO, THREE = (from_text(f"{name}.test.") for name in ("one", "two", "three"))
 
-# Labels that are the beginning of one another, and octets that look like lengths.
+# Awkward labels: some are prefixes of others, and some contain bytes that look like label lengths.
 _labels = st.lists(
     st.sampled_from((b"\1a", b"\2aa", b"\3\1a\1", b"\1\1", b"\2\n\xff", b"\x0a" + b"\n" * 10)),
     max_size=4,
@@ -28,7 +28,7 @@ _names: st.SearchStrategy[Name] = _labels.map(lambda parts: b"".join(parts) + b"
 
 @pytest.fixture(params=KINDS, autouse=True, scope="module")
 def loops(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Every test is for the loops in Python and for the compiled ones."""
+    """Run every test with both the Python and the Cython version of the domain map code."""
     with pytest.MonkeyPatch.context() as patch:
         use_loops(request.param, patch)
         yield
@@ -128,7 +128,8 @@ def test_a_name_whose_hash_ends_like_another_ones_is_told_from_it() -> None:
     builder = DomainMapBuilder()
     builder.add([ONE], PROFILES[0])
     slots = builder.so_far.slots
-    # As if the upper half of TWO's hash were that of ONE's, in the place where TWO is looked for.
+    # Fake a hash collision: make the slot for the name TWO match its hash but point to the record
+    # of ONE.
     slots[hash(TWO) % len(slots)] = (hash(TWO) % 2**64 >> 32 << 32) + 1
     assert builder.so_far.get(TWO) is None
     assert builder.add([TWO], PROFILES[1]) == []
@@ -154,10 +155,10 @@ def test_a_builder_says_what_it_cannot_hold(monkeypatch: pytest.MonkeyPatch) -> 
     builder.add([], PROFILES[2])
     with pytest.raises(ValueError, match="more than 2 profiles have domains"):
         builder.add([THREE], PROFILES[2])
-    with pytest.raises(ValueError, match="first zero octet"):
+    with pytest.raises(ValueError, match="zero byte"):
         builder.add([b"\2a\0\0"], PROFILES[0])
     monkeypatch.setattr(domainmap, "MAX_BLOB_OCTETS", 30)
-    with pytest.raises(ValueError, match="more than 30 octets of domains"):
+    with pytest.raises(ValueError, match="more than 30 bytes of domain names"):
         builder.add([THREE], PROFILES[0])
 
 
@@ -201,7 +202,7 @@ def test_a_change_shares_the_blocks_until_there_are_many() -> None:
     assert dict(newer_domains(second)) == {
         ONE: PROFILES[1], names[0]: PROFILES[2], names[1]: None, names[2]: None,
     }  # fmt: skip
-    # Nothing is kept of a domain that came and went.
+    # A domain that was added and then removed leaves no entry in the map's overlay.
     assert dict(newer_domains(second.changed({}, [ONE]))).keys() == set(names[:3])
     third = second.changed({}, names[:1000])
     assert not have_same_blocks(second, third)

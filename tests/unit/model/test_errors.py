@@ -1,4 +1,4 @@
-"""How problems are worded."""
+"""The text format of configuration problems and error messages."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Addresses that nobody has."""
+"""Recognizing the IP addresses that are reserved for documentation."""
 
 import pytest
 

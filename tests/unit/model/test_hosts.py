@@ -1,4 +1,4 @@
-"""The members of a host by family, and what a selection says in short."""
+"""A host's addresses by family, and the summary properties of an address selection."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""What is worked out of a configuration: targets, who uses them, and the hosts they decide on."""
+"""Lookup tables of a configuration: its targets, the nodes using them, the hosts they affect."""
 
 from dataclasses import replace
 

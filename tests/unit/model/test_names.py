@@ -1,4 +1,4 @@
-"""Names between text and wire."""
+"""Converting domain names between text and wire format."""
 
 import pytest
 from hypothesis import given
@@ -115,7 +115,7 @@ def test_labels_and_suffixes() -> None:
         (ROOT, ORIGIN, False),
         (b"\3com\0", ORIGIN, False),
         (b"\7example\3net\0", ORIGIN, False),
-        # The octets end alike, but within a label.
+        # The name ends in the same bytes as the origin, but not at a label boundary.
         (b"\x0dx" + b"\7example\3com\0", ORIGIN, False),
     ],
 )

@@ -1,4 +1,4 @@
-"""Packed zones that differ in their serials alone say the same."""
+"""Packed zones that differ only in their SOA serial compare as having the same records."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Whole zones as octets: what is read from them is what was packed."""
+"""A hosted zone that is packed into bytes reads back unchanged."""
 
 from dataclasses import replace
 
@@ -85,7 +85,7 @@ def test_only_names_that_differ_are_compared() -> None:
         {(b"\3www", rrtype): rrset for rrtype, rrset in www.items()},
         {(b"\3new", A): WEB},
     )
-    # The apex differs in the SOA.
+    # A different SOA serial makes the apex count as a changed name.
     other = pack(replace(PLAIN, soa=replace(SOA, serial=8)), WHOLE)
     apex = {(b"", rrtype): rrset for rrtype, rrset in PLAIN.rrsets[b""].items()}
     assert packedzones.differing_sets(old, other) == (apex, apex)

@@ -1,4 +1,4 @@
-"""Types and their mnemonics, beside dnspython's."""
+"""Record type numbers and mnemonics, compared with those of dnspython."""
 
 import dns.rdatatype
 import pytest
@@ -17,7 +17,7 @@ def test_every_type_that_a_zone_file_may_name_is_known() -> None:
     members = dns.rdatatype.RdataType.__members__
     known = {name.replace("_", "-"): int(number) for name, number in members.items() if number}
     assert {name: type_number(name) for name in known} == known
-    # Nobody counts the rare ones.
+    # Rare record types have a mnemonic, but share the metric label "other".
     assert (type_number("nxt"), type_text(30), type_label(30)) == (30, "NXT", "other")
 
 

@@ -1,4 +1,4 @@
-"""Serials go round (RFC 1982), and what is served next is always newer."""
+"""SOA serials wrap around (RFC 1982), and the next serial served is always newer."""
 
 import pytest
 
@@ -48,7 +48,7 @@ def test_a_serial_is_the_time_unless_somebody_gave_one_that_is_beyond_it() -> No
 def test_only_a_serial_far_ahead_raises_the_minimum() -> None:
     assert lower_bound_above(NOW + 3600, 0, NOW) == 0
     assert lower_bound_above(DATED + 5, DATED, NOW) == DATED
-    # Servers that served nearly the same get the same one.
+    # Servers whose last serials differ slightly arrive at the same lower bound.
     minimum = lower_bound_above(DATED, 0, NOW)
     assert minimum == lower_bound_above(DATED + 100, 0, NOW) > DATED
 
@@ -57,7 +57,7 @@ def test_a_serial_that_is_ahead_stays_ahead_by_the_same() -> None:
     assert at_time_after(7, NOW) == at_time_after(NOW - 60, NOW) == NOW
     assert at_time_after(NOW + 60, NOW) == NOW + 61
     first = last = at_time_after(DATED, NOW)
-    # Servers that served nearly the same get the same one.
+    # Servers whose last serials differ slightly arrive at the same next serial.
     assert first == at_time_after(DATED + 100, NOW) > DATED
     for second in range(1, 1000):
         for _ in range(2):

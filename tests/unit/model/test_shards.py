@@ -117,10 +117,10 @@ def test_only_parts_that_are_others_are_revised():
     assert len(seen) < 1000
     assert (seen[b"7"], seen[b"new"]) == (7, None)
     assert (second[b"7"], second[b"new"], second[b"9"]) == (2014, 2, 9)
-    # What is the same in the end is the same object.
+    # Shards whose contents turn out equal are reused as the same objects.
     again = Shards.of(dict(first)).revised(first, double)
     assert all(map(is_, again.parts, first.parts))
-    # One that is spread otherwise has the same values.
+    # Revising also works if the two mappings have different numbers of shards.
     few = Shards.of({b"7": 7, b"8": 1008}).revised(first, double)
     assert dict(few) == {b"7": 7, b"8": 2016}
     assert seen[b"8"] == 8

@@ -1,4 +1,4 @@
-"""Names that are like a word."""
+"""Finding "did you mean" suggestions for a misspelled name."""
 
 from rrdns.model.similar_names import near_names
 

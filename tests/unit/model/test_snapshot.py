@@ -1,4 +1,4 @@
-"""The name of the catalog in a snapshot."""
+"""A snapshot reports the apex of its catalog zone."""
 
 from dataclasses import replace
 

@@ -89,7 +89,7 @@ def test_a_term_without_another_sign_may_let_everybody_pass(words, passes):
     ],
 )  # fmt: skip
 def test_a_word_that_is_no_term_spoils_the_record(word):
-    # Also where it stands after the end.
+    # An invalid term makes the SPF record invalid even if it comes after `all`.
     for record in (f"v=spf1 {word} -all", f"v=spf1 -all {word}"):
         assert read_spf(record, SHOP).mistake == f"{word!r} is not a valid term"
 

@@ -1,4 +1,4 @@
-"""Zones as objects and as octets in one mapping."""
+"""One mapping holds both zones stored as objects and zones packed into bytes."""
 
 import pytest
 from support.worlds.wholezones import ODD, PLAIN, WHOLE

@@ -1,4 +1,4 @@
-"""What the model's values derive from themselves."""
+"""The derived properties of zone contents and SOA records."""
 
 import pytest
 from support.worlds.snapshots import contents, host, member, snapshot, soa

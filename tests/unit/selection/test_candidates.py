@@ -1,4 +1,4 @@
-"""Full nodes stay while the others are busy; flapping nodes are held out, within limits."""
+"""Nodes that reply 421 stay in DNS while the others are busy too; flap damping has limits."""
 
 from dataclasses import replace
 
@@ -24,7 +24,8 @@ def ipv4(v4, need=1, overrides=None, **changes):
         ("f b d", "12"),
         ("f b b u", "1234"),
         ("F F d", "12"),
-        # It has passed no check for a minute, or fails in another way.
+        # A node is removed despite the load if it has passed no check for a minute, or fails with
+        # something other than 421.
         ("t b b", "23"),
         ("d b b", "23"),
     ],
@@ -48,15 +49,16 @@ def test_a_full_node_is_marked_and_explained():
         ("h h u", 1, "23"),
         ("h h h u u u", 1, "3456"),
         ("h h u u u", 1, "2345"),
-        # The first keeps its place in the quota while it is down.
+        # A flapping node that is down still uses up the flap damping quota, so the second one stays
+        # in DNS.
         ("H h u", 1, "23"),
-        # Never the last ones that work.
+        # Flap damping never removes the last working nodes.
         ("h", 1, "1"),
         ("h d d", 1, "1"),
         ("h l l", 1, "123"),
         ("h u d", 2, "12"),
         ("h 2u", 1, "2"),
-        # Under load every node is needed.
+        # Under load every node is needed, so flap damping does not remove overloaded ones.
         ("h b b", 1, "123"),
         ("B u u", 1, "23"),
         ("B b u", 1, "123"),

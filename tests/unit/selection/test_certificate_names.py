@@ -1,4 +1,4 @@
-"""With `verify`, an address leaves only the hosts that its certificate is not valid for."""
+"""With `verify`, an address is removed only from hosts that its certificate is not valid for."""
 
 import pytest
 from support.worlds.tables import configure

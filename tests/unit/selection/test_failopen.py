@@ -32,12 +32,14 @@ def selected(v4, v6="", need=1, drained="", **options):
         ("d 2t", "", ("2", "")),
         ("t 2t", "", ("1", "")),
         ("x d", "", ("1", "")),
-        # The checks over IPv6 tell which node is dead; the third has no such address.
+        # The IPv6 health checks reveal that node 1 is dead. Node 3 has no IPv6 address, so it is
+        # still returned.
         ("d d d", "d u", ("23", "2")),
-        # An agent's drain counts as a drain.
+        # A drain requested by a node's agent is treated like an operator's drain.
         ("a d", "", ("2", "")),
         ("a a", "a a", ("12", "")),
-        # An address that cannot be checked is returned, and displaces none.
+        # An address that cannot be health-checked is returned in addition to the failing ones, not
+        # instead of them.
         ("l d d", "", ("123", "")),
         ("l d u", "", ("13", "")),
         ("l 2d", "", ("1", "")),

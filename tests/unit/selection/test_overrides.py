@@ -115,7 +115,7 @@ def test_auto_lifts_a_node_with_all_its_roles_and_a_role_alone() -> None:
     assert carried_out(before, order("server1", None), ROLES, NOW) == {("lab", None): WHOLE}
     after = carried_out(before, order("server1/primary", None), ROLES, NOW)
     assert set(after) == {("server1", None), ("lab", None)}
-    # What has no override needs none lifted.
+    # Lifting the override of a node that has none changes nothing.
     assert carried_out(before, order("server2", None), ROLES, NOW) == before
 
 
@@ -132,13 +132,16 @@ def test_auto_finds_nodes_that_the_configuration_has_no_more() -> None:
 
 def test_what_the_whole_node_holds_is_told_when_a_role_is_lifted() -> None:
     overrides: Overrides = {("server1", None): WHOLE, ("server2", "primary"): PRIMARY}
-    line = "server1/primary stays down, as the whole node is: rrdns node auto server1"
+    line = (
+        "server1/primary stays down because the whole node is overridden:"
+        " run rrdns node auto server1"
+    )
     assert list(still_held(overrides, order("server?/primary", None), ROLES)) == [line]
     assert list(still_held(overrides, order("server1", None), ROLES)) == []
     assert list(still_held(overrides, order("server1/primary"), ROLES)) == []
 
 
-# --- time -------------------------------------------------------------------------------------
+# --- Expiry of overrides ----------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -152,7 +155,7 @@ def test_an_override_never_holds_longer_than_was_asked_for(unix_now: float, left
     assert set(kept) == ({("a", None), ("b", None)} if left > 0 else {("b", None)})
 
 
-# --- what an order did ------------------------------------------------------------------------
+# --- Reporting the changes that an override request made --------------------------------------
 
 
 def test_changes_are_what_is_new_and_what_is_gone() -> None:
@@ -178,7 +181,7 @@ def test_places_are_written_as_they_are_typed() -> None:
     assert place_text(("server1", "primary")) == "server1/primary"
 
 
-# --- configurations and snapshots -------------------------------------------------------------
+# --- Overrides combined with configurations and snapshots -------------------------------------
 
 MX1 = host(
     "mx1.example.com.",
@@ -273,19 +276,19 @@ def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> N
     assert list(troubles(broken, broken, ["server1"])) == []
     assert list(troubles(fine, fine, ["server1"])) == []
     assert list(troubles(broken, snapshot(ALL_DOWN), ["server1"])) == []
-    # Only one of the two is new.
+    # The host was already degraded, so only the new fail-open state is reported.
     degraded = snapshot(ALL_DOWN)
     assert list(troubles(degraded, broken, ["server2"])) == [
         "mx1.example.com. ipv4: fail open: too few are healthy, so others are returned too"
     ]
     assert list(troubles(fine, broken, ["lab"])) == []
-    # The node may be one of the fallback's.
+    # The warning is also given if the overridden node belongs to the host's fallback.
     answers = {
         key: replace(answer, selection=replace(answer.selection, choices=(), stand_ins=own))
         for key, answer in broken.answers.items()
         for own in (answer.selection.choices,)
     }
     assert list(troubles(fine, replace(broken, answers=answers), ["server1"])) == [line]
-    # A reload in between may have added the host.
+    # The warning is also given for a host that a concurrent reload has just added.
     without = replace(fine, answers={(from_text("other."), 1): next(iter(fine.answers.values()))})
     assert list(troubles(without, broken, ["server1"])) == [line]

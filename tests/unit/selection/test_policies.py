@@ -1,4 +1,4 @@
-"""Policies: who leads how often, in which order, and with which share of the places."""
+"""Load-balancing policies: how often each address is listed first, and how often it appears."""
 
 from collections import Counter
 from itertools import pairwise
@@ -63,7 +63,7 @@ def test_over_256_addresses_each_has_a_place(count: int, start: int) -> None:
     assert {address for variant in variants for address in variant} == set(ring)
 
 
-# --- random -----------------------------------------------------------------------------------
+# --- The policy `random` ----------------------------------------------------------------------
 
 
 def places_of(orders: Orders) -> Counter[bytes]:
@@ -114,7 +114,7 @@ def test_shuffled_has_many_orders_and_followers() -> None:
     assert len(set(orders.variants)) >= 20
     followers = Counter(variant[:2] for variant in orders.variants)
     assert len(followers) == 12
-    # No two rounds have the same order of leads, or the sequence would repeat after one.
+    # The sequence of first addresses must vary between rounds, or it would repeat after one round.
     leads = [variant[0] for variant in orders.variants]
     assert len({tuple(leads[start : start + 4]) for start in range(0, 64, 4)}) >= 8
 
@@ -123,7 +123,8 @@ def test_shuffled_leads_do_not_go_round_their_own_list() -> None:
     ring = addresses(4)
     variants = shuffled(ring, ring, seed=b"", max_answers=8).variants
     followed = [one[1] == other[0] for one, other in pairwise(variants)]
-    # Turning one list would have each lead's follower lead next.
+    # With plain rotation, the second address of each answer would always come first in the next
+    # one.
     assert 0.1 < sum(followed) / len(followed) < 0.6
 
 
@@ -133,7 +134,7 @@ def test_nothing_to_shuffle() -> None:
     assert set(shuffled(ABC, (b"b",), seed=b"", max_answers=8).variants) == {(b"b",)}
 
 
-# --- weighted ---------------------------------------------------------------------------------
+# --- The policy `weighted` --------------------------------------------------------------------
 
 
 def weigh(*weights: int, max_answers: int = 8, start: int = 0, without: str = "") -> Orders:
@@ -212,13 +213,15 @@ def test_any_weights(weights: list[int], max_answers: int, start: int) -> None:
     for number, weight in enumerate(effective):
         address = bytes([97 + number])
         assert (leads[address] > 0) == (weight > 0)
-        # Exact where 256 orders are enough; else no worse than the steps between them.
+        # Each address is listed first in exactly its share of answers if 256 orders suffice, and
+        # otherwise within 1%.
         error = leads[address] / count - weight / total
         assert abs(error) < (1e-9 if total <= MAX_VARIANTS else 0.01)
-        # What is left of the places is shared equally by those that do not lead.
+        # The positions after the first are shared equally among the other addresses.
         others = len(weights) - 1
         share = (count - leads[address]) * (min(max_answers, len(weights)) - 1) / (others or 1)
-        # From five addresses on, spreading them over the racks comes first.
+        # With five or more addresses per answer, spreading them across racks takes priority over
+        # equal shares.
         tolerance = 1 if max_answers < 5 else 2 + 0.02 * count
         assert abs(places[address] - leads[address] - share) < tolerance
 
@@ -245,7 +248,7 @@ def test_weights_that_need_too_many_orders_are_met_within_2_percent(weights: tup
 
 
 def test_the_best_approximation_is_taken() -> None:
-    # Tried out here over all possible shares of the leads.
+    # Find the best approximation of the weights by brute force, for comparison.
     def error(one: int, both: int) -> float:
         total = one + 2 * both
         return max(abs(one / total - 98 / 300), abs(both / total - 101 / 300))
@@ -264,7 +267,8 @@ def test_leads_do_not_bunch_up(weights: list[int]) -> None:
     for address, share in shares.items():
         steps = [step for step, lead in enumerate(leads * 2) if lead == address]
         gaps = [later - earlier for earlier, later in pairwise(steps)]
-        # While one waits for its next lead no other has more than its share and one.
+        # Between two answers that list an address first, no other address comes first more often
+        # than its share plus one.
         most = sum(-(-other // share) + 1 for lead, other in shares.items() if lead != address)
         assert max(gaps) <= most + 1
 

@@ -1,4 +1,4 @@
-"""The policy proportional, judged by a sender that picks any address of an answer."""
+"""The policy `proportional`, measured with a sender that picks a random address of an answer."""
 
 from collections import Counter
 from fractions import Fraction
@@ -91,5 +91,6 @@ def test_a_shortened_answer_is_spread_over_the_racks(policy):
         variants = answers_for([1] * 40)
     for variant in variants:
         assert len(variant) == 8
-        # Postfix tries five addresses, so a rack of ten nodes must have fewer.
+        # Postfix tries five addresses, so an answer must have fewer than five from any one rack of
+        # ten nodes.
         assert max(Counter(address[0] // 10 for address in variant).values()) < 5

@@ -1,4 +1,4 @@
-"""Selection: a table for the steps of docs/health.md, and rules that hold for every host."""
+"""Address selection: cases for each step in docs/health.md, and invariants for every host."""
 
 from collections.abc import Mapping
 
@@ -15,17 +15,17 @@ from rrdns.selection.select import select
 @pytest.mark.parametrize(
     ("members", "min_healthy", "selected", "failopen", "degraded"),
     [
-        # step 1, one tier
+        # With a single tier, the healthy addresses are returned.
         ("u", count(1), "1", False, False),
         ("u u u", count(1), "123", False, False),
         ("u d u", count(1), "13", False, False),
         ("d d u", count(1), "3", False, False),
         ("? d u", count(1), "13", False, False),
         ("? d d", count(1), "1", False, False),
-        # step 5
+        # With no healthy address, the host fails open.
         ("d", count(1), "1", True, True),
         ("d d d", count(1), "123", True, True),
-        # the need
+        # The host fails open if fewer than `min_healthy` addresses are healthy.
         ("u u d", count(2), "12", False, False),
         ("u d d", count(2), "123", True, False),
         ("u u u", count(9), "123", False, False),
@@ -39,11 +39,12 @@ from rrdns.selection.select import select
         ("u d", percent(100), "12", True, False),
         ("u d", percent(300), "12", True, False),
         ("u u", percent(300), "12", False, False),
-        # a need of none is a need of one
+        # A `min_healthy` of 0 is treated as 1.
         ("u d", count(0), "1", False, False),
         ("d d", count(0), "12", True, True),
         ("d d", percent(0), "12", True, True),
-        # tiers: steps 1, 2 and 5
+        # With several tiers: the lowest tier that has enough healthy addresses, else all tiers,
+        # else fail open.
         ("u 2u", count(1), "1", False, False),
         ("2u u", count(1), "2", False, False),
         ("9u u", count(1), "2", False, False),
@@ -56,7 +57,7 @@ from rrdns.selection.select import select
         ("d d 2d", count(1), "12", True, True),
         ("5d 5d 7d", count(1), "12", True, True),
         ("2d 1d", count(1), "2", True, True),
-        # targets that a reload added
+        # Addresses that a reload added and that have no health check result yet ("p").
         ("u p", count(1), "1", False, False),
         ("? p", count(1), "1", False, False),
         ("d p", count(1), "2", False, False),
@@ -93,7 +94,7 @@ def test_one_family(
         ("u u", "u d", count(2), ("12", "")),
         ("u d", "u d", count(2), ("12", "12")),
         ("d d", "p", count(1), ("12", "1")),
-        # IPv6 is withheld only for IPv4 addresses that passed a check
+        # AAAA records are omitted only if the IPv4 addresses have actually passed a health check.
         ("? ?", "d d", count(1), ("12", "12")),
         ("d d", "? ?", count(1), ("12", "12")),
         ("u d", "u u", count(2), ("12", "12")),
@@ -108,7 +109,9 @@ def test_two_families(v4: str, v6: str, min_healthy: MinHealthy, selected: tuple
 
 def test_why_ipv6_is_withheld() -> None:
     found = select(*make_host("u u", "u d", count(2)))[Family.IPV6]
-    assert found.choices[0].why == "healthy, but too few are: IPv4 answers alone"
+    assert (
+        found.choices[0].why == "healthy, but too few addresses are healthy: only IPv4 is returned"
+    )
 
 
 def test_a_family_left_to_the_other_is_degraded_and_not_failopen() -> None:
@@ -116,7 +119,7 @@ def test_a_family_left_to_the_other_is_degraded_and_not_failopen() -> None:
     assert (found.failopen, found.degraded) == (False, True)
 
 
-# --- any host ---------------------------------------------------------------------------------
+# --- Invariants that hold for any host --------------------------------------------------------
 
 
 def test_a_target_without_a_health_is_unknown() -> None:
@@ -152,9 +155,14 @@ def test_a_host_without_members_answers_nothing() -> None:
             "d p",
             "",
             count(1),
-            ["down", "new, not checked yet, returned because no other is healthy"],
+            ["down", "new, not checked yet, returned because no other address is healthy"],
         ),
-        ("u 2u", "", count(1), ["healthy", "healthy, kept in reserve: a lower tier has enough"]),
+        (
+            "u 2u",
+            "",
+            count(1),
+            ["healthy", "healthy, kept in reserve: a lower tier has enough healthy addresses"],
+        ),
         (
             "d d 2d",
             "",

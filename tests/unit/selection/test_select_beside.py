@@ -1,4 +1,4 @@
-"""Selection: the fallback host's part in it, and an operator's."""
+"""How a fallback host and an operator's overrides affect address selection."""
 
 from dataclasses import replace
 
@@ -10,13 +10,13 @@ from rrdns.model.names import from_text
 from rrdns.model.targets import Family, Health, Override, TargetKey, Verdict
 from rrdns.selection.select import Overrides, select
 
-# --- the fallback -----------------------------------------------------------------------------
+# --- Selection with a fallback host -----------------------------------------------------------
 
 
 def make_fallback(
     v4: str, v6: str = "", min_healthy: MinHealthy = ONE
 ) -> tuple[Host, dict[TargetKey, Health]]:
-    """Return a host whose addresses end in 5, 6, 7, and its healths."""
+    """Return a fallback host whose addresses end in 5, 6 and 7, and their health states."""
     host, _ = make_host(f"u u u u {v4}", f"u u u u {v6}", min_healthy)
     _, healths = make_host(f"u u u u {v4}", f"u u u u {v6}")
     members = tuple(member for member in host.members if member.target.address[-1] > "4")
@@ -39,7 +39,7 @@ def make_fallback(
         (("d", "d"), ("d", "d"), ("1", "1"), True),
         (("d", "u"), ("u", "u"), ("5", "1"), False),
         (("d", "u"), ("d", "u"), ("1", "1"), True),
-        # what a reload added comes before the fallback
+        # A newly added address that is not checked yet is preferred to the fallback host.
         (("p", ""), ("u", ""), ("1", ""), False),
     ],
 )
@@ -67,7 +67,7 @@ def test_the_fallback_must_reach_its_own_need_and_the_host_its_own() -> None:
         Family.IPV4
     ]
     assert (numbers(found), found.failopen, found.by_fallback) == ("5", False, True)
-    # One of the host's own is healthy: it is not degraded.
+    # The host is not degraded, because one of its own addresses is healthy.
     assert not found.degraded
 
 
@@ -85,24 +85,24 @@ def test_why_the_fallback_stands_in_or_does_not() -> None:
     host = replace(host, fallback=other.name)
     found = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
     assert [choice.why for choice in (*found.choices, *found.stand_ins)] == [
-        "healthy, but too few are: mx3.example.com. stands in",
+        "healthy, but too few addresses are healthy: mx3.example.com. is used instead",
         "down",
         "healthy",
         "down",
-        "healthy, kept in reserve: a lower tier has enough",
+        "healthy, kept in reserve: a lower tier has enough healthy addresses",
     ]
     other = replace(other, min_healthy=count(3))
     found = select(host, {**others_healths, **healths}, {}, other)[Family.IPV4]
     assert [(choice.selected, choice.why) for choice in (*found.choices, *found.stand_ins)] == [
         (True, "healthy"),
         (True, "down, returned because too few are healthy (fail open)"),
-        (False, "healthy, but too few are: it is not used as a fallback"),
+        (False, "healthy, but too few addresses are healthy: it is not used as a fallback"),
         (False, "down"),
-        (False, "healthy, but too few are: it is not used as a fallback"),
+        (False, "healthy, but too few addresses are healthy: it is not used as a fallback"),
     ]
 
 
-# --- overrides --------------------------------------------------------------------------------
+# --- Selection with an operator's overrides ---------------------------------------------------
 
 
 UP, DOWN = Override(Verdict.UP, 1.0), Override(Verdict.DOWN, 2.0, 3.0, "new disks")

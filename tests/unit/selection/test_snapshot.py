@@ -121,7 +121,7 @@ def test_orders_are_taken_over_where_the_selection_stays() -> None:
     third = make_snapshot(config, down(config, "192.0.2.21"), seed=b"seed", previous=second)
     fresh = make_snapshot(config, down(config, "192.0.2.21"), seed=b"seed")
     assert third == fresh
-    # What is known of the states is new in any case.
+    # The health states in the selection are updated even if the address orders are reused.
     same = {each.key: Health.UP for each in targets_of(config)}
     taken = make_snapshot(config, same, seed=b"seed", previous=first).answers[MX1, A]
     assert taken.selection.choices[0].health is Health.UP
@@ -175,9 +175,11 @@ def test_only_hosts_with_a_target_that_changed_are_selected_anew() -> None:
         snapshot = make_snapshot(config, healths, None, overrides, seed=b"seed", previous=before)
         assert snapshot == make_snapshot(config, healths, None, overrides, seed=b"seed")
         spared += sum(snapshot.answers[key] is answer for key, answer in before.answers.items())
-    # The load balancer has a target of its own, so that often the others stay as they are.
+    # The load balancer's host has its own target, so many changes leave the other hosts' answers
+    # untouched.
     assert spared > 120
-    # With other targets than it knew, nothing is taken for granted.
+    # If the set or order of targets differs from the previous snapshot's, the result must still
+    # equal a fresh one.
     fewer = dict(list(healths.items())[1:])
     turned = dict(reversed(healths.items()))
     for other in (fewer, turned):
@@ -237,7 +239,7 @@ def test_an_address_leaves_the_host_whose_records_its_certificate_does_not_fit()
         snapshot = make_snapshot(config, {}, previous=before, unfit=unfit)
         answer = snapshot.answers[MX1, A]
         assert {address[-1] for address in answer.variants[0]} == others
-        # The others answer as before: mx2 has no records.
+        # The other hosts are unaffected: mx2 has no TLSA records for the certificate to match.
         for name in ("mx2.example.com.", "mx3.example.com."):
             found = snapshot.answers[from_text(name), A]
             assert found.variants == before.answers[from_text(name), A].variants

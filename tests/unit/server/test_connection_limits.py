@@ -1,4 +1,4 @@
-"""Who counts as one client; the limits themselves are tested with both kinds of servers."""
+"""Which addresses count as one client; the TCP server tests cover the limits themselves."""
 
 import pytest
 

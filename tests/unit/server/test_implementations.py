@@ -1,4 +1,4 @@
-"""Which executor answers: what is wanted, what is there, and what an operator is told."""
+"""Choosing the C or the Python executor by setting and availability, and the messages logged."""
 
 import importlib
 import logging
@@ -17,7 +17,7 @@ from rrdns.table.compiler import compile_table
 
 @pytest.fixture(params=["rrdns.executor._native", "rrdns.server._loop"])
 def not_built(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let one half of the compiled extension be missing."""
+    """Make the import of one of the two compiled modules fail."""
     real = importlib.import_module
 
     def importing(name: str) -> ModuleType:
@@ -61,7 +61,8 @@ def test_what_was_made_ready_is_not_made_again() -> None:
     require_native()
     kind = NativeKind()
     before = kind.prepare(compile_table(snapshot_of(), 1))
-    # A reload compiles beside the event loop, and publishes with the healths of then.
+    # A reload converts its table in a worker thread. It then publishes a second table, with the
+    # current health states, which must reuse that work.
     reloaded = compile_table(snapshot_of(), 2)
     kind.make_ready(reloaded)
     assert kind._ready.read == before.read == len(reloaded.names)
@@ -94,4 +95,4 @@ def test_python_has_one_loop_and_says_so(caplog: pytest.LogCaptureFixture) -> No
     assert PythonKind().workers(1) == 1
     assert caplog.text == ""
     assert PythonKind().workers(4) == 1
-    assert "udp_workers=4 needs the native executor: each endpoint has one loop" in caplog.text
+    assert "udp_workers=4 needs the native executor: running one UDP worker" in caplog.text

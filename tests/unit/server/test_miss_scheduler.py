@@ -1,4 +1,4 @@
-"""The event loop's time for misses: its amount, and its division among the loops."""
+"""The CPU budget for queries without a precompiled reply, and how the loops share it."""
 
 import asyncio
 import os
@@ -13,13 +13,14 @@ from rrdns.server.miss_scheduler import Allowance, MissScheduler
 SLICE_SECONDS = 0.0005
 
 
-# --- the allowance ----------------------------------------------------------------------------
+# --- The size of the CPU budget ---------------------------------------------------------------
 
 
 def spent_in(seconds: float, waited: Callable[[float, float], float]) -> float:
-    """Spend what is allowed as soon as it is; return the sum.
+    """Simulate spending the CPU budget as soon as it is granted; return the total spent.
 
-    `waited` is how long the loop has waited for a core, by the time and what was spent.
+    `waited` takes the current time and the time spent so far, and returns how long the server loop
+    has waited for a core.
     """
     allowance = Allowance(0.0, [0.0])
     now = total = 0.0
@@ -39,7 +40,8 @@ def test_loops_that_wait_for_nothing_leave_half_of_a_core() -> None:
 
 
 def test_a_loop_that_waits_for_us_alone_waits_for_a_twentieth_of_the_time() -> None:
-    # It always has work and shares our core.
+    # The server loop is always busy and shares the scheduler's core, so it waits whenever the
+    # scheduler runs.
     assert 0.03 < spent_in(20.0, lambda now, spent: spent) / 20.0 < 0.06
 
 
@@ -48,7 +50,8 @@ def test_loops_that_wait_for_others_leave_the_least() -> None:
 
 
 def test_the_share_follows_the_loops() -> None:
-    # They wait for nothing for ten seconds, and for everything in the other ten.
+    # The server loop never waits for a core in the first ten seconds, and waits constantly in the
+    # next ten.
     spent = spent_in(20.0, lambda now, spent: max(0.0, now - 10.0))
     assert spent == pytest.approx(5.0 + 0.2, rel=0.1)
 
@@ -85,11 +88,11 @@ def test_what_was_overspent_is_waited_for() -> None:
     assert allowance.wait() == pytest.approx(0.1002 / allowance.share)
 
 
-# --- the scheduler ----------------------------------------------------------------------------
+# --- Scheduling the queued queries of several loops -------------------------------------------
 
 
 class _Loop:
-    """A loop with a number of misses; records how they are handled."""
+    """A fake server loop with queued queries, which records how the scheduler handles them."""
 
     def __init__(self, name: str, log: list[str]) -> None:
         self.wake = os.eventfd(0, os.EFD_NONBLOCK)
@@ -122,7 +125,7 @@ class _Loop:
 
 
 class _Stage:
-    """Loops a and b, a scheduler for both, and the order in which their misses were answered."""
+    """Two fake loops, a scheduler for both, and a log of the order in which they were served."""
 
     def __init__(self) -> None:
         self.log: list[str] = []
@@ -155,7 +158,7 @@ async def test_misses_of_two_loops_take_turns(stage: _Stage) -> None:
 async def test_loops_that_wait_together_take_turns(
     stage: _Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Allow nothing before both loops wait.
+    # Keep the scheduler from answering until both loops have queued their queries.
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
     stage.loops["a"].miss(3)
     stage.loops["b"].miss(3)
@@ -172,7 +175,8 @@ async def test_a_loop_that_wakes_the_scheduler_again_has_no_more_turns_than_othe
     monkeypatch.setattr(scheduler_module, "_SLICE_SECONDS", -1.0)
     stage.loops["a"].miss(10)
     await asyncio.sleep(0.01)
-    # As TCP does when it has no descriptor left.
+    # Wake the scheduler again for an already queued loop, as the TCP loop does when it runs out of
+    # descriptors.
     stage.loops["a"].miss(10)
     stage.loops["b"].miss(10)
     await asyncio.sleep(0.01)

@@ -92,7 +92,7 @@ def test_a_fault_is_servfail_and_one_report_a_minute(
             reply = misses.answer(packet, UDP4)
             assert rcode(reply) == SERVFAIL
     assert misses.answered == {("A", SERVFAIL, UDP4): 3}
-    # An OPT answers an OPT in a failure too.
+    # The SERVFAIL reply also has an OPT record if the query had one.
     reply = misses.answer(make_query("mx1.example.com.", tail=opt(flags=0x8000)), UDP4)
     assert reply is not None
     assert reply.endswith(opt(SNAPSHOT.udp_payload, flags=0x8000))

@@ -1,4 +1,4 @@
-"""Many datagrams in one system call, against ordinary sockets."""
+"""Batched UDP I/O with recvmmsg and sendmmsg, tested against ordinary sockets."""
 
 import errno
 import socket
@@ -89,7 +89,7 @@ def test_an_envelope_outlives_its_batch(bound: Bound) -> None:
             assert single.post(bound.udp[0].fileno(), envelope, b"late") == []
             assert bool(envelope.control) == bound.wildcard
         assert [peer.recv(100) for peer in (first, second)] == [b"late", b"late"]
-        # What was posted before is no part of what comes after it.
+        # A shorter reply must not contain leftover bytes of the previous one.
         assert single.post(bound.udp[0].fileno(), envelopes[1], b"x") == []
         assert second.recv(100) == b"x"
 

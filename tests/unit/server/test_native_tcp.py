@@ -1,4 +1,4 @@
-"""What only the compiled TCP loops have; all else is tested with both kinds of servers."""
+"""Behaviour specific to the compiled TCP loops; other TCP tests run against both servers."""
 
 import asyncio
 import errno
@@ -38,7 +38,7 @@ async def test_a_client_that_never_reads_is_not_read_and_cut() -> None:
             if writer.transport.get_write_buffer_size() < len(asked):
                 writer.write(asked)
             await asyncio.sleep(0.005)
-        # Each reply has 50 KiB: the buffers were full after a few.
+        # Each reply is 50 KiB, so the server stopped answering after a few had filled the buffers.
         assert stage.server.executor.answered()["TXT", NOERROR, TCP4] < 50
 
 
@@ -71,7 +71,7 @@ async def test_clients_who_leave_or_are_cut_while_their_miss_waits() -> None:
 async def test_a_client_that_was_cut_keeps_no_place_in_the_line_of_misses() -> None:
     async with serving("native") as stage:
         server, answer_miss = stage.server, stage.server.answer_miss
-        # The miss scheduler has no time, as under a flood.
+        # Simulate a flood, in which queries without a precompiled reply get no CPU time.
         server.answer_miss, server.sleep = lambda: False, lambda: True
         before = _sockets()
         for _ in range(20):
@@ -79,7 +79,7 @@ async def test_a_client_that_was_cut_keeps_no_place_in_the_line_of_misses() -> N
             writer.write(framed(make_query(MX1, ANY)))
         await until(lambda: server.connections == 20, "all clients")
         server.shed(20)
-        # The clients' own ends stay open.
+        # Allow for 20 more sockets than before, because the client sides stay open.
         await until(
             lambda: not answer_miss() and _sockets() <= before + 20,
             "the server's descriptors to be closed",

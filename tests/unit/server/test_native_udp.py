@@ -1,4 +1,4 @@
-"""What only the compiled loop has: a thread of its own, a ring of misses, tables to be freed."""
+"""Specifics of the compiled UDP loop: its GIL-free thread, query queue and freeing of tables."""
 
 import asyncio
 import ctypes
@@ -32,7 +32,8 @@ from rrdns.table.table import Table
 
 MISS = make_query(MX1, ANY)
 SERVER1_DOWN = {target.key: Health.DOWN for target in targets_of(CONFIG) if "11" in target.address}
-# Asks until it has enough answers, then writes a byte; without answers it ends without one.
+# A client script that queries until it has enough answers, then prints one byte. It exits without
+# output if the answers stop.
 ASKER = """
 import socket, sys
 port, count, packet = int(sys.argv[1]), int(sys.argv[2]), bytes.fromhex(sys.argv[3])
@@ -46,21 +47,21 @@ sys.stdout.buffer.write(b"x")
 """
 
 
-# --- without the interpreter ------------------------------------------------------------------
+# --- Answering without the GIL ----------------------------------------------------------------
 
 
 def test_answers_while_the_interpreter_is_held(make_native_loop: MakeLoop) -> None:
     loop, port = make_native_loop()
     loop.start()
     with client(port) as first:
-        # What the loop does only once may need the interpreter.
+        # Send a warm-up query first, because the loop's one-time setup may need the GIL.
         first.send(make_query(MX1))
         first.recv(4096)
     arguments = [sys.executable, "-c", ASKER, str(port), "999", make_query(MX1).hex()]
     with subprocess.Popen(arguments, stdout=subprocess.PIPE) as asker:
         assert asker.stdout is not None
         byte = ctypes.create_string_buffer(1)
-        # Unlike os.read, this keeps the interpreter until the asker has all its answers.
+        # Unlike os.read, a read through PyDLL holds the GIL until the client has all its answers.
         got = ctypes.PyDLL(None).read(asker.stdout.fileno(), byte, 1)
     assert (got, byte.raw) == (1, b"x")
     assert loop.executor.answered() == {("A", NOERROR, 0): 1000}
@@ -68,7 +69,7 @@ def test_answers_while_the_interpreter_is_held(make_native_loop: MakeLoop) -> No
 
 def test_misses_that_nobody_answers_keep_no_hit_waiting(make_native_loop: MakeLoop) -> None:
     loop, port = make_native_loop()
-    loop.loop.start()  # without what stands for the control side
+    loop.loop.start()  # start only the UDP loop, so that nothing answers its queued queries
     count = 2 * loop.loop._core.waiting + 600
     with client(port) as flood, client(port) as asker:
         for _ in range(count):
@@ -83,7 +84,7 @@ def test_misses_that_nobody_answers_keep_no_hit_waiting(make_native_loop: MakeLo
         )
         waiting = loop.waiting
         assert 0 < waiting < count
-        # What waits when the loop stops is answered in the end.
+        # Queries that are still queued when the loop stops are answered before it ends.
         loop.stop()
         assert loop.misses.count == waiting
 
@@ -132,11 +133,11 @@ def test_there_is_nothing_to_answer_where_no_miss_waits(make_native_loop: MakeLo
             answer()
 
 
-# --- tables -----------------------------------------------------------------------------------
+# --- Replacing and freeing tables -------------------------------------------------------------
 
 
 class Seen(Table):
-    """A table whose end can be seen."""
+    """A table that supports weak references, so that a test can see when it is freed."""
 
     __slots__ = ("__weakref__",)
 
@@ -186,7 +187,7 @@ def test_limits_are_freed_too(make_native_loop: MakeLoop) -> None:
     assert limits_there_are() == before
 
 
-# --- several loops ----------------------------------------------------------------------------
+# --- Several loops on one port ----------------------------------------------------------------
 
 
 @pytest.mark.parametrize("workers", [2, 3])
@@ -201,7 +202,8 @@ def test_rotation_stays_even_with_several_loops(workers: int) -> None:
         for loop in loops:
             loop.start()
         for number in range(1, 400):
-            # As dig: another port each time, and thereby another loop.
+            # Use a new source port for each query, as dig does, so that the queries spread over the
+            # loops.
             with client(pair.endpoint.port) as asker:
                 asker.send(make_query(MX1))
                 address = first_address(asker.recv(4096))
@@ -220,7 +222,7 @@ def test_rotation_stays_even_with_several_loops(workers: int) -> None:
     assert all(sum(leads.values()) for leads in counted)
 
 
-# --- the end ----------------------------------------------------------------------------------
+# --- Stopping the loop ------------------------------------------------------------------------
 
 
 def test_stop_comes_to_an_end_under_a_real_flood(make_native_loop: MakeLoop) -> None:
@@ -269,7 +271,8 @@ def test_a_loop_tells_how_long_it_waited_for_a_core(
         asker.recv(4096)
         waited: float = loop.loop.waited_seconds
         assert 0 <= waited <= time.monotonic() - began
-        # Where the kernel does not count it, nothing is told, and answers are as before.
+        # Without the kernel's scheduler statistics, no waiting time is reported and queries are
+        # still answered.
         other, port = make_native_loop()
         monkeypatch.setattr("rrdns.server.threads._SCHEDULE", "/nowhere")
         other.start()

@@ -1,4 +1,4 @@
-"""Transfers that failed are told in the log, but a flood of them is only counted."""
+"""Failed zone transfers are logged, but during a flood they are only counted."""
 
 import pytest
 
@@ -14,7 +14,7 @@ CLIENT = b"\xc0\0\2\1"
 
 
 class _Clock:
-    """A clock that a test moves."""
+    """A fake clock that the test advances."""
 
     seconds = 5.0
 

@@ -18,7 +18,7 @@ from rrdns.server.sockets import Bound, bind_all
 
 @pytest.fixture
 def bind() -> Iterator[Callable[..., list[Bound]]]:
-    """`bind_all`, whose sockets are closed after the test."""
+    """A wrapper of `bind_all` that closes the sockets after the test."""
     all_bound: list[Bound] = []
 
     def bind_them(*endpoints: Endpoint, udp_sockets: int = 1) -> list[Bound]:
@@ -72,7 +72,7 @@ def test_a_connection_has_small_buffers_and_sends_at_once(bind: Callable[..., li
         connection, _ = pair.tcp.accept()
         with connection:
             assert connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
-            # Neither queries that we do not read nor replies that nobody reads take much memory.
+            # Small socket buffers limit the memory that unread queries and replies can take.
             for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
                 assert connection.getsockopt(socket.SOL_SOCKET, option) <= 64 * 1024
 
@@ -125,7 +125,7 @@ def test_several_udp_sockets_share_a_port_that_no_other_server_gets(
 def test_every_udp_socket_gets_queries(bind: Callable[..., list[Bound]]) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0), udp_sockets=2)
     silent = set(pair.udp)
-    # The kernel goes by the client's port.
+    # The kernel picks the UDP socket by the client's source port, so use many different ports.
     for _ in range(1000):
         with closing(socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as asker:
             asker.sendto(b"x", pair.endpoint[:2])
@@ -136,7 +136,10 @@ def test_every_udp_socket_gets_queries(bind: Callable[..., list[Bound]]) -> None
 
 
 def failing(monkeypatch: pytest.MonkeyPatch, *codes: int) -> Callable[[], list[int]]:
-    """Let binding fail with these errors in turn, then succeed; returns those not used."""
+    """Make bind fail with each errno in turn, then succeed.
+
+    Returns a function that lists the errnos that have not been used yet.
+    """
     left = list(codes)
     real = sockets._bind
 

@@ -28,7 +28,7 @@ from rrdns.server import tcp as tcp_module
 from rrdns.server.tcp import TcpServer
 from rrdns.table.compiler import compile_table
 
-# --- answering --------------------------------------------------------------------------------
+# --- Answering queries over TCP ---------------------------------------------------------------
 
 
 @pytest.mark.parametrize(("address", "slot"), [("127.0.0.1", TCP4), ("::1", TCP6)])
@@ -70,7 +70,8 @@ async def test_an_octet_at_a_time(kind: str) -> None:
 async def test_lengths_that_lie(kind: str) -> None:
     async with serving(kind) as stage:
         reader, writer = await stage.connect()
-        # Too short: the rest is taken for the next length. Too long: it waits for more.
+        # If a length prefix is too small, the following bytes are read as the next prefix. If it is
+        # too large, the server waits for more data.
         writer.write(struct.pack("!H", 5) + make_query(MX1)[:5] + framed(make_query(MX1)))
         assert await message(reader) == expected(make_query(MX1), SNAPSHOT, TCP4)
         writer.write(struct.pack("!H", 0xFFFF) + framed(make_query(MX1)))
@@ -111,7 +112,7 @@ async def test_publish_and_rotation_go_on_within_a_connection(kind: str) -> None
         assert sum(stage.server.executor.leads().values()) == 6
 
 
-# --- ends and faults --------------------------------------------------------------------------
+# --- Closed connections and internal errors ---------------------------------------------------
 
 
 async def test_resets_leave_nothing_behind(kind: str) -> None:
@@ -126,7 +127,7 @@ async def test_resets_leave_nothing_behind(kind: str) -> None:
         writer.write(framed(make_query(MX1)))
         assert rcode(await message(reader)) == NOERROR
         await until(lambda: stage.server.connections == 1, "the reset ones to go")
-        # Nor do they count for their client any more.
+        # Connections that were reset no longer count against the per-client limit either.
         stage.server.set_limits(replace(STRANGERS, tcp_connections_per_client=2))
         reader, writer = await stage.connect()
         writer.write(framed(make_query(MX1)))

@@ -21,7 +21,7 @@ from rrdns.model.settings import Limits
 from rrdns.server import tcp as tcp_module
 from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 
-# --- bounds -----------------------------------------------------------------------------------
+# --- Idle timeouts and connection limits ------------------------------------------------------
 
 
 async def test_a_client_that_never_reads_is_bounded_and_cut() -> None:
@@ -68,12 +68,13 @@ async def test_idle_connections_are_cut_and_busy_ones_stay(
         await opened(stage, 2)
         stage.server.set_limits(Limits(exempt=(), tcp_idle_timeout_seconds=0.5))
         ended = asyncio.gather(silent.read(), dripping.read(), return_exceptions=True)
-        # A byte now and then is no activity.
+        # Trickling single bytes does not count as activity, so the idle timeout still applies.
         while not ended.done():
             drips.write(b"\0")
             await asyncio.sleep(0.02)
         assert not stage.server.connections
-        # What drips in is too short for messages: only the compiled loops count that here.
+        # Ignore the drop reason "short": only the compiled loops count the trickled bytes as
+        # too-short messages here.
         cut = {reason: n for reason, n in stage.server.dropped.items() if reason != "short"}
         assert cut == {"tcp_idle": 2}
         stage.server.set_limits(STRANGERS)
@@ -88,7 +89,7 @@ async def test_who_waits_for_an_answer_is_not_idle(
 ) -> None:
     turns: list[Callable[[], None]] = []
     monkeypatch.setattr(Turns, "wait", lambda _, go_on: turns.append(go_on))
-    # Nobody looks at the misses of the compiled loops.
+    # Disable the scheduler, so that the queries that the compiled loops queue stay unanswered.
     monkeypatch.setattr("support.stages.tcp.MissScheduler", lambda _: None)
 
     async with serving(kind, limits=Limits(exempt=(), tcp_idle_timeout_seconds=0.05)) as stage:
@@ -99,7 +100,8 @@ async def test_who_waits_for_an_answer_is_not_idle(
             return int(server.dropped["tcp_idle"])
 
         waiting, writer = await stage.connect()
-        # The event loop answers some at once, and compiled loops none.
+        # Send enough non-precompiled queries to make one wait: the asyncio server answers a few
+        # immediately, the compiled loops none.
         misses = 1 if kind == "native" else MISSES_AT_ONCE + 1
         writer.write(framed(*[make_query(MX1, ANY)] * misses))
         await until(lambda: turns or (kind == "native" and not server.sleep()), "a miss to wait")
@@ -122,8 +124,8 @@ async def test_at_the_limit_the_longest_idle_one_is_closed(kind: str) -> None:
         for count in range(1, 4):
             peers.append(await stage.connect())
             await opened(stage, count)
-        # The first has done something since, so the second is idle for the longest time.
-        # A second answer comes only once the first one has counted.
+        # Use the first connection, so that the second has been idle longest. Query twice: the
+        # second answer proves that the first was recorded as activity.
         for _ in range(2):
             peers[0][1].write(framed(make_query(MX1)))
             await message(peers[0][0])

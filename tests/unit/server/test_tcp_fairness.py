@@ -1,4 +1,4 @@
-"""All connections together get a limited number of misses answered in a turn."""
+"""Each event loop iteration answers a limited number of non-precompiled TCP queries in total."""
 
 import asyncio
 

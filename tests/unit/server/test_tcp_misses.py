@@ -1,4 +1,4 @@
-"""Misses over TCP: a limited number in each turn, so that hits do not wait."""
+"""TCP queries without a precompiled reply are rationed, so that they do not delay the others."""
 
 import asyncio
 from collections import Counter
@@ -21,7 +21,7 @@ MISS = make_query(MX1, ANY)
 
 
 class Turns:
-    """Counts the event loop's turns, and the misses that were answered in each."""
+    """Counts the non-precompiled queries (misses) answered in each event loop iteration."""
 
     def __init__(self, stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
         self.misses: Counter[int] = Counter()
@@ -63,7 +63,8 @@ async def test_all_connections_share_a_turn_s_misses(
             for ident in range(each):
                 assert (await message(reader))[:2] == ident.to_bytes(2, "big")
         assert sum(turns.misses.values()) == connections * each
-        # The count begins anew within a turn, so that one may see the end of one count and another.
+        # The server's quota resets in the middle of an event loop iteration, so one iteration may
+        # see up to two quotas.
         assert max(turns.misses.values()) <= 2 * MISSES_A_TURN
         assert len(turns.misses) >= connections * each / (2 * MISSES_A_TURN)
 
@@ -82,7 +83,8 @@ async def test_nobody_waits_for_the_misses_of_others(rrtype: str | int) -> None:
         before = stage.server.misses.count
         writer.write(framed(make_query(MX1, rrtype)))
         await message(reader)
-        # A hit needs a turn or two of the event loop, a miss so many that all had a share.
+        # A query with a precompiled reply waits one or two event loop iterations. Any other waits
+        # until each flooding client has had its share.
         turns = 2 * flooding * MISSES_AT_ONCE / MISSES_A_TURN + 20
         assert stage.server.misses.count - before < turns * MISSES_A_TURN < flooding * each / 2
         for flooded, _ in floods:
@@ -113,7 +115,7 @@ async def test_cookies_are_made_a_few_a_turn() -> None:
 async def test_misses_and_hits_of_a_connection_keep_their_order(kind: str) -> None:
     async with serving(kind) as stage:
         reader, writer = await stage.connect()
-        # ANY is answered with the addresses, and turns them as A does.
+        # An ANY query returns the addresses and advances their rotation, like an A query.
         kinds = ("A", ANY, "MX", "AAAA")
         packets = [make_query(MX1, rrtype, ident=7) for rrtype in kinds * 20]
         writer.write(framed(*packets))
@@ -145,6 +147,6 @@ async def test_close_does_not_wait_for_misses(kind: str) -> None:
         await message(reader)
         await stage.server.close()
         assert not stage.server.connections
-        # Whose queries are left unread may see a reset instead of an end.
+        # A client whose queries were left unread may get a TCP reset instead of a clean close.
         with suppress(ConnectionResetError):
             await reader.read()

@@ -1,4 +1,4 @@
-"""Transfers over TCP: slow readers get all of them, and nobody else waits."""
+"""Zone transfers over TCP: a slow reader gets the complete zone and delays no other client."""
 
 import asyncio
 import logging
@@ -27,7 +27,7 @@ BIG = transferable(big_snapshot(TEXTS))
 
 
 async def received(reader: asyncio.StreamReader, query: dns.message.Message) -> bool:
-    """Read a signed transfer of BIG; tell whether every record came and nothing else."""
+    """Read a signed transfer of the large test zone; return whether it has exactly its records."""
     zone = zone_at(BIG, from_text("example.com."))
     assert zone is not None
     left = 2 + sum(len(rrset.rdatas) for _, rrset in records(BIG, zone))
@@ -65,7 +65,7 @@ async def test_answers_do_not_wait_for_transfers(kind: str) -> None:
             writer.write(framed(packet))
             assert len(await message(reader)) == len(expected(packet, BIG, TCP4) or b"")
         assert not stage.server.misses.transferred
-        # They all go on, side by side.
+        # All the transfers continue concurrently.
         assert [await message(each) for each in readers]
 
 
@@ -90,7 +90,7 @@ async def test_a_connection_may_ask_for_several_zones_and_for_other_things(kind:
 
 
 async def test_what_follows_a_request_that_is_far_too_long_is_answered(kind: str) -> None:
-    # The first 4096 octets are a whole request, and more are not looked at.
+    # The first 4096 bytes form a complete request; the server ignores the rest of the message.
     padding = dns.edns.GenericOption("65001", bytes(4052))
     request = dns.message.make_query("example.com", "AXFR", use_edns=0, options=[padding])
     wire = request.to_wire(max_size=65535)
@@ -170,7 +170,7 @@ async def test_too_many_transfers_of_one_client_must_wait(
         reader = await begun(stage, query)
         reply = dns.message.from_wire(await message(reader), keyring=RING, request_mac=query.mac)
         assert reply.rcode() == dns.rcode.SERVFAIL
-    # Whoever is gone is forgotten.
+    # The per-client transfer counts keep no entries for disconnected clients.
     assert not stage.server.transfers._clients
 
 
@@ -201,7 +201,7 @@ async def test_refusals_are_told_but_not_each_of_a_flood(caplog: pytest.LogCaptu
         assert stage.server.misses.transferred == {("axfr", "refused"): 30}
         lines = [line for line in caplog.messages if "event=transfer_refused" in line]
         assert len(lines) == 10
-        assert "no entry of transfers.secondaries has this address with this key" in lines[0]
+        assert "no entry in transfers.secondaries matches this address and key" in lines[0]
         stage.server.misses._refusals._began_at = 0.0
         writer.write(framed(dns.message.make_query("example.com", "AXFR").to_wire()))
         await message(reader)

@@ -1,4 +1,4 @@
-"""The thread of a compiled loop; `test_nativeudp.py` has the loop itself."""
+"""The thread that runs a compiled loop; `test_native_udp.py` tests the loop itself."""
 
 import threading
 

@@ -16,7 +16,7 @@ MX1 = "mx1.example.com."
 
 
 def make_loop(stagger: int) -> UdpLoop:
-    """A loop that is not started; its socket is closed with it."""
+    """Return a UDP loop that is never started; its socket is already closed."""
     (pair,) = bind_all([Endpoint("127.0.0.1", 0)])
     loop = UdpLoop(pair.udp[0], pair, TABLE, Limits(), stagger)
     pair.close()
@@ -41,7 +41,7 @@ def test_adds_up_hits_and_misses_of_all_parts() -> None:
         for proto, family in (("udp", "ipv4"), ("udp", "ipv6"), ("tcp", "ipv6"))
         for rrtype in ("A", "MX")
     }
-    # An alert on a rate needs series from the start.
+    # Metric series must exist at 0 from the start, or an alert on their rate would have no data.
     assert counts.requests["tcp", "ipv4", "AAAA"] == 0
     assert counts.responses == {
         ("udp", "NOERROR"): 4, ("tcp", "NOERROR"): 2,
@@ -49,7 +49,7 @@ def test_adds_up_hits_and_misses_of_all_parts() -> None:
         ("udp", "REFUSED"): 0, ("tcp", "REFUSED"): 0,
     }  # fmt: skip
     assert counts.dropped == {"odd": 3, "short": 3}
-    # Each part began with another address.
+    # Each server loop started its rotation at a different address.
     assert {key: count for key, count in counts.leads.items() if count} == {
         (MX1, "192.0.2.11"): 1,
         (MX1, "192.0.2.21"): 1,

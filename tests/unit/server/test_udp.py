@@ -148,7 +148,7 @@ def test_only_a_link_local_source_keeps_its_interface() -> None:
     assert batch._controls[:28].tobytes() == b"h" * 16 + bytes(4) + b"source00"
 
 
-# --- living -----------------------------------------------------------------------------------
+# --- Starting and stopping the loop -----------------------------------------------------------
 
 
 def test_stop_answers_what_has_arrived(make_loop: MakeLoop) -> None:
@@ -234,7 +234,7 @@ def test_what_was_published_before_a_query_answers_it(make_loop: MakeLoop) -> No
     assert loop.misses.snapshot is TABLE.snapshot
 
 
-# --- faults -----------------------------------------------------------------------------------
+# --- Socket errors and internal errors --------------------------------------------------------
 
 
 def test_a_fault_costs_one_query_its_answer(

@@ -1,4 +1,4 @@
-"""Rate limiting in the UDP loop: the same for hits and misses, not for who shows a cookie."""
+"""UDP rate limiting applies to precompiled and other replies alike; a valid cookie exempts."""
 
 from dataclasses import replace
 from ipaddress import ip_network
@@ -21,7 +21,7 @@ CLIENT_COOKIE = b"\0\x0a\0\x08clientck"
 
 
 class _Clock:
-    """A clock that a test moves: the second's turn must not come into the middle of it."""
+    """A fake clock, so that the rate limit's next second cannot begin in the middle of a test."""
 
     def __init__(self) -> None:
         self.seconds = 1000.0
@@ -44,7 +44,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> _Clock:
 
 
 def replies(loop: Staged, port: int, packet: bytes, count: int) -> list[bytes]:
-    """Send a packet so often; return what comes back. The loop's turns are taken by hand."""
+    """Send a packet `count` times, stepping the loop manually, and return the replies."""
     with client(port) as asker:
         asker.setblocking(False)
         found = []
@@ -128,7 +128,8 @@ def test_a_valid_cookie_exempts_and_others_do_not(
     assert not replies(loop, port, make_query(MX1, rrtype, tail=opt()), 5)
     assert not replies(loop, port, make_query(MX1, rrtype), 5)
     assert loop.limited == {"dropped": 20}
-    # An hour later the cookie is none of ours any more; but then there is credit again.
+    # An hour later the cookie has expired, so the client gets only the replies that its refilled
+    # rate limit allows.
     clock.seconds += 3700
     assert len(replies(loop, port, known, 10)) == 3
 

@@ -1,4 +1,4 @@
-"""Misses of the UDP loop: a limited number waits behind the hits."""
+"""UDP queries without a precompiled reply wait in a bounded queue, behind all other queries."""
 
 import logging
 import socket
@@ -63,7 +63,7 @@ def test_what_does_not_fit_into_the_queue_is_dropped_and_counted(make_loop: Make
     with client(port) as asker:
         for ident in range(count):
             asker.send(numbered(MISS, ident))
-        # Each turn queues a batch and answers one miss.
+        # Each loop iteration queues a batch of these queries, and answers only one of them.
         turns = count // BATCH
         for _ in range(turns):
             loop.turn()
@@ -91,7 +91,7 @@ def test_a_turn_makes_so_many_cookies_and_the_rest_are_misses(make_python_loop: 
         assert 0 < waiting < count
         loop.start()
         assert sorted(idents(asker, count)) == list(range(count))
-    # One of the misses was answered in the first turn.
+    # One queued query was already answered in the first loop iteration.
     assert loop.misses.count == waiting + 1
     assert sum(loop.executor.answered().values()) == count - loop.misses.count
 

@@ -1,4 +1,4 @@
-"""The SMTP dialogue: one list of conversations, run whole and one byte at a time."""
+"""The SMTP dialogue: each test conversation is fed in all at once, and one byte at a time."""
 
 from collections.abc import Iterable, Iterator
 
@@ -58,7 +58,7 @@ def verify(case: Case, events: list[Event], dialogue: Dialogue) -> None:
     assert said == [command.encode() + b"\r\n" for command in case.said]
     assert events.count(Finished()) == case.finished
     assert dialogue.finished is case.finished
-    # A handshake is asked for exactly where one came to something.
+    # The dialogue requests a TLS handshake exactly in the cases that script a handshake result.
     asked = sum(isinstance(event, Handshake) for event in events)
     assert asked == any(turn in (SECURED, FAILED) for turn in case.turns)
     if case.finished:

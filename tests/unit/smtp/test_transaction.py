@@ -1,4 +1,4 @@
-"""The dialogue of the transaction check, its samples, and refusals that concern the checker."""
+"""The transaction check's dialogue, its test messages, and detecting rate limits or greylisting."""
 
 import email
 import hashlib

@@ -34,13 +34,13 @@ TYPES = ("A", "AAAA", "MX", "NS", "SOA", "TXT", "CNAME", "DS", "ANY", "HTTPS", 6
 
 
 def name_of(octets: int, apex: bytes = b"") -> bytes:
-    """A name of that many octets: labels as long as they may be, then `apex` or the root."""
+    """Return a name of `octets` bytes: labels of maximum length, then `apex` or the root."""
     apex = apex or b"\0"
     remaining = octets - len(apex)
     labels = b""
     while remaining:
         label = min(remaining - 1, 63)
-        # Never leave a single byte: a label needs at least two.
+        # Never leave exactly one byte to fill: a label needs at least two.
         label -= remaining - 1 - label == 1
         labels += bytes([label]) + b"q" * label
         remaining -= 1 + label
@@ -54,7 +54,7 @@ def with_domains(snapshot: Snapshot, *domains: bytes) -> Snapshot:
 
 
 def with_profile_rrset(prefix: bytes, rrset: RRset) -> Snapshot:
-    """A snapshot whose default profile has another RRset, and no domains."""
+    """A snapshot without domains, whose default profile has one additional RRset."""
     default = SNAPSHOT.profiles["default"]
     rrsets = {owner: dict(types) for owner, types in default.contents.rrsets.items()}
     rrsets.setdefault(prefix, {})[rrset.rrtype] = rrset
@@ -104,7 +104,7 @@ def test_compiling_with_a_table_before_says_what_a_full_one_says() -> None:
     check()
 
 
-# --- templates --------------------------------------------------------------------------------
+# --- Answer templates that many names share ---------------------------------------------------
 
 
 LENGTHS = (1, 3, *range(5, 256))
@@ -143,7 +143,8 @@ def test_names_of_all_lengths_in_a_zone_do_not_exist() -> None:
 
 
 def test_records_without_a_template_are_never_called_absent() -> None:
-    # Each name comes twice; the second time it would need a pointer that reaches too far.
+    # Each MX target appears twice, and some repeats would need a compression pointer beyond the
+    # 14-bit limit.
     exchanges = [b"\0\12" + bytes([60]) + b"%060d" % number + ROOT for number in range(300)]
     exchanges += [b"\0\24" + exchange[2:] for exchange in exchanges]
     snapshot = with_profile_rrset(b"", RRset(MX, 60, tuple(exchanges)))
@@ -160,8 +161,8 @@ def test_records_without_a_template_are_never_called_absent() -> None:
 
 @pytest.mark.untraced
 def test_pointers_at_the_edge_of_their_reach_are_never_written_wrong() -> None:
-    # The last record points to the one before it, which stands about where 14 bits end: within
-    # them for short QNAMEs, beyond for long ones.
+    # The last record has a compression pointer to the previous one, whose offset is near the 14-bit
+    # limit: below it for short QNAMEs, above it for long ones.
     domains = [name_of(octets) for octets in (3, 11, 65, 66, 128, 255)]
     templated = set()
     for filler in range(15950, 16400, 30):
@@ -286,11 +287,12 @@ def test_ds_at_a_domains_apex_belongs_to_the_zone_above() -> None:
 
 
 def _filling(octets: int) -> list[bytes]:
-    """MX RDATAs without a name in common, so that with owner, type and so on they have `octets`."""
+    """Return MX RDATAs with unrelated names, whose encoded records total `octets` bytes."""
     rdatas = []
     number = 0
     while octets:
-        # Each RDATA has 12 octets before it; the rest must hold another record, or nothing.
+        # Each record has 12 bytes before its RDATA. Leave either no bytes or enough for another
+        # record.
         size = octets if octets <= 77 else min(77, octets - 20)
         label = b"%0*d" % (size - 12 - 2 - 2, number)
         rdatas.append(b"\0\12" + bytes([len(label)]) + label + ROOT)

@@ -1,4 +1,4 @@
-"""A table that is made from the one before it compiles what changed and nothing else."""
+"""Deriving a table from the previous one recompiles only the names that changed."""
 
 from dataclasses import replace
 
@@ -125,7 +125,7 @@ def test_a_changed_domain_compiles_itself_and_no_others(make_executor: Maker) ->
     other = domains.changed({new: default, turned: default, hiding: wild}, [customer, gone])
     first = compile_table(replace(SNAPSHOT, domains=domains), 1)
     second = compile_table(replace(SNAPSHOT, domains=other), 2, first)
-    # The names that the new apex hides, and what stands between it and the apex above.
+    # Besides the changed domains, the name that the new apex b.c.example.com hides is recompiled.
     assert changed_names(first, second) == {*names, "a.b.c.example.com."}
     assert len(compile_table(first.snapshot, 3, second).names) == len(first.names)
     executor = make_executor(first)

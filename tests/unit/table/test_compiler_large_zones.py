@@ -1,4 +1,4 @@
-"""With transfers, a failover changes a zone's serial. A large zone is not compiled again for it."""
+"""A failover changes a zone's serial if transfers are on, but must not recompile a large zone."""
 
 from dataclasses import replace
 

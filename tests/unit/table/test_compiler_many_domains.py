@@ -1,4 +1,4 @@
-"""Many filtered domains cost the table nothing: they share what their profile says."""
+"""Customer domains do not enlarge the table, because they share their profile's answers."""
 
 import random
 from dataclasses import replace

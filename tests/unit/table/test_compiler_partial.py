@@ -1,4 +1,4 @@
-"""Zones of which only a part is known: that part is answered, and SERVFAIL is said of the rest."""
+"""A partially loaded zone answers from the records that it has, and returns SERVFAIL otherwise."""
 
 from dataclasses import replace
 from itertools import product
@@ -69,7 +69,8 @@ def test_the_rest_is_servfail(dnssec: bool) -> None:
     ):
         assert _rcode(world, name, rrtype) == SERVFAIL
     assert (_rcode(world, "shop.test.", DNSKEY) == 0) is dnssec
-    # What others answer is not held up. But a proof beside it would speak of the rest.
+    # Delegations and DNAMEs still work in a partial zone. If it is signed they get SERVFAIL,
+    # because NSEC records would deny names that may exist.
     for name in ("sub.shop.test.", "x.sub.shop.test.", "www.old.shop.test."):
         assert _rcode(world, name, A) == (SERVFAIL if dnssec else 0 if "sub" in name else 3)
 

@@ -1,4 +1,4 @@
-"""The digest of what is answered: what makes no difference to it, and what does."""
+"""Which changes alter the digest of a server's DNS data, and which do not."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -62,7 +62,7 @@ def test_what_is_answered_differs(directory: Path, old: str, new: str) -> None:
     digest = AnswersDigest()
     before = digest.of(made(directory))
     assert digest.of(made(directory, TEXT.replace(old, new))) != before
-    # A digest is made from the one before it, and does not depend on that.
+    # The digest is updated incrementally, but the result must not depend on earlier snapshots.
     assert digest.of(made(directory)) == before
 
 

@@ -1,4 +1,4 @@
-"""Parts of a table: templates that fit any name, counters, and the gaps of a signed zone."""
+"""Parts of the answer table: templates, query counters, and the NSEC ranges of a signed zone."""
 
 from rrdns.model.names import sort_key
 from rrdns.model.rrtypes import MX, NOERROR, NXDOMAIN, TXT, A
@@ -14,7 +14,7 @@ def test_a_template_without_pointers_is_the_same_for_all_names() -> None:
 
 def test_pointers_move_with_the_length_of_the_question() -> None:
     template = Template(b"..x..y..", ((0, 2),), ((3, 0), (6, 1)))
-    # A name of 10 octets ends at 22, with an apex of 5 at 17; the body begins at 26.
+    # A 10-byte QNAME ends at offset 22, its 5-byte apex starts at 17, and the records start at 26.
     assert template.at(10, 5) == b"\xc0\x1cx\xc0\x11y\xc0\x10"
     assert template.body == b"..x..y.."
 

@@ -1,4 +1,4 @@
-"""Shared answers where there is nothing to share, or not all of it."""
+"""Edge cases in which an answer template cannot be built, or covers only some queries."""
 
 import pytest
 from support.wire.queries import make_query
@@ -21,7 +21,7 @@ def world(zone: Contents) -> Snapshot:
 
 
 def compare(found: Snapshot, name: str, rrtype: str | int = "A") -> bytes | None:
-    """Execute; what is said must be what the responder says."""
+    """Run a query against the table; any precompiled reply must equal the responder's."""
     packet = make_query(name, rrtype)
     said = PythonExecutor(compile_table(found, 1)).execute(packet, UDP4)
     if said is not None:
@@ -88,8 +88,8 @@ def test_a_wildcard_below_a_delegation_is_nobody_s_answer() -> None:
 
 @pytest.mark.untraced
 def test_an_answer_too_long_for_pointers_is_no_template() -> None:
-    # Each exchange stands there twice, and the last ones beyond what a pointer can reach when the
-    # question before them is the longest.
+    # Each MX target appears twice. With the longest QNAME, the last ones lie beyond the reach of a
+    # compression pointer.
     mail = "\n".join(f"* MX {number} m{number // 2:04d}." for number in range(1000))
     found = world(contents(f"{mail}\n* TXT short", "test."))
     assert compare(found, "x.test.", MX) is None

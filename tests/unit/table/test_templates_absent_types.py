@@ -1,4 +1,4 @@
-"""NODATA for a name that has records of the types that the compiler would ask for it with."""
+"""NODATA is compiled correctly even if a name has the types that the compiler samples it with."""
 
 import pytest
 from support.wire.queries import make_query

@@ -1,4 +1,4 @@
-"""Orders of addresses: a few are asked for, and the rest is right or asked for too."""
+"""Address orders that are derived from a few sample replies must equal the responder's."""
 
 from collections import Counter
 from dataclasses import replace
@@ -144,7 +144,7 @@ def test_an_answer_that_is_not_like_the_one_before_is_the_responders() -> None:
         assert turned_entry(*known, has) is None
     assert turned_entry(entry, has, none) is None
     assert turned_entry(entry, has, has) == entry
-    # Its only node has no address of this type any more, and then again.
+    # The host loses its only address of this type, and then gets it back.
     gone = replace(snapshot, answers={**snapshot.answers, (host, 1): none})
     back = replace(snapshot, answers={**snapshot.answers})
     without = compile_table(gone, 2, table)

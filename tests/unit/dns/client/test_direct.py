@@ -1,4 +1,4 @@
-"""One question to a name server itself: over UDP, over TCP, and to nobody."""
+"""Direct queries to a name server: over UDP, over TCP, and when no server responds."""
 
 import asyncio
 import socket
@@ -15,7 +15,7 @@ from rrdns.model.rrtypes import DNSKEY, SOA
 from rrdns.model.settings import Endpoint
 
 APEX = from_text("example.com.")
-# RFC 6605, section 6.1, with its tag.
+# The example DNSKEY of RFC 6605, section 6.1, and its key tag.
 KEY = (
     "257 3 13 GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edb"
     " krSqQpF64cYbcB7wNcP+e+MAnLr+Wi9xMWyQLc8NAA=="

@@ -1,4 +1,4 @@
-"""Questions and replies over UDP and TCP, with a server on loopback that misbehaves."""
+"""Queries and replies over UDP and TCP, against a misbehaving server on loopback."""
 
 import asyncio
 import socket
@@ -62,7 +62,7 @@ async def test_only_the_reply_to_the_question_counts() -> None:
     good = _reply(QUESTION)
     other = _reply(QUESTION[:2] + encoded(from_text("other.test."), MX, 0)[2:])
     assert await _exchanged(b"", QUESTION, b"\0\0" + good[2:], other, good) == good
-    # A server that understands nothing repeats no question.
+    # A FORMERR reply is accepted without a question section, which the server could not parse.
     refused = QUESTION[:2] + b"\x80\x01" + bytes(8)
     assert await _exchanged(refused) == refused
 

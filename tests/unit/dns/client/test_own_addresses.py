@@ -1,4 +1,4 @@
-"""Which addresses are this machine's, also where any address may be bound."""
+"""Detecting this machine's own addresses, even if the kernel allows binding any address."""
 
 import sys
 
@@ -17,7 +17,7 @@ def test_an_address_that_can_be_bound_may_be_of_another_machine() -> None:
     with namespace(*(each for each in OWN if "25" in each)) as inside:
         inside.lead_away("0.0.0.0/0", "::/0")
         for version in ("4", "6"):
-            # As keepalived wants it.
+            # Allow binding non-local addresses, as hosts that run keepalived do.
             inside.run("sysctl", "-w", f"net.ipv{version}.ip_nonlocal_bind=1")
         found = inside.run(sys.executable, "-c", SHOW.format(OTHERS + OWN))
     assert found.split() == OWN

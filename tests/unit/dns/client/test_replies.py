@@ -1,4 +1,4 @@
-"""Replies read as dnspython reads them."""
+"""The client's reply parser must agree with dnspython."""
 
 import dns.flags
 import dns.message
@@ -52,7 +52,7 @@ def test_records_are_in_lowercase_wire_format() -> None:
 
 def test_a_message_that_ends_too_early_is_none() -> None:
     message = _message()
-    # The last octets are the OPT record's, which is not read.
+    # The message ends in an OPT record, which the parser ignores, so truncating that is harmless.
     end = message.rindex(b"\xab") + 1
     assert read_reply(message[:end]) == _read(message)
     assert [read_reply(message[:octets]) for octets in range(end)] == [None] * end

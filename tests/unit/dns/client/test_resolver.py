@@ -1,4 +1,4 @@
-"""Questions to a resolver on loopback: their pace, silence, and answers that are shared."""
+"""Queries to a resolver on loopback: rate limiting, timeouts and the shared result cache."""
 
 import asyncio
 
@@ -54,7 +54,7 @@ async def test_the_next_resolver_takes_the_place_of_one_that_gives_no_answers(mo
             assert asker.resolver == good.endpoint
             way.clear()
         bad.refusing.add(".")
-        with pytest.raises(CannotAskError, match="refuses to answer this machine"):
+        with pytest.raises(CannotAskError, match="refuses queries from this machine"):
             await Asker(bad.endpoint, 10_000, (bad.endpoint,)).check()
 
 
@@ -82,7 +82,7 @@ async def test_a_resolver_that_fails_at_everything_is_named():
 
         await ask_often()
         resolver.failing.add(".")
-        with pytest.raises(CannotAskError, match="answers SERVFAIL to all questions"):
+        with pytest.raises(CannotAskError, match="answers SERVFAIL to all queries"):
             await ask_often()
 
 

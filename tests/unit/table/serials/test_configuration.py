@@ -1,4 +1,4 @@
-"""The serials of a whole configuration, and when those of secondaries are ahead of them."""
+"""Assigning SOA serials to a configuration, and detecting secondaries with newer serials."""
 
 from dataclasses import replace
 
@@ -25,7 +25,7 @@ NOTHING = Membership()
 
 
 def made(serial: int = 7, text: str = CONFIGURATION) -> Config:
-    """Return a configuration that secondaries follow, with a whole zone."""
+    """Return a configuration with zone transfers enabled and one hosted zone."""
     config = configure(
         text.replace("\ndomains:\n", FILES), {"shop.test.zone": WHOLE.format(serial)}
     )
@@ -33,7 +33,7 @@ def made(serial: int = 7, text: str = CONFIGURATION) -> Config:
 
 
 def serials(config: Config) -> list[int]:
-    """Return those of our own zone, the whole zone and a domain."""
+    """Return the serials of the operator's own zone, the hosted zone and a customer domain."""
     contents = config.zones[OWN].contents, config.zones[SHOP].contents
     return [each.soa.serial for each in (*contents, config.domains[CUSTOMER].contents)]
 
@@ -41,7 +41,7 @@ def serials(config: Config) -> list[int]:
 def test_without_a_state_everything_of_ours_is_new() -> None:
     config = continued(made(), {}, {}, NOTHING, NOW, in_doubt=False)
     assert serials(config) == [NOW, 7, NOW]
-    # Nobody follows these: they have the times of their files.
+    # Without zone transfers, the zones keep the serials that they got from their files.
     alone = replace(made(), transfers=None)
     assert serials(continued(alone, {}, {}, NOTHING, NOW, in_doubt=False)) == serials(alone)
 
@@ -72,7 +72,7 @@ def test_a_name_that_somebody_else_answers_now_gets_a_newer_serial() -> None:
     again = renumbered(made(), served, NOTHING, NOW + 5)
     assert serials(again) == [NOW, 7, NOW]
     assert again.zones[OWN] is config.zones[OWN]
-    # Its profile was signed until now.
+    # The serial also stays if the hosted zone was served unpacked, as it is while it is signed.
     signed = replace(served, zones={apex: config.zones[apex] for apex in (OWN, SHOP)})
     assert serials(renumbered(made(), signed, NOTHING, NOW + 5)) == [NOW, 7, NOW]
     lasts = Membership(zones={SHOP: 2026122301, OWN: NOW + 1}, profiles={"default": NOW + 2})
@@ -81,7 +81,8 @@ def test_a_name_that_somebody_else_answers_now_gets_a_newer_serial() -> None:
     assert is_newer(whole, 2026122301)
     more = made(8, CONFIGURATION.replace("deep", "deeper").replace("value: below", "value: new"))
     assert serials(renumbered(more, served, NOTHING, NOW + 9)) == [NOW + 9, 8, NOW + 9]
-    # The others are new.
+    # If nothing was served before, all zones but the hosted one get the current time as their
+    # serial.
     nobody = Snapshot({}, {}, {}, {})
     assert serials(renumbered(made(), nobody, NOTHING, NOW)) == [NOW, 7, NOW]
     same = replace(made(), zones={**config.zones}, profiles=config.profiles)
@@ -94,13 +95,16 @@ def test_a_name_that_somebody_else_answers_now_gets_a_newer_serial() -> None:
     ("name", "held", "ahead"),
     [
         (OWN, NOW - 5, False),
-        # It changed just now, and another server was quicker than the time.
+        # The zone has just changed, so only our own serial counts, even if another server ran ahead
+        # of the clock.
         (OWN, NOW + 5, True),
-        # Another server may have changed it since.
+        # A slightly newer serial is plausible for a domain: another server may have changed it
+        # since.
         (CUSTOMER, NOW + 5, False),
         (OWN, NOW + 50, True),
         (CUSTOMER, NOW + 50, True),
-        # We have the owner's serial, and another server counts by the time.
+        # For a hosted zone we serve its source's serial, so any newer one is ahead, even if a
+        # peer's time-based serial caused it.
         (SHOP, 8, True),
         (SHOP, 7, False),
         (from_text("catalog.test"), 6, False),

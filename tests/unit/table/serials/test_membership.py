@@ -1,4 +1,4 @@
-"""Zones and domains that come, go or change their profile; the catalog follows."""
+"""Serials and the catalog zone when zones and domains are added, removed or change profile."""
 
 from dataclasses import replace
 
@@ -37,7 +37,8 @@ def test_domains_come_go_and_move() -> None:
     config = with_domains("customer.test, wild.test", "new.test")
     found = membership(served_at(default=5, wild=9), config, {})
     assert (found.added, found.removed) == ((from_text("new.test"),), (SUB,))
-    # Nobody answers one of them any more, and another one had the serial 9 before.
+    # The removed domain's last serial (5) is remembered. The profile that gained a domain must
+    # exceed that domain's old serial (9).
     assert (found.profiles, found.zones, found.gone) == ({"default": 9}, {}, {SUB: 5})
     served = served_at(default=3, wild=3, config=config)
     assert membership(served, CONFIG, found.gone).profiles == {"default": 5, "wild": 3}
@@ -79,21 +80,22 @@ def test_a_domain_may_also_have_a_zone_from_a_catalog() -> None:
     for before, config, added, removed, zones, profiles in (
         ("listed", both, (), (), {WILD: 9}, {}),
         ("both", listed, (), (), {}, {"wild": 77}),
-        # It stays a member of the catalog when somebody removes it from the list.
+        # A domain that also has a zone stays in the catalog when it is removed from the domain
+        # list.
         ("both", alone, (new,), (), {}, {}),
         ("alone", both, (), (new,), {}, {}),
     ):
         found = membership(served[before], config, {})
         assert (found.added, found.removed) == (added, removed)
         assert (found.zones, found.profiles) == (zones, profiles)
-    # Names that come back have newer serials than they had.
+    # A domain that is added again gets a newer serial than it had before its removal.
     one, two = from_text("one.test"), from_text("two.test")
     found = membership(SERVED, with_domains("one.test, two.test", "wild.test"), {one: 9, two: 9})
     assert found.profiles == {"default": 9}
     assert membership(SERVED, both, {WILD: 3}).zones[WILD] != 3
     fresh = replace(CONFIG, zones={**CONFIG.zones, one: replace(whole, apex=one)})
     assert membership(SERVED, fresh, {one: 4}).zones == {one: 4}
-    # A member stands there once.
+    # A name that is both a zone and a listed domain appears in the catalog only once.
     names = list(catalog.listed(both.zones, both.domains))
     assert sorted(names) == sorted({*both.zones, *both.domains})
 
@@ -107,7 +109,8 @@ def test_names_that_moved_while_the_server_was_down() -> None:
     files = {"shop.test.zone": "@ 60 IN SOA a. b. 7 1 1 1 1\n@ 60 NS ns.panel.test.\n"}
     text = CONFIGURATION.replace("\ndomains:\n", "\ndomains:\n  - {zone_files: '*.zone'}\n")
     config = configure(text, files)
-    # It may have been a domain of some profile.
+    # A zone without a saved serial may have been a profile's domain, so it must exceed the
+    # profiles' serial.
     assert since_start(config, {}, {}, 100).zones == {shop: 100}
     assert since_start(config, {shop: 7}, {}, 100).zones == {}
     assert since_start(config, {}, {}, None).zones == {}
@@ -117,7 +120,8 @@ def test_only_so_many_names_are_remembered(monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setattr(module, "MOST_GONE", 1)
     found = since_start(CONFIG, {}, {from_text(f"n{n}.test"): n for n in (1, 3, 2)}, None)
     assert found.gone == {from_text("n2.test"): 2, ROOT: 3}
-    # Whoever comes now may have been one of those that are forgotten.
+    # A newly added domain may be one whose last serial was forgotten, so it must exceed the highest
+    # forgotten serial.
     config = with_domains("customer.test, new.test", "wild.test")
     assert membership(served_at(default=2, wild=2), config, found.gone).profiles["default"] == 3
 

@@ -43,7 +43,7 @@ OTHER = from_text("wild.example")
 
 
 def contents(*changes: tuple[str, str], serial: int = 100) -> Contents:
-    """Return example.com of the configuration with some texts replaced, under a serial."""
+    """Return the zone example.com with this serial, after text replacements in its YAML."""
     return with_serial(configure(_changed(*changes)).zones[APEX].contents, serial)
 
 
@@ -66,7 +66,7 @@ LATER = SIGNED_AT + 30 * DAY
 
 
 def given(serial: int, *changes: tuple[str, str]) -> Contents:
-    """Return the same with a serial that somebody chose."""
+    """Return the zone example.com with a serial that is set in the configuration."""
     text = f"    soa: {{serial: {serial}}}\n    hosts:"
     found = configure(_changed(("    hosts:", text), *changes)).zones[APEX].contents
     assert found.soa.serial == serial
@@ -78,7 +78,8 @@ def given(serial: int, *changes: tuple[str, str]) -> Contents:
 )
 def test_other_contents_have_a_newer_serial(change: tuple[str, str]) -> None:
     assert renewed(contents(change, serial=200), OLD, NOW).soa.serial == NOW
-    # Nobody transfers it: then it has the time of its newest file.
+    # Without zone transfers, the serial is the time of the zone's newest file, as long as that is
+    # newer.
     assert renewed(contents(change, serial=200), OLD, None).soa.serial == 200
     assert renewed(contents(change, serial=99), OLD, None).soa.serial == 101
     assert digest(contents(change)) != digest(OLD)
@@ -105,7 +106,7 @@ def test_a_given_serial_is_the_lowest_one() -> None:
     first = renewed(dated, OLD, NOW)
     assert is_newer(first.soa.serial, 2026122301)
     assert renewed(dated, first, NOW + 9) is first
-    # From then on it follows the time, on every server alike.
+    # After a configured serial, later serials advance with the clock, equally on every server.
     second = renewed(given(2026122301, ANOTHER_RECORD), first, NOW + 9)
     assert second.soa.serial == first.soa.serial + 9
     without = renewed(contents(ANOTHER_TTL, serial=5), second, NOW + 20)
@@ -128,7 +129,7 @@ def test_a_restart_continues_where_it_was(new: Contents, in_doubt: bool, serial:
     assert restored(new, known, NOW, in_doubt=in_doubt).soa.serial == serial
 
 
-# --- addresses --------------------------------------------------------------------------------
+# --- Serials after a change of host addresses -------------------------------------------------
 
 CONFIG = configure(CONFIGURATION)
 
@@ -152,7 +153,7 @@ def test_a_host_that_answers_otherwise_moves_its_zone_alone() -> None:
     assert serial_of(now, zones) == 2_500_000_000
     assert zones[OTHER] is now.zones[OTHER]
     assert moved(before, before, 2_500_000_000) is before.zones
-    # Another snapshot with the same addresses, and one in which the zone is newer already.
+    # The serial stays if the addresses are the same, or if the zone already has a newer serial.
     assert moved(served(), before, 2_500_000_000) == before.zones
     assert moved(replace(now, zones=zones), before, 2_500_000_000) is zones
 
@@ -183,11 +184,11 @@ def test_the_first_answers_after_a_start_keep_the_serial_of_the_same_addresses()
     now = 1_900_000_000
     assert resumed(snapshot, known, now, in_doubt=False) is snapshot.zones
     assert serial_of(snapshot, resumed(snapshot, known, now, in_doubt=True)) == now
-    # Of a new zone nobody has anything yet.
+    # A new zone keeps its serial, because no secondary has a copy of it yet.
     assert resumed(snapshot, {}, now, in_doubt=False) is snapshot.zones
     other = {to_text(APEX): Numbered(100, digest(zone), "other")}
     assert serial_of(snapshot, resumed(snapshot, other, now, in_doubt=False)) == now
-    # The contents are others, too, and have a newer serial already.
+    # A zone whose records changed too already has a newer serial, which is not raised again.
     newer = replace(snapshot, zones={APEX: Zone(APEX, with_serial(zone, now + 5))})
     assert resumed(newer, other, now, in_doubt=False) is newer.zones
 
@@ -231,7 +232,7 @@ def test_a_key_that_was_copied_here_is_a_change_whatever_its_times_are() -> None
     assert resigned(replace(again, zones=now.zones), now, serial + 50) is now.zones
     newer = {APEX: Zone(APEX, with_serial(now.zones[APEX].contents, serial + 10))}
     assert resigned(replace(other, zones=newer), now, serial + 50) is newer
-    # After a start, what was served then decides.
+    # After a restart, the keys are compared with those saved by the previous run.
     assert resigned(other, None, serial + 50) is other.zones
     zone = now.zones[APEX].contents
     kept = partial(Numbered, serial, digest(zone), addresses(zone, now.answers), 0)
@@ -250,7 +251,7 @@ def test_the_domains_of_a_profile_get_a_newer_serial_with_other_keys() -> None:
     assert list(with_other_keys(signed(served(), unsigned=["wild"], timing=old), now)) == [
         "default"
     ]
-    # The times of a new key do that by themselves.
+    # A new key's own timestamps already raise the serial, so the profile is not reported.
     new = replace(USED, publish=LATER, activate=LATER)
     found = signed(served(), unsigned=["wild"], timing=new, now=LATER)
     assert list(with_other_keys(found, now)) == []
@@ -261,7 +262,7 @@ def test_the_domains_of_a_profile_get_a_newer_serial_with_other_keys() -> None:
 def test_a_zone_that_is_back_keeps_its_serial() -> None:
     whole = contents(serial=100)
     waiting = replace(whole, rrsets={}, hosts={}, soa=replace(whole.soa, serial=0), is_partial=True)
-    # None was served yet: every serial is fine.
+    # Any serial is accepted for a zone that has never been served.
     for serial in (5, 3 << 30):
         assert renewed(with_serial(whole, serial), waiting, NOW).soa.serial == serial
     expired = renewed(waiting, whole, NOW)
@@ -279,7 +280,7 @@ def test_a_packed_zone_is_numbered_like_any_other() -> None:
     changed = replace(PLAIN, rrsets={b"": PLAIN.rrsets[b""]})
     renumbered = contents_of(renewed_octets(pack(with_serial(changed, 7), WHOLE), old, NOW))
     assert (renumbered, renumbered.soa.serial) == (with_serial(changed, NOW), NOW)
-    # The owner's own serial is taken where it is newer.
+    # The serial from the hosted zone's source is used if it is newer than the served one.
     raised = contents_of(renewed_octets(pack(with_serial(changed, 107), WHOLE), old, NOW))
     assert raised.soa.serial == 107
     assert digest(old) == digest(contents_of(pack(with_serial(PLAIN, 200), WHOLE)))
@@ -298,6 +299,6 @@ def test_two_packed_zones_are_numbered_without_reading_their_records() -> None:
         expected = renewed_octets(new, contents_of(old), unix_now)
         served = {APEX: Zone(APEX, contents_of(old))}
         for packed in ({APEX: old}, {}):
-            # It may have been signed before.
+            # The previous version may not be packed, because signed zones are stored as objects.
             assert renewed_packed({APEX: new}, packed, served, unix_now) == {APEX: expected}
     assert renewed_packed({APEX: versions[0]}, {}, {}, NOW) == {APEX: versions[0]}

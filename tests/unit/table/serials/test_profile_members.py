@@ -1,4 +1,4 @@
-"""A restart sees that domains moved between profiles."""
+"""After a restart, checksums reveal that domains moved between profiles."""
 
 from support.worlds.tables import configure
 
@@ -27,6 +27,7 @@ def test_only_a_profile_that_may_have_got_domains_needs_a_newer_serial() -> None
     assert lost == serials
     assert maybe_moved(sums, moved, lost) == {"default": 9, "wild": 5}
     assert maybe_moved(sums, moved, {"default": 5}) == {"wild": 5}
-    # An older release kept none, and another one had a profile that is gone.
+    # No profile is reported if an older release saved no checksums, or if the saved profile no
+    # longer exists.
     assert losers({}, moved, serials) == {}
     assert losers({"gone": 7}, moved, serials) == {}
