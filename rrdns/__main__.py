@@ -6,13 +6,14 @@ import sys
 
 
 def main() -> None:
-    """Run the command line."""
+    """Prepare the process (standard streams, signals, OpenSSL), then run the command line."""
     _open_standard_streams()
     if "serve" in sys.argv:
-        # It would end a server that still loads. So it waits until the server can reload.
+        # SIGHUP would terminate a server that is still starting, so block the signal until the
+        # server is able to reload.
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
     if {"probe", "tlsa"} & set(sys.argv):
-        # OpenSSL reads it once, when something first needs it.
+        # Set OpenSSL's environment now: OpenSSL reads its configuration only once, on first use.
         from rrdns.prober.spawn import prepare_handshakes
 
         prepare_handshakes(os.environ)
@@ -24,7 +25,7 @@ def main() -> None:
 def _open_standard_streams() -> None:
     """Open /dev/null for each standard stream that is closed.
 
-    Otherwise the next file or socket gets its number, and the log is written into that.
+    Otherwise the next file or socket would get that descriptor, and the log would be written to it.
     """
     for number, name in enumerate(("stdin", "stdout", "stderr")):
         if getattr(sys, name) is None:

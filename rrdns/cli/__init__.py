@@ -78,7 +78,7 @@ VERBS = {
 
 
 class Verbs(click.Group):
-    """The group of all commands: imports them on demand, and prints their errors."""
+    """The top-level click group: imports each command on demand, and prints its errors."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
         """Return the command names in the order of `VERBS`, rather than alphabetically."""
@@ -110,7 +110,8 @@ class Verbs(click.Group):
 
         With --json, the error is also printed on stdout as a JSON document.
         """
-        # Look at the raw arguments, because a usage error may occur before the option is parsed.
+        # Search the raw arguments for --json, because a usage error may occur before click has
+        # parsed that option.
         ctx.meta[WANTS_JSON] = "--json" in takewhile(lambda word: word != "--", ctx.args)
         try:
             return super().invoke(ctx)

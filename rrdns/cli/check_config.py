@@ -27,7 +27,7 @@ EXIT_INVALID = 1
 
 
 class _CopyReader(Reader):
-    """Reads the file `copy` in place of the configuration at `path`."""
+    """A file reader that returns the contents of `copy` when it is asked for `path`."""
 
     def __init__(self, path: str, copy: str) -> None:
         super().__init__()
@@ -135,7 +135,8 @@ def _about_lists(path: str, copy: str, loaded: Loaded) -> Iterator[Problem]:
         why = why_held_back(last, new, settings.max_shrink, zones)
         if why is not None:
             yield replace(Held(why, last).problem(name), severity=Severity.WARNING)
-            # A start would use the last good list, so these domains do not count as removed.
+            # Load as a starting server would, with the last good list in place of a held-back one,
+            # so that the domains of a held-back list do not count as removed.
             found = load(path, tolerant=True, recall=kept_list, reader=_CopyReader(path, copy))
     _, gone = lost_since_accepted(path, found)
     for problem in gone:
@@ -148,7 +149,7 @@ def _about_lists(path: str, copy: str, loaded: Loaded) -> Iterator[Problem]:
 
 
 def _about_others(path: str, config: Config) -> Iterator[Problem]:
-    """Yield a warning if this server is its own only peer, as in a file copied from a peer."""
+    """Yield a warning if the only peer is this server itself, as in a file copied from a peer."""
     listen, servers = config.server.listen, config.other_servers
     if servers and all(is_this_one(server, listen) for server in servers):
         yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)

@@ -31,15 +31,15 @@ from rrdns.model.errors import (
 from rrdns.model.settings import DEFAULT_CONTROL
 
 STATUS_TIMEOUT_SECONDS = 10.0
-# A reload reads all domain files before it replies.
+# A reload request needs a long timeout: the server reads all domain files before it replies.
 RELOAD_TIMEOUT_SECONDS = 120.0
-# A change may wait some seconds for a slow disk.
+# The timeout of a request that changes the server's state, which may wait for a slow disk.
 CHANGE_TIMEOUT_SECONDS = 30.0
 _DOMAINS_PER_PAGE = 100_000
 # Finds the value of `control` in a configuration file that does not parse as YAML.
 _CONTROL = re.compile(r"""^[^#\n]*\bcontrol:\s*["']?([^"'#,}\s]+)""", re.MULTILINE)
 _NO_SERVER = "no server runs at"
-# The replies of a server that does not know the requested path or method.
+# The error replies by which a server says that it does not know the requested path or method.
 _UNKNOWN = [
     (status, {"error": status.phrase})
     for status in (HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED)
@@ -86,7 +86,8 @@ def find_server(path: str, *, warn: bool = True) -> Server:
     socket = _text(settings, "control") or DEFAULT_CONTROL
     server = Server(path, _socket_path(path, socket), _text(settings, "control_group"))
     if not Path(server.socket).exists():
-        # `control` may have been edited; a running server keeps its old socket until it restarts.
+        # The setting `server.control` may have been edited: a running server keeps its old socket
+        # until it restarts.
         return next(filter(_runs, _candidates(path)), server)
     return server
 
@@ -252,7 +253,8 @@ def _request(
             fetch_status(server)
         response = connection.getresponse()
         reply = Reply(response.status, load_escaped(response.read()))
-        # A path with an empty segment matches no route, which would look like an older server.
+        # An empty name makes a URL that matches no route. Report that as such, or it would be
+        # mistaken for a command that an older server does not know.
         if reply in _UNKNOWN and "" in path.partition("?")[0].split("/")[1:]:
             return Reply(HTTPStatus.BAD_REQUEST, {"error": "the name is empty"})
         return reply
@@ -270,7 +272,7 @@ def _request(
 
 
 def why_unreachable(server: Server, error: OSError) -> str:
-    """Return a line with the reason why the connection failed, and what to do."""
+    """Return a one-line message that says why the connection failed, and what to do."""
     if error.errno == errno.ENOENT and server.socket in control_sockets():
         return f"the server is running, but {server.socket} was deleted: restart the server"
     if error.errno in _NO_SERVER_ERRNOS:

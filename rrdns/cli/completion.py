@@ -105,5 +105,5 @@ def _config(ctx: click.Context) -> Config | None:
     try:
         return load(ctx.obj, tolerant=True).config
     except (RrdnsError, OSError):
-        # A message would appear in the middle of the line that the user is typing.
+        # Print no error during completion: it would appear in the middle of the line being typed.
         return None

@@ -30,7 +30,7 @@ def read_later(config: Config) -> list[str]:
 
 
 def missing(path: str, files: Iterable[str]) -> Iterator[Problem]:
-    """Yield a warning for each file that is not there."""
+    """Yield a warning for each of the given files that does not exist."""
     for file in files:
         try:
             Path(file).stat()
@@ -51,7 +51,8 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
         user = pwd.getpwnam(name)
         groups = os.getgrouplist(name, user.pw_gid)
     except KeyError:
-        # Without a permanent user, systemd creates one at the start (DynamicUser).
+        # If the service user does not exist, systemd creates it when the service starts
+        # (DynamicUser).
         user, groups = None, []
     for file in files:
         path = Path(file).resolve()

@@ -103,7 +103,7 @@ def _host(zones: Sequence[ImportedZone], host: Name) -> Name:
     raise RrdnsError(f"{shown} has no address for {to_text(host)} that a node can have")
 
 
-# --- one file ---------------------------------------------------------------------------------
+# --- reading one zone file --------------------------------------------------------------------
 
 
 def _read(file: Path, wanted: Name | None) -> tuple[ZoneText, Name | None]:
@@ -119,7 +119,7 @@ def _read(file: Path, wanted: Name | None) -> tuple[ZoneText, Name | None]:
 def _zone(
     parsed: ZoneText, wanted: Name | None, file: Path
 ) -> tuple[ImportedZone, Sequence[Problem]]:
-    """Convert a parsed file to a zone; also return its provider-specific records as problems.
+    """Convert a parsed file to a zone; also return a problem for each provider-specific record.
 
     Those records are not imported, although the old provider serves them.
     """
@@ -165,7 +165,7 @@ def _zone(
 
 
 def _with_usual_ttls(types: Mapping[int, RRset]) -> Mapping[int, RRset]:
-    """Return the RRsets with TTL 1, which Cloudflare exports for "automatic", replaced by 300."""
+    """Return the RRsets with each TTL of 1 (Cloudflare's "automatic") replaced by 300."""
     return {
         rrtype: replace(rrset, ttl_seconds=_USUAL_SECONDS)
         if rrset.ttl_seconds == _AUTOMATIC
@@ -215,7 +215,7 @@ def _check_distinct(zones: Sequence[ImportedZone]) -> None:
             raise RrdnsError(f"{zone.source} and {other.source} are both {to_text(zone.apex)}")
 
 
-# --- messages --------------------------------------------------------------------------------
+# --- messages on stderr ----------------------------------------------------------------------
 
 
 def _note(text: str) -> None:

@@ -10,7 +10,7 @@ from rrdns.web.headline import headline, others
 from rrdns.web.node_concerns import filters
 
 UNKNOWN = 3
-# Monitoring agents truncate longer output.
+# The maximum length of the output line; monitoring agents truncate longer output.
 _MAX_CHARACTERS = 900
 
 
@@ -39,7 +39,7 @@ def _evaluate(document: dict[str, Any], now: float) -> tuple[int, str]:
     nodes = filters(document["nodes"])
     working = sum(not each.is_down for each in nodes)
     in_rotation = sum(node["in_rotation"] for node in document["nodes"])
-    # The format is LABEL=VALUE;WARN;CRIT;MIN;MAX. A threshold of "3:" alerts on values below 3.
+    # Nagios performance data is LABEL=VALUE;WARN;CRIT;MIN;MAX. A threshold of "3:" alerts below 3.
     performance_data = (
         f"filters={working};{len(nodes)}:;1:;0;{len(nodes)}"
         f" addresses={in_rotation};;;0;{len(document['nodes'])} domains={document['domains']};;;0"

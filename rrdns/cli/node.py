@@ -30,7 +30,7 @@ _SHORT_SECONDS = 60
 _SHOWN = 4
 _DRAINS = ("drain", "undrain")
 _STATES = ("down", "up", "auto", *_DRAINS)
-# Resolvers count a TTL in whole seconds.
+# Extra time to wait after a TTL has passed, because resolvers count TTLs in whole seconds.
 _CACHE_MARGIN_SECONDS = 1
 
 
@@ -242,7 +242,7 @@ def _override(
         result.servers.append(
             {"node": name, "server": str(server), "confirmed": False, "error": f"it {does}"}
         )
-    # The reminder is for interactive use; scripts do not need it.
+    # Remind the operator to repeat the command on the other name servers, but only on a terminal.
     if (servers := reply.get("name_servers")) and sys.stdout.isatty():
         result.say(
             f"each name server needs this ({abridged(servers, _SHOWN)}): run there: {command}"

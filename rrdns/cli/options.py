@@ -56,13 +56,13 @@ def print_json(document: object) -> None:
 
 
 def note_change(is_change: bool) -> None:
-    """Record the result of one request, so that a later failure still reports the change."""
+    """Record whether a request changed the server, so that a later failure still reports it."""
     if is_change:
         click.get_current_context().meta[_CHANGED] = True
 
 
 def print_failure(message: str) -> None:
-    """With --json, print the document of a command that failed; without it, print nothing."""
+    """With --json, print a failed command's error as JSON; without it, print nothing."""
     meta = click.get_current_context().meta
     if meta.get(WANTS_JSON):
         print_json({"ok": False, "changed": meta.get(_CHANGED, False), "error": message})

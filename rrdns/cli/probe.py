@@ -109,7 +109,8 @@ def _find_node(config: Checked, name: str) -> list[Subject]:
 def _refused_samples(path: str) -> RefusedSamples:
     """Return the spam and virus samples that each address has ever rejected.
 
-    Only the running server knows them, so the result is empty if it cannot be reached.
+    Only the running server records these rejections, so the result is empty if it cannot be
+    reached.
     """
     try:
         status = client.fetch(client.find_server(path, warn=False), "/api/v1/status")

@@ -53,22 +53,23 @@ def serve(path: str, strict: bool) -> None:
         # Keep no reference to the configuration here, so that a reload can free it.
         asyncio.run(run_server(_load(path, strict=strict), spawn=lambda: checker))
     finally:
-        # If the start failed, the checker must not outlive the server and write to its terminal.
-        # After switching to `server.user` we may lack permission to kill it. It then exits when its
-        # channel closes.
+        # If the start failed, the health check process must not outlive the server and write to its
+        # terminal. After switching to `server.user` we may lack permission to kill that process. It
+        # then exits by itself when its channel to the server closes.
         with suppress(PermissionError):
             checker.kill()
 
 
 def _load(path: str, *, strict: bool) -> "Loaded":
-    """Load the configuration tolerantly, set up logging from it, and log its problems."""
+    """Load the configuration, skipping bad domain lines; set up logging and log the problems."""
     from rrdns.config.files.loader import load
     from rrdns.process.memory import uncollected
     from rrdns.service.cold_start import kept_zones, load_or_recall
     from rrdns.service.reloads import log_problems
     from rrdns.store.lists import kept_list
 
-    # Use the absolute path, as reloads do, so that they find the files cached under these names.
+    # Use the absolute path, as a reload does: files are cached by path, so the start and later
+    # reloads must use the same one.
     path = str(Path(path).absolute())
     with uncollected():
         loaded = (
@@ -79,7 +80,7 @@ def _load(path: str, *, strict: bool) -> "Loaded":
     if loaded.config.server.user is not None and os.getuid() == 0:
         from rrdns.process.privileges import renounce
 
-        # Drop privileges now: threads started before the change of user would keep them.
+        # Drop privileges before any thread starts: a thread that already exists would keep them.
         renounce()
     logs.set_up(loaded.config.server.log_level, loaded.config.server.log_format)
     if loaded.stale is not None:

@@ -121,7 +121,7 @@ def reload(path: str, accept: bool, as_json: bool) -> None:
     \b
     Example: rrdns reload -c /etc/rrdns/rrdns.yaml
     """
-    # No warning here: the server's reply reports the errors in the file.
+    # Do not warn about an invalid configuration file: the server's reply reports its errors.
     server = client.find_server(path, warn=False)
     reply = client.post_reload(server, accept=accept)
     body = reply.body if isinstance(reply.body, dict) else {}

@@ -1,4 +1,4 @@
-"""The document of `/api/v1/status` as tables for a terminal."""
+"""Renders the JSON of `/api/v1/status` as tables for a terminal."""
 
 import shlex
 import sys
@@ -33,7 +33,7 @@ Document = dict[str, Any]
 PIPE_COLUMNS = 400
 # The columns to drop on a narrow terminal, in this order.
 SPARE_COLUMNS = ("FIRST", "SINCE", "LAST RESULT")
-# The minimum width of the last column.
+# The minimum width of a table's last column, in characters.
 LAST_CHARACTERS = 12
 _LEVELS = {Level.OK: "green", Level.WARNING: "yellow", Level.CRITICAL: "red"}
 COLOURS = {"up": "green", "down": "red", "unknown": "yellow"}
@@ -258,7 +258,8 @@ def _hosts(document: Document, most: int | None) -> Iterable[RenderableType]:
         shown = ", ".join(
             f"{address} ({_share((leads.get(address, 0), total))})" for address in addresses
         )
-        # On a screen of limited height every host has one line.
+        # On a screen of limited height, show only the count of addresses, so each host takes one
+        # line.
         if most is not None and len(addresses) > 1:
             shown = f"{len(addresses)} addresses"
         table.add_row(

@@ -1,8 +1,8 @@
 """Keeps text from files, nodes, webhooks and DNS from controlling the operator's terminal.
 
 Two measures cover all commands. The standard streams escape control characters, except line feeds
-and tabs, which commands print themselves. Strings from the server have those two escaped as well,
-so that they cannot forge a line of output.
+and tabs, which commands print themselves. In strings from the server, line feeds and tabs are
+escaped too, so that such a string cannot forge a line of output.
 """
 
 import io
@@ -14,12 +14,12 @@ from typing import TextIO, cast
 
 from rrdns.model.texts import escape_controls
 
-# JSON without any of these has no control character in its strings.
+# A quick test of JSON text: if this pattern does not match, no string has a control character.
 _MAY_HAVE_CONTROLS = re.compile(rb"[\\\x7f-\xff]")
 
 
 class _EscapingStream:
-    """A text stream that escapes control characters; `raw_stream` does not."""
+    """Wraps the text stream `raw_stream`, and escapes control characters written to it."""
 
     def __init__(self, raw_stream: TextIO) -> None:
         self.raw_stream = raw_stream
@@ -48,7 +48,7 @@ def for_colours(stream: TextIO) -> TextIO:
 
 
 class _Escaped(str):
-    """A string in escaped form, which remembers its original."""
+    """A string with its control characters escaped; `original` holds the unescaped text."""
 
     __slots__ = ("original",)
     original: str
@@ -61,7 +61,7 @@ class _Escaped(str):
 
 
 def load_escaped(data: bytes) -> object:
-    """Parse the server's JSON reply, and make each string one line; raises ValueError."""
+    """Parse the server's JSON reply and escape control characters in it; raises ValueError."""
     document = json.loads(data)
     if not _MAY_HAVE_CONTROLS.search(data):
         return document
@@ -73,7 +73,7 @@ def load_escaped(data: bytes) -> object:
 
 
 def _keep_lines(document: object, key: str) -> None:
-    """Restore the line feeds of a message that has one line for each problem."""
+    """Undo the escaping of line feeds in a server message that lists one problem per line."""
     if isinstance(document, dict) and isinstance(text := document.get(key), _Escaped):
         document[key] = _Escaped.of(text.original, escape_controls(text.original))
 

@@ -84,14 +84,15 @@ def _changed_keys(old: Config, new: Config) -> Iterator[tuple[str, list[str]]]:
     """Yield sections with the names of their changed keys, but no values: they may be secret."""
     yield "sources", [key for key in _different(old.sources, new.sources) if key != "others"]
     yield "dnssec", [*_different(old.dnssec, new.dnssec)]
-    # The settings of transfers are grouped by direction, and include the section `acme`.
+    # Report incoming and outgoing transfer settings together as `transfers`. The outgoing settings
+    # also hold the section `acme`, which is reported separately.
     outgoing = [*_different(old.transfers or Transfers(), new.transfers or Transfers())]
     incoming = _different(old.intake, new.intake)
     yield "transfers", [key for key in (*outgoing, *incoming) if key not in ("acme", "feeds")]
     yield "acme", ["key"] if "acme" in outgoing else []
     yield "audit", [*_different(old.audit, new.audit)]
     if old.cluster is not None and new.cluster is not None:
-        # `tells` is derived from `alerts`, which gets its own line.
+        # Skip the cluster's field `tells`: it is derived from `alerts`, which is reported below.
         yield "cluster", [key for key in _different(old.cluster, new.cluster) if key != "tells"]
     yield "alerts", [*_different(old.alerts, new.alerts)]
 
@@ -121,7 +122,7 @@ def _describe(
         yield f"{what}: {'; '.join(words)}"
 
 
-# --- comparable values ------------------------------------------------------------------------
+# --- values for comparing the old and the new configuration -----------------------------------
 
 
 def _by_name(nodes: Iterable[Any]) -> dict[str, object]:
@@ -131,13 +132,13 @@ def _by_name(nodes: Iterable[Any]) -> dict[str, object]:
 def _zones(
     old: Mapping[Name, Zone], new: Mapping[Name, Zone]
 ) -> tuple[dict[Name, object], dict[Name, object]]:
-    """Return an old and a new mapping from apex to a comparable value, for changed zones only."""
+    """Return the old and the new contents, by apex, of the zones that may have changed."""
     packed = [packed_zones(zones) for zones in (old, new)]
     values: tuple[dict[Name, object], dict[Name, object]] = {}, {}
     for apex in changed_zones(old, new):
         if apex in packed[0] and apex in packed[1]:
-            # Compare packed zones without unpacking them: a change to a profile may affect a
-            # hundred thousand at once.
+            # Compare zones in their compact (packed) form: a change to a profile may affect a
+            # hundred thousand zones, and unpacking them all would be slow.
             is_same = say_the_same(packed[0][apex], packed[1][apex])
             values[0][apex], values[1][apex] = True, is_same
             continue
@@ -148,7 +149,7 @@ def _zones(
 
 
 def _sources(config: Config) -> dict[str, object]:
-    # Ignore each primary's list of zones: those changes are reported under "zones".
+    # When comparing primaries, ignore their lists of zones: those are reported under "zones".
     feeds = {feed.name: replace(feed, zones=()) for feed in config.intake.feeds}
     return {**{source.name: source for source in config.sources.others}, **feeds}
 
@@ -158,7 +159,7 @@ def _profiles(config: Config) -> dict[str, object]:
 
 
 def _static(contents: Contents) -> object:
-    # Ignore the serial: it rises whenever a file is touched, which alone is not a change.
+    # Ignore the SOA serial: it rises whenever a file is touched, even if no record has changed.
     return replace(contents.soa, serial=0), contents.rrsets
 
 

@@ -14,7 +14,7 @@ import yaml
 from rrdns.config.yaml_hints import advice, join_surrogates, odd_key, odd_value
 from rrdns.model.errors import Problem
 
-# PyYAML may have been built without libyaml.
+# Fall back to the pure-Python loader if PyYAML was built without libyaml.
 _Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 Path = tuple[str | int, ...]
@@ -23,11 +23,13 @@ MAX_DEPTH = 32
 MAX_CHARACTERS = 32 << 20
 MAX_VALUES = 2_000_000
 MAX_ALIASED = 1_000_000
-# For MAX_ALIASED, a long scalar counts as one more value per this many characters.
+# Towards the limit on values repeated by aliases, a long scalar counts as one extra value per this
+# many characters.
 _VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
-# A line that starts a key or an item of a list, and a line that has both a key and a value.
+# Patterns for counting YAML values without parsing. One matches a line that starts a key or a list
+# item, the other a line that has both a key and a value.
 _VALUE_LINES = (re.compile(r'\n *+(?:- |[\w"])'), re.compile(r'\n *+[\w."-]++: ++[^\s#]'))
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
@@ -47,7 +49,7 @@ class Broken:
 
 
 Tree = Any
-"""None | Scalar | Broken | list[Tree] | dict[str, Tree]"""
+"""A parsed YAML value: None | Scalar | Broken | list[Tree] | dict[str, Tree]."""
 
 
 class Document:
@@ -176,7 +178,8 @@ class _Extent:
 def _exceeded_limit(file: str, text: str) -> Problem | None:
     """Return an error for the first size limit that a text exceeds, without expanding aliases."""
     too_many = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
-    # Parsing that many values takes seconds, and in block style the lines already show the excess.
+    # Count lines first: parsing a file over the limit takes seconds, and in block-style YAML the
+    # number of lines already shows that there are too many values.
     if sum(1 for pattern in _VALUE_LINES for _ in pattern.finditer(text)) > MAX_VALUES:
         return Problem(file, 1, 1, "", too_many)
     parents = [_Extent()]
@@ -187,7 +190,8 @@ def _exceeded_limit(file: str, text: str) -> Problem | None:
             written += 1
             values = 1 + len(event.value) // _VALUE_CHARACTERS
             if event.anchor is None and written <= MAX_VALUES:
-                # Nearly all events are such scalars, and they cannot exceed another limit.
+                # Fast path: nearly all events are scalars without an anchor, which need no further
+                # limit checks.
                 parents[-1].values += values
                 continue
             extent = anchors[event.anchor] = _Extent(values)

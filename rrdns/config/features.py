@@ -1,4 +1,4 @@
-"""The hooks through which `resolve` reads the keys of optional features.
+"""The functions through which `resolve` reads the configuration keys of optional features.
 
 Each function imports a feature's `config.py` only if the configuration uses the feature, and
 otherwise returns the feature's defaults.
@@ -24,7 +24,7 @@ from rrdns.model.settings import ClusterSettings, DnssecSettings
 from rrdns.model.sources import Source
 from rrdns.model.zones import Profile
 
-# TSIG keys by their names in the configuration; None stands for a key with an error.
+# TSIG keys by their names in the configuration; the value is None for an invalid key.
 _TsigKeys = Mapping[str, TsigKey | None]
 
 
@@ -100,7 +100,7 @@ def read_signed(
     zones: Mapping[Name, Made],
     signed_before: Collection[Name | str],
 ) -> tuple[Collection[Name | str], list[Problem]]:
-    """Return the zones and profiles to sign, and errors for any that would lose their signing."""
+    """Return the zones and profiles to sign, and errors for those that would become unsigned."""
     if not signed_before and not _asks_for_signing(root):
         return (), []
     from rrdns.features.dnssec.config import still_signed

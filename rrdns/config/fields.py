@@ -18,7 +18,10 @@ def listed(value: Any) -> Any:
 
 
 def some(empty: Any, what: str = "name server") -> Callable[[Any, Read], Any]:
-    """Return a validator that rejects an empty collection and turns `Broken` into `empty`."""
+    """Return a validator that rejects an empty collection.
+
+    A value that was already reported as invalid (`Broken`) is replaced by `empty`.
+    """
 
     @reshapes(lambda schema: schema)
     def validate(value: Any, handler: Read) -> Any:

@@ -19,9 +19,9 @@ from rrdns.model.names import (
     to_text,
 )
 
-# UTS 46 also reads these as dots: ideographic, fullwidth and halfwidth.
+# Characters that UTS 46 treats as dots in a name: the ideographic, fullwidth and halfwidth stops.
 _DOTS = str.maketrans("\u3002\uff0e\uff61", "...")
-# A dot-string (RFC 5321, section 4.1.2).
+# Matches the unquoted local part of a mail address (Dot-string in RFC 5321, section 4.1.2).
 _LOCAL_PART = re.compile(r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+(?:\.[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+)*")
 _MAX_LOCAL_PART_OCTETS = 64
 _IPV6 = re.compile(r"[0-9a-fA-F]*(?::[0-9a-fA-F]*){2,7}")

@@ -26,7 +26,7 @@ _ReadTlsa = Callable[[tuple[str, ...], Sequence[str | CertificateFile]], tuple[b
 
 
 class HostMaker:
-    """Builds the hosts of all zones; a host's `rank` is its position in the configuration."""
+    """Builds the MX hosts of all zones, and numbers them in configuration order (`rank`)."""
 
     def __init__(
         self, report: Report, targets: Targets, nodes: tuple[Node, ...], read_tlsa: _ReadTlsa
@@ -41,7 +41,7 @@ class HostMaker:
     def hosts(
         self, path: tuple[str, ...], apex: Name, models: Mapping[str, HostModel]
     ) -> dict[Prefix, Host]:
-        """Return the hosts of one zone by prefix, in the file's order."""
+        """Return a zone's hosts in file order, keyed by their names relative to the apex."""
         hosts: dict[Prefix, Host] = {}
         for key, model in models.items():
             place = self.report.at_key(*path, key)

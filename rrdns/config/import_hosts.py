@@ -12,7 +12,7 @@ _LIKE_MX = re.compile(rb".(?:mx|mail|smtp|mta|relay|filter|inbound|spam)[0-9-]*[
 
 
 def has_several(zones: Sequence[ImportedZone], host: Name) -> bool:
-    """Return whether a name can become a host and has several A or several AAAA records."""
+    """Return whether a name qualifies as an MX host and has several A or several AAAA records."""
     return any(
         zone.may_be_host(host)
         and any(

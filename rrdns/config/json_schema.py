@@ -14,7 +14,7 @@ _NULL: JsonSchema = {"type": "null"}
 
 
 def json_schema(root: Any) -> JsonSchema:
-    """Return the schema of a file that the model class `root` reads."""
+    """Return the JSON Schema for the files that the model class `root` reads."""
     definitions: dict[str, JsonSchema] = {}
     return {
         "$schema": "http://json-schema.org/draft-07/schema#",
@@ -54,7 +54,8 @@ def _of_type(annotation: Any, definitions: dict[str, JsonSchema]) -> JsonSchema:
     if annotation is Any:
         return {}
     name = annotation.__name__.removesuffix("Model")
-    # Two features may give their classes the same name.
+    # Two features may have schema classes of the same name. The second is then inlined, not
+    # referenced.
     schema = _of_model(annotation, definitions)
     if definitions.setdefault(name, schema) != schema:
         return schema
@@ -76,12 +77,15 @@ def _of_validators(
 
 
 def _or_short_form(schema: JsonSchema) -> JsonSchema:
-    """Extend a schema to allow any scalar or list, for a validator that lacks `reshapes`."""
+    """Extend a schema to allow any scalar or list.
+
+    This is the default for a validator that does not declare its short forms with `@reshapes`.
+    """
     return {"anyOf": [schema, {"type": ["string", "number", "boolean", "array"]}]}
 
 
 def _or_null(schema: JsonSchema) -> JsonSchema:
-    """Extend a schema to allow null. Avoids `anyOf` if possible, which obscures error messages."""
+    """Extend a schema to allow null, if possible without `anyOf`, which obscures errors."""
     if "type" in schema:
         types = schema["type"] if isinstance(schema["type"], list) else [schema["type"]]
         return {**schema, "type": list(dict.fromkeys([*types, "null"]))}

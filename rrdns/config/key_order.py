@@ -11,12 +11,13 @@ from rrdns.model.settings import Config
 
 
 def check_key_order(report: Report, root: RootModel, config: Config) -> None:
-    """Add a warning for each default that depends on the order of keys that are not sorted."""
+    """Warn about each default that would change if a tool sorted the YAML keys."""
     if config.profiles:
         _check_default_profile(report, config)
     else:
         _check_hosts(report, config)
-    # Only secondaries (for NOTIFY) and clients that send dynamic updates act on the MNAME.
+    # The SOA's MNAME matters only to secondaries (for NOTIFY) and to clients that send dynamic
+    # updates.
     if config.transfers and (config.transfers.secondaries or config.transfers.acme):
         _check_primaries(report, root)
 

@@ -16,7 +16,7 @@ from rrdns.model.zones import Contents, Profile, Zone
 _ALL = ("nodes", "zones", "profiles", "domains")
 
 OUTSIDE, ADDRESS, ALIAS, NOTHING = "outside", "address", "alias", "nothing"
-# The zone's content is not available: not yet transferred from its primary, or its file is broken.
+# Lookup result for a zone without content: it is not yet transferred, or its file is broken.
 UNKNOWN = "unknown"
 
 
@@ -128,7 +128,7 @@ def _lint_mx(
     places: list[Place],
     rdatas: tuple[bytes, ...],
 ) -> None:
-    # RDATA keeps the case in which it was written.
+    # Lowercase the MX names for comparison, because RDATA keeps the case in which it was written.
     exchanges = [rdata[2:].lower() for rdata in rdatas]
     if ROOT in exchanges:
         if len(exchanges) > 1:

@@ -52,7 +52,7 @@ def check_handwriting(report: Report) -> None:
             message = "1 means automatic at Cloudflare, but here it is a TTL of one second"
             report.warning(report.at(*where), message)
         elif where[-1] == "spf_include":
-            # People also paste the whole SPF record.
+            # Operators sometimes paste SPF syntax along with the name, so check only the name.
             _check_name(report, where, scalar.text, _INCLUDE.sub("", scalar.text))
 
 

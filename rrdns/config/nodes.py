@@ -45,8 +45,8 @@ def probe_settings(base: ProbeSettings, model: ProbeModel | None) -> ProbeSettin
     transaction = base.transaction
     if transaction is not None and transaction.is_implicit:
         transaction = None
-        # An explicit `check` sets the depth of the probe, so it turns off the default transaction
-        # check.
+        # An explicit `check` chooses how far the SMTP dialogue goes, so it turns off the default
+        # transaction check.
         if "check" in values:
             values.setdefault("transaction", None)
     if "transaction" in values:
@@ -146,7 +146,8 @@ class Targets:
             self._check_samples((*path, "transaction"), model.transaction, settings.transaction)
         if model is None or settings.check is not Check.RCPT or settings.recipient is not None:
             return settings
-        # Report only where one of these keys is written, not again at each node that inherits it.
+        # Report a missing recipient only where `check` or `recipient` is set, not again at each
+        # node that inherits the setting.
         keys = [key for key in ("check", "recipient") if key in model.model_fields_set]
         if keys:
             message = "the check rcpt needs a recipient: an address that the nodes accept mail for"
@@ -157,7 +158,8 @@ class Targets:
     def _check_samples(
         self, path: tuple[str, ...], model: TransactionModel, settings: TransactionSettings
     ) -> None:
-        # Report only where one of these keys is written, not again at each node that inherits it.
+        # Report a problem only where `samples` or `recipient` is set, not again at each node that
+        # inherits the setting.
         keys = [key for key in ("samples", "recipient") if key in model.model_fields_set]
         if not settings.samples or not keys:
             return

@@ -15,7 +15,8 @@ from rrdns.config.scalars import any_address, shown, text, whole_number
 from rrdns.model.names import ROOT, Name, to_text
 
 _MX = re.compile(r"(?:0|[1-9][0-9]{0,4}) \S+")
-_GENERIC = re.compile(r"\\# [0-9]+( [0-9A-Fa-f]+)*")  # RFC 3597, section 5
+# The generic RDATA form of RFC 3597, section 5.
+_GENERIC = re.compile(r"\\# [0-9]+( [0-9A-Fa-f]+)*")
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|\S+')
 _BARE = re.compile(r'[^\s;()"]+')
 # Matches SPF, DKIM, DMARC and similar records, which must be ASCII (RFC 7208, section 4.5).

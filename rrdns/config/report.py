@@ -24,7 +24,7 @@ class Place:
 class Report:
     """Collects the problems found in a configuration.
 
-    `unsure` is the set of top-level sections from which an invalid value was dropped.
+    `unsure` holds the top-level sections from which an invalid value was dropped.
 
     Callers pass `needs`, the sections that a check depends on. If one of those sections is in
     `unsure`, the problem is not reported, because the dropped value may have caused it.
@@ -44,7 +44,7 @@ class Report:
         return Place(self.document.file, line, column, path_text(known))
 
     def at_key(self, *path: str | int) -> Place:
-        """Return the place of a path's last key."""
+        """Return the file position of the last key in a YAML path, rather than of its value."""
         path = self.written(path)
         line, column = self.document.locate_key(path)
         return Place(self.document.file, line, column, path_text(path))
@@ -77,5 +77,6 @@ class Report:
         order = {self.document.file: 0}
         for problem in self.problems:
             order.setdefault(problem.file, len(order))
-        # Remove duplicates: each zone of `delegated` reports any problem in the shared settings.
+        # Remove duplicates: a problem in the shared settings of `delegated` is reported once per
+        # host.
         return sorted(dict.fromkeys(self.problems), key=lambda p: (order[p.file], p.line, p.column))

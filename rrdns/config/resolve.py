@@ -268,7 +268,7 @@ def _serial(*mtimes: float) -> int:
 
 
 def _taken(report: Report, zones: Mapping[Name, Made]) -> dict[Name, str]:
-    """Map each name that cannot be used as a domain to the reason why."""
+    """Map each name that cannot be a filtered domain to the reason why."""
     contents = {apex: made.contents for apex, made in zones.items()}
     for name, why in hiding_names(contents).items():
         if name in zones:

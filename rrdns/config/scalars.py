@@ -37,7 +37,8 @@ def _spellings(*words: str) -> list[str]:
 DAY_SECONDS = 86400
 
 TEXT: JsonSchema = {"type": ["string", "number"]}
-# A YAML 1.2 parser, as in editors, reads yes, no, on and off as strings.
+# A YAML 1.2 parser, as in editors, reads yes, no, on and off as strings, so the JSON Schema must
+# accept those strings as booleans.
 FALSE: JsonSchema = {"enum": [False, *_spellings("no", "off")]}
 BOOLEAN: JsonSchema = {"enum": [True, False, *_spellings("yes", "no", "on", "off")]}
 _STRING: JsonSchema = {"type": "string"}
@@ -165,7 +166,7 @@ def whole_number(low: int, high: int) -> Reader:
 
 
 def one_of(word_: str, otherwise: Reader) -> Reader:
-    """Return a reader that reads the keyword `word_` as None, and other values with `otherwise`."""
+    """Return a reader that maps the keyword `word_` to None and passes the rest to `otherwise`."""
 
     @accepts({"anyOf": [{"const": word_}, getattr(otherwise, "json_schema", {})]})
     def read(value: Tree) -> Any:

@@ -61,7 +61,7 @@ _DNSSEC, _SOURCES = settings.DnssecSettings(), settings.SourceSettings()
 
 
 class LogModel(Model):
-    """`server.log`."""
+    """The section `server.log`: logging settings."""
 
     level: Annotated[str, PlainValidator(scalars.choice("debug", "info", "warning", "error"))] = (
         "info"
@@ -145,7 +145,7 @@ class NodeProbeModel(ProbeModel):
 
 
 class HealthModel(ProbeModel):
-    """`health`: the defaults for all targets."""
+    """The section `health`: the default health check settings for all nodes."""
 
     concurrency: Annotated[int, PlainValidator(scalars.whole_number(1, 100_000))] = 500
 
@@ -176,7 +176,7 @@ class NodeModel(Model):
 
     @property
     def roles(self) -> dict[str, list[str]]:
-        """The addresses by role, in the file's order."""
+        """The node's addresses by role, in the file's order."""
         return dict(self.model_extra)
 
 
@@ -199,7 +199,7 @@ class SoaModel(Model):
 
 
 class HostModel(Model):
-    """One of a zone's `hosts`."""
+    """The schema of one entry under a zone's `hosts`."""
 
     role: Words | None = None
     pool: Word | None = None
@@ -230,7 +230,7 @@ Records = dict[str, Annotated[list[RecordModel], BeforeValidator(listed)]]
 
 
 class ZoneModel(Model):
-    """One of `zones`."""
+    """The schema of one entry under `zones`."""
 
     nameservers: Annotated[dict[str, Addresses], WrapValidator(some({}))] = {}
     soa: SoaModel = SoaModel()
@@ -262,7 +262,7 @@ class DelegatedModel(Model):
 
 
 class MtaStsModel(Model):
-    """`mta_sts` of a profile; a policy lasts for a year at most (RFC 8461, section 3.2)."""
+    """A profile's `mta_sts` section; max_age is at most a year (RFC 8461, section 3.2)."""
 
     mode: Annotated[str, PlainValidator(scalars.choice("testing", "enforce", "none"))] = "testing"
     max_age: Annotated[int, PlainValidator(scalars.whole_seconds(0, 31_557_600))] = 7 * DAY_SECONDS
@@ -270,7 +270,7 @@ class MtaStsModel(Model):
 
 
 class ProfileModel(Model):
-    """One of `profiles`; `mx` is a list or the word ``none``, and `ZoneMaker` reads it."""
+    """The schema of one entry under `profiles`; `mx` is a list or the word ``none``."""
 
     nameservers: Annotated[list[Text], BeforeValidator(listed), WrapValidator(some([]))]
     mx: Any
@@ -312,7 +312,7 @@ class SourcesModel(Model):
 
 
 class RootModel(Model):
-    """The whole file."""
+    """The schema of the whole configuration file."""
 
     server: ServerModel = ServerModel()
     limits: LimitsModel = LimitsModel()

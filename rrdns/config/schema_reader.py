@@ -41,17 +41,20 @@ class ValidationError(Exception):
         super().__init__("; ".join(each.message or each.kind for each in self.findings))
 
     def below(self, step: str | int) -> Iterable[Finding]:
-        """Return the findings with a parent's key or index prepended to their paths."""
+        """Return the validation errors with a parent's key or index prepended to their paths."""
         return (each._replace(path=(step, *each.path)) for each in self.findings)
 
 
 def accepts(schema: JsonSchema) -> Callable[[Function], Function]:
-    """Declare which JSON values the function of a PlainValidator accepts, for `json_schema`."""
+    """Decorate a PlainValidator's function with the JSON Schema of the values that it accepts."""
     return _setting("json_schema", schema)
 
 
 def reshapes(change: Callable[[JsonSchema], JsonSchema]) -> Callable[[Function], Function]:
-    """Declare how the function of a Before- or WrapValidator changes its field's JSON Schema."""
+    """Decorate a validator function with the change that it makes to its field's JSON Schema.
+
+    For the functions of BeforeValidator and WrapValidator.
+    """
     return _setting("reshape_schema", change)
 
 
@@ -64,7 +67,7 @@ def _setting(attribute: str, value: object) -> Callable[[Function], Function]:
 
 
 class PlainValidator(NamedTuple):
-    """Reads a field with `function` alone, which raises ValueError for an invalid value."""
+    """A validator that replaces a field's parser with `function`, which may raise ValueError."""
 
     function: Read
 
@@ -79,7 +82,7 @@ class BeforeValidator(NamedTuple):
     function: Read
 
     def around(self, read: Read) -> Read:
-        """Return a reader that applies `function` and then `read`."""
+        """Return a reader that passes a value through `function` and then through `read`."""
         change = self.function
         return lambda value: read(change(value))
 
@@ -90,7 +93,7 @@ class WrapValidator(NamedTuple):
     function: Callable[[Any, Read], Any]
 
     def around(self, read: Read) -> Read:
-        """Return a reader that calls `function` with the value and `read`."""
+        """Return a reader that calls `function(value, read)`."""
         function = self.function
         return _with_findings(lambda value: function(value, read))
 
@@ -112,7 +115,7 @@ class Field(NamedTuple):
     default: Any
 
     def is_required(self) -> bool:
-        """Return whether the key must be there."""
+        """Return whether the key is required, that is, has no default."""
         return self.default is ...
 
 

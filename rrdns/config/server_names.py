@@ -1,4 +1,4 @@
-"""Gives each `starttls` target the names and TLSA records of the hosts that return its address.
+"""Sets the host names and TLSA records that each STARTTLS health check needs.
 
 The health check's main connection sends the first host's name as TLS server name (SNI). With
 `verify`, the certificate is also checked for the other hosts, including hosts that return the
@@ -27,7 +27,8 @@ def name_targets(
     for host in hosts.values():
         if host.fallback in hosts:
             for target in (member.target for member in hosts[host.fallback].members):
-                # A fallback is used only in the address families that the host has itself.
+                # A host uses its fallback only for the address families (IPv4, IPv6) that the host
+                # itself has.
                 if target in users and host.considered(target.family):
                     users[target].setdefault(_text(host.name), ())
     named = {target: _named_target(target, names) for target, names in users.items()}

@@ -28,8 +28,8 @@ def node_forms(value: Any, read: Read) -> Any:
     try:
         return read({DEFAULT_ROLE: value})
     except ValidationError as error:
-        # Remove the steps that the shorthand omits from the error paths: the role's key, and the
-        # list index of a single address.
+        # Error paths must match the file, so remove the parts that the shorthand omits: the role's
+        # key, and the list index of a single address.
         start = 1 if isinstance(value, list) else 2
         findings = (each._replace(path=each.path[start:]) for each in error.findings)
         raise ValidationError(findings) from None
@@ -98,7 +98,8 @@ def _delegated_path(host: Path, in_zone: Path) -> Path:
         return (*host, *in_zone)
     if in_zone[0] == "hosts":
         return (*host, *in_zone[2:])
-    # `nameservers` is a list here and a mapping in a zone, so its errors are shown at the list.
+    # `nameservers` is a list in `delegated` but a mapping in a zone, so report its errors at the
+    # list as a whole.
     return ("delegated", *(in_zone[:1] if in_zone[0] == "nameservers" else in_zone))
 
 

@@ -49,7 +49,7 @@ def _arguments(value: Any, read: Read) -> Any:
 
 
 class TransactionModel(Model):
-    """`health.transaction`."""
+    """The schema of `health.transaction`, the check that runs a test mail transaction."""
 
     interval: Timeout = _TRANSACTION.interval_seconds
     timeout: Timeout = _TRANSACTION.timeout_seconds
@@ -62,7 +62,7 @@ class TransactionModel(Model):
 
 
 class AgentModel(Model):
-    """`health.agent`."""
+    """The schema of `health.agent`, the check that queries an agent on the node."""
 
     port: Port = _AGENT.port
     interval: Timeout | None = None
@@ -70,7 +70,7 @@ class AgentModel(Model):
 
 
 class CommandModel(Model):
-    """`health.command` in its long form."""
+    """The schema of `health.command` when it is written as a mapping, not as a list."""
 
     run: Annotated[list[Annotated[str, PlainValidator(_argument)]], WrapValidator(_arguments)]
     interval: Timeout | None = None
@@ -81,7 +81,8 @@ class CommandModel(Model):
 def switchable(value: Any, read: Read) -> Any:
     """Read a check's settings. True selects the defaults; false disables it and returns None."""
     if value is None:
-        # Null must mean "key omitted", which `Model` does on an error. None would mean "off".
+        # Raise an error so that `Model` treats a null value as an omitted key. Returning None would
+        # disable the check.
         raise ValueError("is empty")
     if isinstance(value, Scalar) and value.kind == "bool":
         return read({}) if scalars.boolean(value) else None

@@ -89,7 +89,7 @@ class _Records:
         return spf.spf_records(map(spf.txt_text, self._rdatas(name, TXT)))
 
     def unstable_term(self, record: str, owner: Name) -> str | None:
-        """Return the first term that authorizes an address only while a host returns it."""
+        """Return the first SPF term that authorizes an address only while it is in rotation."""
         mechanisms = spf.mechanisms(record, owner)
         stable = self._allowed(record, owner, set())
         for mechanism in mechanisms:
@@ -102,12 +102,12 @@ class _Records:
     def _hosts(self, mechanism: spf.Mechanism) -> list[Host]:
         names = self._names(mechanism)
         if mechanism.kind == "mx" and not names and self.locate(mechanism.name)[0]:
-            # There is no MX record yet: assume that it will name our hosts.
+            # The name has no MX record yet: assume that its future MX records will name our hosts.
             return list(self._config.hosts())
         return [host for name in names if (host := self._at(name)[1])]
 
     def _names(self, mechanism: spf.Mechanism) -> list[Name]:
-        """Return the names whose addresses a mechanism matches."""
+        """Return the names whose addresses an SPF mechanism (a or mx) matches."""
         if mechanism.kind == "mx":
             return [rdata[2:].lower() for rdata in self._rdatas(mechanism.name, MX)]
         return [mechanism.name] if mechanism.kind == "a" else []

@@ -25,12 +25,16 @@ _CAUSES = (
     (_VARIABLE, "is taken literally, because rrdns expands no variables: write the value"),
     (_HOME, "is taken literally, not as a home directory: write the full path"),
 )
-# Another program interprets the arguments of a command and the text of an SQL query.
+# The keys that hold command arguments. Variables in these and in SQL queries are not reported,
+# because another program interprets them.
 _COMMANDS = ("command", "run")
 
 
 def template_leftovers(document: Document) -> Iterator[Problem]:
-    """Yield a warning for each template leftover, quoting only the match to keep secrets out."""
+    """Yield a warning for each unexpanded template value.
+
+    The warning quotes only the matched text, because the rest of the value may be a secret.
+    """
     for path, text in _texts(document.tree, ()):
         for pattern, cause in _CAUSES[:1] if _is_passed_on(path) else _CAUSES:
             if match := pattern.search(text):

@@ -72,9 +72,9 @@ def _place_of_database(rest: str) -> int:
 
 
 def shown_before(url: str) -> tuple[str, ...]:
-    """Return the forms in which older releases displayed a URL, if they differ from `shown`.
+    """Return the display forms that older releases gave a URL, if they differ from today's.
 
-    They are needed to find domain lists that those releases saved under names derived from them.
+    Those releases named the files of saved domain lists after the display form.
     """
     scheme, _, rest = url.partition("://")
     place, slash, path = rest.partition("/")

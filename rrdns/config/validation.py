@@ -1,4 +1,4 @@
-"""Validates a document against the schema, and turns the findings into plain messages.
+"""Validates a configuration against the schema, and turns the errors into plain messages.
 
 Invalid values are dropped and validation continues with the rest, so that one run reports the
 schema errors together with the errors of `resolve`.
@@ -48,8 +48,8 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Chec
             root = schema.model_validate(tree)
             break
         except ValidationError as error:
-            # Each round drops the invalid values, so the loop ends. Only the first round's errors
-            # are reported: later ones are caused by the dropping.
+            # Each round of validation drops the invalid values, so the loop ends. Only the first
+            # round's errors are reported: later errors are side effects of the dropped values.
             findings = error.findings
         for finding in findings:
             path = finding.path
@@ -90,7 +90,7 @@ def _written(tree: Any, path: Path) -> Path:
     for place, step in enumerate(path):
         if isinstance(here, dict):
             if step not in here:
-                break  # an enclosing value was dropped earlier
+                break  # a parent of this value was already dropped as invalid
             here = here[step]
         elif isinstance(step, str):
             return path[:place]
@@ -107,7 +107,7 @@ def _changed(tree: Any, path: Path, filler: Any) -> Any:
             return _changed(tree, rest, filler)
         return [_changed(item, rest, filler) if n == step else item for n, item in enumerate(tree)]
     if not isinstance(tree, dict) or (rest and step not in tree):
-        return tree  # an enclosing value was dropped earlier
+        return tree  # a parent of this value was already dropped as invalid
     changed = dict(tree)
     if rest:
         changed[step] = _changed(tree[step], rest, filler)

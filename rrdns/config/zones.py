@@ -20,7 +20,7 @@ from rrdns.model.rrtypes import AAAA, MX, NS, SOA, TLSA, A
 from rrdns.model.zones import Contents, RRset, Soa
 
 _HOSTMASTER = b"\x0ahostmaster"
-# The default SOA expire time of signed zones. It must not outlast their signatures.
+# The default SOA expire time of signed zones. It must be shorter than the signatures' validity.
 _SIGNED_EXPIRE_SECONDS = 7 * 86400
 
 
@@ -60,7 +60,7 @@ class Made:
 
 @dataclass(frozen=True)
 class ZoneMaker:
-    """Makes zones and profiles; the parsers of RDATA and zone files are arguments."""
+    """Builds zones and profiles, using the given parsers for RDATA and zone files."""
 
     report: Report
     hosts: HostMaker
@@ -70,7 +70,7 @@ class ZoneMaker:
     def zone(
         self, key: str, apex: Name, model: ZoneModel, file: ZoneFile | None, serial: int
     ) -> Made:
-        """Make one zone."""
+        """Build the contents of one configured zone."""
         path = ("zones", key)
         rrsets = Rrsets(self.report)
         here = self.report.at(*path)
@@ -88,7 +88,7 @@ class ZoneMaker:
         return Made(path, apex, Contents(soa, rrsets.sets, hosts), rrsets.places)
 
     def profile(self, key: str, model: ProfileModel, serial: int) -> Made:
-        """Make one profile."""
+        """Build the contents of one profile: the records that its domains share."""
         path = ("profiles", key)
         rrsets = Rrsets(self.report)
         servers: list[Name] = []
@@ -292,6 +292,6 @@ def _mailbox(text: str, apex: Apex) -> bytes:
     local, at, domain = text.rpartition("@")
     if not at or local.endswith("\\"):
         return value_as_written(text, apex)
-    # A dot in the local part is quoted in the name (RFC 1035, section 8).
+    # A dot in the mailbox's local part is escaped in the SOA's RNAME (RFC 1035, section 8).
     escaped = local.replace("\\", "\\\\").replace(".", "\\.")
     return as_written(f"{escaped}.{to_ascii(domain).removesuffix('.')}.")

@@ -73,7 +73,8 @@ async def _serve(path: Path, text: str) -> None:
     try:
         await serve(load(path), notify=False, announce=announce)
     finally:
-        # Under make, a signal arrives twice. The second one must not interrupt the clean-up.
+        # When the demo runs under make, each signal arrives twice. The second signal must not
+        # interrupt the clean-up.
         ignore_signals()
 
 

@@ -1,5 +1,5 @@
 """HTTP: metrics, health, the status page and the API with its commands.
 
-This package keeps no server state: it reads one View for each request. Commands that change the
-server call the Backend, which `service/` implements.
+This package keeps no server state: each request reads a View, a snapshot of that state. Commands
+that change the server call the Backend, which `service/` implements.
 """

@@ -1,7 +1,7 @@
-"""The HTTP application: pages for all clients, and on the control socket also commands.
+"""The HTTP application: read-only endpoints for all clients, commands on the control socket.
 
-Handlers read one View for each request. They build large pages in slices and let the event loop do
-other work in between. `connections.py` reads the requests.
+Handlers read one snapshot of the server's state (a View) for each request. They build large pages
+in slices and let the event loop do other work in between. `connections.py` reads the requests.
 """
 
 import asyncio
@@ -33,10 +33,10 @@ Item = TypeVar("Item")
 
 
 class Backend(Protocol):
-    """The interface of the server that the pages call."""
+    """The part of the server that the HTTP handlers use."""
 
     def view(self) -> View:
-        """Return a view of the present state."""
+        """Return a snapshot of the server's current state."""
         ...
 
     @property
@@ -49,7 +49,7 @@ class Backend(Protocol):
         ...
 
     def troubles(self) -> tuple[str, ...]:
-        """Describe the server's internal faults, such as stalls; cheaper than `view().troubles`."""
+        """Describe the server's internal faults, such as stalls, without building a full View."""
         ...
 
     @property
@@ -64,7 +64,7 @@ class Backend(Protocol):
 
 
 def make_app(backend: Backend, *, control: bool = False) -> Routes:
-    """Return the HTTP routes; `control` adds those that change domains and DNSSEC keys."""
+    """Return the HTTP routes; with `control`, also those that change domains and DNSSEC keys."""
     routes = Routes()
     # No caching on the control socket: an operator must see a command's effect at once.
     pages = _Pages(backend, Kept(0.0 if control else KEPT_SECONDS))
@@ -97,7 +97,8 @@ class _Pages:
 
     async def _view(self) -> View:
         view = self._backend.view()
-        # Compute the digest in a thread; later calls return the cached value.
+        # Compute the checksum of the served data in a thread, because it can be slow. Later calls
+        # return the cached value.
         await asyncio.to_thread(view.digest)
         return view
 
@@ -135,7 +136,8 @@ class _Pages:
 
     async def audit_document(self, _: Request) -> Reply:
         async def make() -> Reply:
-            # Use a thread: the report may have up to 20,000 domains with findings.
+            # Serialize the audit report in a thread: it may list up to 20,000 domains with
+            # findings.
             return await asyncio.to_thread(
                 json_reply, audit_module.document(self._backend.view().audit)
             )
@@ -180,7 +182,7 @@ class _Pages:
         name, rrtype = request.asked("name"), request.asked("type")
 
         async def make() -> Reply:
-            # A host can have thousands of addresses.
+            # Build the explanation in a thread, because a host can have thousands of addresses.
             found = await asyncio.to_thread(explanation, self._backend.view(), name, rrtype)
             return json_reply(found)
 
@@ -191,7 +193,7 @@ class _Pages:
 
 
 async def _in_turns(items: Iterable[Item], turn: int = 1) -> list[Item]:
-    """Return all items, and let the event loop do other work after each `turn` items."""
+    """Collect all items in a list, and yield to the event loop after every `turn` items."""
     found: list[Item] = []
     for item in items:
         found.append(item)

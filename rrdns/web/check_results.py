@@ -80,8 +80,8 @@ def _check_failed(scrape: Scrape) -> Rows:
     for use, state in _states(scrape):
         if state.verdict is Verdict.DOWN:
             for kind, result in failures(state):
-                # The last result may not be a failure: the fast check may have passed once while
-                # still down, or may have no result since a restart.
+                # A down address may have no failure as its last result: its regular (fast) check
+                # may have passed once without recovering yet, or may not have run since a restart.
                 reason = result.reason if result and result.reason.is_failure else "unknown"
                 yield (*use.labels, str(kind), str(reason)), 1
 

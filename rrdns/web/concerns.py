@@ -21,7 +21,7 @@ ADVICE = {
 
 
 class Concern(NamedTuple):
-    """A message for the operator with its severity; OK marks a deliberate state."""
+    """A message for the operator, with its severity; OK is for intended states such as a drain."""
 
     level: Level
     text: str

@@ -25,7 +25,7 @@ from rrdns.web.sockets import BACKLOG
 _log = logging.getLogger("rrdns.http")
 
 _MAX_HEAD_OCTETS = 32 * 1024
-# This many bytes are parsed before other clients get their turn.
+# How many bytes are read from one client before other clients are served.
 _READ_OCTETS = 16 * 1024
 # Large responses are written in chunks, so that no client's buffer holds a full copy.
 _WRITE_OCTETS = 128 * 1024
@@ -78,7 +78,7 @@ class Connections:
         self._server = await asyncio.start_server(self._open, sock=sock, backlog=BACKLOG)
 
     async def close(self) -> None:
-        """Close the socket and all connections; requests under way have two seconds to end."""
+        """Close the socket and all connections; requests in progress get two seconds to finish."""
         self._is_closed = True
         if self._server is not None:
             self._server.close()
@@ -111,7 +111,7 @@ class Connections:
 
     async def _converse(self, client: "_Client") -> None:
         try:
-            # These errors are not logged: a remote client can cause thousands per second.
+            # Connection errors are not logged: a remote client can cause thousands per second.
             with suppress(OSError):
                 try:
                     await self._answer_all(client)
@@ -143,7 +143,10 @@ class Connections:
 
 
 class _Client:
-    """The messages of one connection. Its methods raise OSError and h11.RemoteProtocolError."""
+    """Reads and writes the HTTP messages of one connection.
+
+    Its methods raise OSError and h11.RemoteProtocolError.
+    """
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.writer = writer
@@ -162,7 +165,7 @@ class _Client:
     async def request(self) -> Request | None:
         """Return the next request once its headers have arrived; None if there are no more."""
         data = self._http.trailing_data[0]
-        # Empty lines may come first (RFC 9112, section 2.2), which h11 would refuse.
+        # Skip empty lines before a request (RFC 9112, section 2.2), because h11 would refuse them.
         while not (data := data.lstrip(b"\r\n")):
             if not (data := await self._reader.read(_READ_OCTETS)):
                 return None

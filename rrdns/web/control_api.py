@@ -23,7 +23,7 @@ _read_short = duration(1, LONGEST_SECONDS)
 
 
 class Control(Backend, Protocol):
-    """The interface of the server that the commands call."""
+    """The part of the server that the control socket's commands use."""
 
     async def reload(self, *, accept: bool = False) -> Reloaded:
         """Reload the configuration; with `accept`, even if it has lost many domains.
@@ -114,7 +114,7 @@ class _Verbs:
         except ValueError as error:
             return error_reply(400, error)
         answer: dict[str, object] = {"other_servers": [others.document(each) for each in found]}
-        # A fault in this server may be why its peers give different answers, or soon will.
+        # Include this server's own faults: they may explain why its answers differ from its peers'.
         if troubles := self._backend.troubles():
             answer["troubles"] = list(troubles)
         return json_reply(answer)

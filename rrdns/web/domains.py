@@ -20,28 +20,31 @@ from rrdns.web.routes import Handler, Request, Routes
 
 DEFAULT_LIMIT = 1000
 MAX_LIMIT = 100_000
-# About a million names in one request.
+# The size limit of a request body: enough for about a million domain names.
 MAX_BODY_BYTES = 64 * 1024 * 1024
 _STATUS: dict[type[RrdnsError], int] = {UnfitChangeError: 400, NoListError: 409, NotKeptError: 503}
 
 
 class DomainBackend(Protocol):
-    """The interface of the server that these pages call."""
+    """The part of the server that the domain API uses."""
 
     def all(self) -> tuple[DomainMap, Lists]:
         """Return all domains, and the domains of each source in order of precedence."""
         ...
 
     def zone(self, name: Name) -> WholeState | None:
-        """Return the state of a domain's whole zone, or None if it has none."""
+        """Return the state of a domain's hosted zone, or None if it has none."""
         ...
 
     async def add(self, names: Sequence[str], profile: str | None) -> ListChange:
-        """Add domains to a profile (None: the only profile); raises the errors of `_STATUS`."""
+        """Add domains to a profile; None selects the only profile that the API can add to.
+
+        Raises UnfitChangeError, NoListError or NotKeptError.
+        """
         ...
 
     async def remove(self, names: Sequence[str]) -> ListChange:
-        """Remove domains; raises the errors of `_STATUS`."""
+        """Remove domains; raises UnfitChangeError, NoListError or NotKeptError."""
         ...
 
     async def accept(self, source: str) -> None:
@@ -91,7 +94,7 @@ class _Domains:
             start = b"" if after is None else _sort_key(_name(after))
         except ValueError as error:
             return error_reply(400, error)
-        # Each page searches up to a million domains.
+        # Use threads: building one page of results scans up to a million domains.
         async with self._searching:
             domains, lists = await asyncio.to_thread(self._backend.all)
             found = await asyncio.to_thread(_page, domains, lists, start, int(limit))
@@ -146,7 +149,7 @@ class _Domains:
         return json_reply({"ok": True})
 
 
-# --- requests ---------------------------------------------------------------------------------
+# --- parsing requests -------------------------------------------------------------------------
 
 
 def read_object(body: bytes, keys: Sequence[str]) -> dict[str, Any]:
@@ -184,7 +187,7 @@ def _name(written: str) -> Name:
     return found.names[0]
 
 
-# --- documents --------------------------------------------------------------------------------
+# --- building JSON replies --------------------------------------------------------------------
 
 
 def _page(domains: DomainMap, lists: Lists, after: bytes, limit: int) -> dict[str, Any]:
@@ -197,7 +200,7 @@ def _page(domains: DomainMap, lists: Lists, after: bytes, limit: int) -> dict[st
 
 
 def _sort_key(name: Name) -> bytes:
-    """Return a domain's sort key: nearly alphabetical, and far cheaper than its text form."""
+    """Return a domain's sort key: nearly alphabetical, and far cheaper than converting to text."""
     return name[1:]
 
 

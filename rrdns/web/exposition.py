@@ -13,10 +13,10 @@ from rrdns.web.metric_family import Scrape
 from rrdns.web.metrics import FAMILIES
 from rrdns.web.view import View, in_rotation, uses
 
-# Samples in a slice: a few milliseconds of encoding.
+# The number of samples encoded between two yields to the event loop: a few milliseconds of work.
 SLICE = 200
-# Media types and versions that the library can write. It would label its output with any higher
-# version that a client asks for.
+# The media types and versions that prometheus_client can write. They are checked here, because the
+# library would label its output with any higher version that a client asks for.
 _FORMATS = {
     "application/openmetrics-text": ("", "1.0.0"),
     "text/plain": ("", "0.0.4", "1.0.0"),
@@ -34,7 +34,10 @@ class _Metrics(Collector):
 
 
 class _SandboxedProcessCollector(ProcessCollector):
-    """Needs only /proc/self: systemd's ProcSubset=pid hides /proc/stat, which has the boot time."""
+    """Collects process metrics from /proc/self alone.
+
+    The base class reads the boot time from /proc/stat, which systemd's ProcSubset=pid hides.
+    """
 
     def _boot_time(self) -> float:
         return time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
@@ -52,8 +55,8 @@ class Exposition:
         return content_type, self._slices(view, encode)
 
     def _slices(self, view: View, encode: Callable[[Collector], bytes]) -> Iterator[bytes]:
-        # The encoder writes a whole page at each call, so a slice loses the page's trailer ("# EOF"
-        # in OpenMetrics) and the family's header.
+        # The encoder writes a complete page on each call. So strip the page's trailer ("# EOF" in
+        # OpenMetrics) and the family's header from each slice of samples.
         trailer = encode(_Metrics())
         scrape = Scrape(view, uses(view.config), in_rotation(view))
         for family in (*FAMILIES, *view.feature_metrics):
@@ -78,7 +81,8 @@ def _preferred_format(accept: str) -> str:
             continue
         version = parameters.get("version", "")
         if version in _FORMATS.get(media_type, ()) and quality > best_quality:
-            # Only checked values: the library copies the version into the reply's header.
+            # Pass on only a version that was validated: prometheus_client copies it into the
+            # Content-Type of the reply.
             escaping = parameters.get("escaping", "underscores")
             best_entry = f"{media_type};version={version};escaping={escaping}"
             best_quality = quality

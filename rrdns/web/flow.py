@@ -36,7 +36,7 @@ def flow_text(entries: Sequence[Document]) -> str:
         return "Mail flows, but only through drained nodes: no other node is left"
     if all(each.get("full") for each in working):
         return "Mail flows slowly: every node that responds is full"
-    # Healthy nodes of a higher tier also count as up, although they are not returned.
+    # Healthy backup nodes (of a higher tier) also count as up, although they are not in rotation.
     reserve = [each for each in entries if _works(each) and _is_reserve(each)]
     nodes = f"{_count([*working, *reserve])} of {total} node{'' if total == 1 else 's'} up"
     return _with_depth(nodes, working)
@@ -83,7 +83,8 @@ def _without_working_nodes(entries: Sequence[Document], returned: Sequence[Docum
     if any(_state(each) == "unknown" for each in returned):
         return "Nobody can tell whether mail flows: no address in the answers has passed a check"
     if returned and all(map(_is_connect_timeout, returned)):
-        # A firewall that drops port 25 looks the same from here, and is at least as common.
+        # Do not claim that the nodes are down: a firewall that drops port 25 from this server
+        # causes the same timeouts, and is at least as common.
         return "Nobody can tell whether mail flows: no node answers the checks from this server"
     if any(map(_works, entries)):
         return "Mail does not flow: every node in the answers is down, and the others are drained"
@@ -98,9 +99,12 @@ def _is_connect_timeout(entry: Document) -> bool:
 
 
 def _with_depth(nodes: str, working: Sequence[Document]) -> str:
-    """Add the last SMTP step that all addresses passed; say "flows" only if that step proves it."""
+    """Return the status line, with the last SMTP step that all working addresses passed.
+
+    The line says "Mail flows" only if passing that step proves that the nodes accept mail.
+    """
     if not any("tested" in each for each in working):
-        # A server of an earlier release does not report the step.
+        # A server of an earlier release does not report which SMTP steps were tested.
         return f"Mail flows: {nodes}"
     tested = [set(each["tested"]) for each in working if each["tested"]]
     common = set.intersection(*tested) if tested else set()

@@ -133,11 +133,11 @@ def _signed_zones(document: Document) -> Iterator[Concern]:
         yield Concern(Level.CRITICAL if is_bogus else Level.WARNING, one["trouble"])
 
 
-# --- hosts ------------------------------------------------------------------------------------
+# --- problems of MX hosts ---------------------------------------------------------------------
 
 
 def _hosts_in_trouble(hosts: Sequence[Document]) -> Iterator[Concern]:
-    # A host that fails open is degraded, too.
+    # A host that fails open is also marked as degraded; report it only as failing open.
     failing = [host for host in hosts if host["failopen"]]
     degraded = [host for host in hosts if host["degraded"] and not host["failopen"]]
     if failing:

@@ -16,7 +16,7 @@ LEGEND: Final = (
     "</i> held out or not checked</span> <span><i></i> no data</span></p>\n"
 )
 _RECENT_EVENTS: Final = 10
-# The CSS class of each kind, and its name in the description of a timeline.
+# For each kind of history event: its CSS class, and its name in a timeline's description.
 _STYLES: Final = {
     Kind.OUTAGE: ("down", "down"),
     Kind.DRAIN: ("forced", "drained"),
@@ -31,7 +31,7 @@ _STYLES: Final = {
 
 
 def timeline_svg(minutes: Sequence[Minute]) -> str:
-    """Return the strip that shows the last hour of an address."""
+    """Return the SVG timeline of an address's health over the last hour."""
     rects, start = [], 0
     for css_class, run in groupby(map(_css_class, minutes)):
         width = len(list(run))

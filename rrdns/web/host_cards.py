@@ -51,7 +51,7 @@ def _share(leads: Mapping[str, int], total: int, out: Container[str], down: Cont
 
 def _lead(address: str, count: int, total: int, *, out: bool, down: bool) -> str:
     percent = 100 * count / total if total else 0
-    # If all addresses fail, all are returned (fail open).
+    # An address can be down and still be returned: if all addresses fail, the host fails open.
     state = ' <span class="state down">down</span>' if down and not out else ""
     return (
         f'<span class="address{" out" if out else ""}">{breakable(address)}{state}</span>'

@@ -13,9 +13,10 @@ from rrdns.features.mta_sts.model import PATH as MTA_STS_PATH
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Handler, Request
 
-# Paths that programs request and that return only public data.
+# Paths that accept any Host header, because they return only public data.
 _OPEN_PATHS = frozenset({"/healthz", "/readyz", MTA_STS_PATH})
-# Prometheus sends whatever host name its target is configured with.
+# Paths that accept any Host header from clients other than browsers: Prometheus sends whatever host
+# name its target is configured with.
 _SCRAPED_PATHS = frozenset({"/metrics"})
 # Browsers send one of these headers with every request, and a web page cannot prevent it.
 _OF_BROWSERS = ("accept-language", "origin", "referer", "sec-fetch-mode", "sec-fetch-site")

@@ -14,7 +14,7 @@ TARGET = ("node", "role", "address", "port")
 
 @dataclass(frozen=True)
 class Scrape:
-    """A View, with values that several families need."""
+    """The data for one metrics scrape: the server's state, and values that metrics share."""
 
     view: View
     uses: tuple[Use, ...]
@@ -24,15 +24,16 @@ class Scrape:
 Row = tuple[Sequence[str], float]
 Rows = Iterable[Row]
 
-# The samples of one `Use`, as (label value, sample value). The label value is for the one label
-# that the family has besides TARGET; it is "" if the family has no such label.
+# The samples of a metric for one node address, as (label value, sample value). The label value
+# belongs to the metric's one extra label besides node, role, address and port; it is "" if there is
+# no extra label.
 Samples = Collection[tuple[str, float]]
 Told = Callable[[Use], Samples]
 
 
 @dataclass(frozen=True)
 class EachUse:
-    """Builds the rows of a per-address metric family from the samples of each `Use`."""
+    """Builds the samples of a metric that is reported for each node address."""
 
     tell: Callable[[Scrape], Told]
 
@@ -46,7 +47,7 @@ class EachUse:
 
 @dataclass(frozen=True)
 class Family:
-    """One metric family; `rows` yields a sample's label values and its value."""
+    """One Prometheus metric family; `rows` yields each sample's label values and value."""
 
     name: str
     kind: Literal["counter", "gauge", "info"]
@@ -55,7 +56,7 @@ class Family:
     rows: Callable[[Scrape], Rows]
 
     def metric(self, rows: Rows) -> "Metric":
-        """Return the family with these samples."""
+        """Return this family as a prometheus_client metric with the given samples."""
         from prometheus_client.core import Metric
 
         suffix = {"counter": "_total", "info": "_info", "gauge": ""}[self.kind]
@@ -66,5 +67,5 @@ class Family:
 
 
 def single(value: Callable[[View], float]) -> Callable[[Scrape], Rows]:
-    """Return the rows of a family that has one sample, without labels."""
+    """Return a `rows` function for a metric that has a single sample and no labels."""
     return lambda scrape: [((), value(scrape.view))]

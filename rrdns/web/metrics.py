@@ -1,7 +1,8 @@
-"""The metric families as a table; see docs/metrics.md. `exposition.py` writes the page.
+"""The table of all Prometheus metric families; see docs/metrics.md.
 
-A family is a row of FAMILIES. Its samples are read from a View for each request; the counters are
-in the packages that do the work.
+Each family is a row of FAMILIES. Its samples are read from a snapshot of the server's state on each
+scrape, and `exposition.py` encodes them. The counters themselves are kept by the packages that do
+the counted work.
 """
 
 from collections.abc import Callable
@@ -47,7 +48,7 @@ def _config_info(scrape: Scrape) -> Rows:
 def _leads(scrape: Scrape) -> Rows:
     counted = scrape.view.traffic.leads
     yield from counted.items()
-    # The series has to start at 0, or rate() would miss the first increase.
+    # Export 0 for an address that was never listed first, or rate() would miss its first increase.
     for host, selection in selections(scrape.view):
         name = to_text(host.name)
         for member in selection.selected:

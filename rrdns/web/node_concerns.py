@@ -128,7 +128,8 @@ def partly_down(known: Sequence[Filter]) -> Iterator[Concern]:
 def _why(entries: Iterable[Document]) -> str:
     """Return the most common result of the latest health checks, as a suffix: ``: RESULT``."""
     results = Counter(
-        # In a cluster, peers may reach a node that this server cannot.
+        # If this server could not run the check, show the cluster's votes: peers may reach the
+        # node.
         votes_text(one["votes"])
         if one["last"]["result"] == "local" and one.get("votes")
         else result_text(one["last"])

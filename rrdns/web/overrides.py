@@ -37,7 +37,7 @@ def read_override(pattern: str, body: bytes) -> OverrideRequest:
 
 
 def read_seconds(value: Any, read: Reader = _read_duration) -> float:
-    """Return the duration of `for` in a request's body; raises ValueError with a message."""
+    """Parse the duration under the key "for" of a request body; raises ValueError."""
     number = isinstance(value, int | float) and not isinstance(value, bool)
     if not isinstance(value, str) and not number:
         raise ValueError(f"for must be a duration such as 2h, not {json.dumps(value)}")
@@ -53,7 +53,7 @@ def _reason(value: Any) -> str:
         return ""
     if not isinstance(value, str):
         raise ValueError(f"reason must be text, not {json.dumps(value)}")
-    # The reason is shown on terminals and in one line of the log.
+    # The reason must be one printable line, because it is shown on terminals and in the log.
     if len(value) > MAX_REASON_CHARACTERS or not value.isprintable():
         raise ValueError(
             f"reason must be one line of printable text, of up to {MAX_REASON_CHARACTERS}"

@@ -39,7 +39,8 @@ class Request:
         for name, value in headers:
             self.headers[name] = f"{self.headers[name]}, {value}" if name in self.headers else value
         if authority:
-            # The target's host replaces the Host header (RFC 9112, section 3.2.2).
+            # A host in the request's absolute URL replaces the Host header (RFC 9112, section
+            # 3.2.2).
             self.headers["host"] = authority.rpartition("@")[2]
         self.parts: dict[str, str] = {}
         self._body = body
@@ -49,7 +50,7 @@ class Request:
         return self.query[key][0] if key in self.query else None
 
     async def read(self, most_bytes: int = MAX_BODY_BYTES) -> bytes:
-        """Return the body; raises TooLargeError."""
+        """Return the request body; raises TooLargeError if it exceeds `most_bytes`."""
         body = bytearray()
         async for piece in self._body:
             body += piece
@@ -63,9 +64,10 @@ Route = tuple[tuple[str, str], Handler]
 
 
 class Routes(dict[tuple[str, str], Handler]):
-    """Handlers by method and path; `{name}` in a path stands for any one segment.
+    """Maps HTTP methods and paths to handlers; `{name}` in a path matches any one segment.
 
-    `more` is called for each request, and returns the routes of features, which a reload can add.
+    `more` returns the routes of optional features. It is called for each request, because a reload
+    can add a feature.
     """
 
     more: Callable[[], Iterable[Route]] = tuple

@@ -30,7 +30,8 @@ class _FileSocket(socket.socket):
     def close(self) -> None:
         super().close()
         path, self._path = self._path, None
-        # Another server may have created its own socket there since.
+        # Remove the file only if it is still ours: another server may have created its own socket
+        # at this path.
         if path is not None and self._identity is not None and _identity(path) == self._identity:
             path.unlink()
 
@@ -163,7 +164,7 @@ def _is_answered(path: Path) -> bool:
             sock.connect(str(path))
         except (ConnectionRefusedError, FileNotFoundError):
             return False
-        except BlockingIOError:  # its backlog is full, so a server listens
+        except BlockingIOError:  # the socket's backlog is full, so a server is listening
             return True
         except OSError as error:
             raise _unix_error(path, error) from error

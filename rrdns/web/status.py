@@ -35,7 +35,7 @@ def status(view: View) -> dict[str, Any]:
 
 
 def summary(view: View) -> dict[str, Any]:
-    """Return the part of the status whose size does not depend on the configuration."""
+    """Return the status without its lists of nodes and hosts, which can be large."""
     config: dict[str, Any] = {
         "sha256": view.config.sha256,
         "loaded": view.reload.loaded_at,
@@ -75,7 +75,7 @@ def summary(view: View) -> dict[str, Any]:
 
 
 def _told(told: Told) -> dict[str, Any]:
-    # Imported late: a server without notification channels does not need the rules.
+    # Import the alert rules late: a server without notification channels does not need them.
     from rrdns.features.alerts.rules import RULES
     from rrdns.features.alerts.templates import written
 
@@ -152,7 +152,7 @@ def nodes(view: View) -> Iterator[dict[str, Any]]:
 
 
 def node_entry(view: View, use: Use) -> dict[str, Any]:
-    """Return the entry of one address of a node: effective state, probes, override."""
+    """Return the status entry of a node's address: its state, health checks and override."""
     state = view.states.get(use.target.key)
     verdict = view.verdict(use.target)
     since = view.unix(state.since) if state is not None else view.started_at
@@ -194,7 +194,8 @@ def _host(view: View, host: Host, selection: Selection) -> dict[str, Any]:
     name = to_text(host.name)
     answered = [member.target.address for member in selection.selected]
     own = [member.target.address for member in host.considered(selection.family)]
-    # Include removed addresses: they were listed first earlier, and count towards the shares.
+    # Include addresses that are now out of rotation: they were listed first in earlier answers, and
+    # count towards the percentages.
     leads = {
         address: view.traffic.leads.get((name, address), 0)
         for address in dict.fromkeys((*own, *answered))

@@ -104,7 +104,7 @@ def _begin(summary: Document, first: Headline) -> Iterator[str]:
     title = f"{summary['name']} rrdns".strip()
     if first.level is not Level.OK:
         title = f"({ADVICE[first.level]}) {title}"
-    # With an empty icon the browser does not request one.
+    # Declare an empty icon, so that the browser does not request /favicon.ico.
     yield f"""<!doctype html>
 <html lang="en">
 <head>
@@ -169,7 +169,7 @@ def _end() -> str:
 """
 
 
-# --- parts ------------------------------------------------------------------------------------
+# --- banners and table cells ------------------------------------------------------------------
 
 
 def _banners(summary: Document) -> Iterator[str]:
@@ -252,7 +252,7 @@ def _last(last: Document | None, now: float) -> str:
 
 
 def age(seconds: float) -> str:
-    """Return a duration for a person, in its largest unit."""
+    """Return a duration as readable text, in its largest unit: ``3 h``."""
     whole = max(0, round(seconds))
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
         if whole >= size:

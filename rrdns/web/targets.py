@@ -1,4 +1,4 @@
-"""The active configuration's health check targets, for commands that cannot read its file."""
+"""Exports the running server's health check targets, for when the configuration is unreadable."""
 
 from dataclasses import asdict
 from typing import Any, NamedTuple
@@ -103,7 +103,7 @@ def _target(found: dict[str, Any]) -> Target:
     )
     names = ("address", "server_name", "check_address")
     plain = {name: found[name] for name in names}
-    # A running server of an earlier release does not send this key.
+    # A server of an earlier release does not send `other_names`.
     plain["other_names"] = tuple(found.get("other_names", ()))
     return Target(settings=_settings(found["settings"]), tlsa=tuple(tlsa), **plain)
 

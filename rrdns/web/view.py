@@ -99,7 +99,7 @@ class Cluster(NamedTuple):
     told: frozenset[str] = frozenset()
 
     def votes_on(self, target: Target) -> dict[str, str]:
-        """Return the votes on a target by member."""
+        """Return each cluster member's vote on the health of a target."""
         return {
             name: str(votes[target.key])
             for name, votes in sorted(self.votes.items())
@@ -258,7 +258,7 @@ class View:
         return self.unix_now - (self.monotonic_now - monotonic)
 
     def effective(self, target: Target) -> Health:
-        """Return the health state that decides the answers unless an override applies."""
+        """Return a target's health before overrides: the cluster's decision, or else our own."""
         if self.cluster is not None:
             return self.cluster.healths.get(target.key, Health.UNKNOWN)
         state = self.states.get(target.key)
@@ -313,7 +313,7 @@ def selections(view: View) -> Iterator[tuple[Host, Selection]]:
 
 
 class Exceptions(NamedTuple):
-    """The addresses that some MX host returns or omits contrary to their health state.
+    """The addresses whose presence in DNS answers does not match their health state.
 
     - `full`: addresses that are down because they reply 421, but still count as usable.
     - `held_out`: addresses that are up, but that flap damping keeps out of DNS.
@@ -324,9 +324,10 @@ class Exceptions(NamedTuple):
 
 
 def exceptions(view: View) -> Exceptions:
-    """Return the addresses that are kept because of load, and those that are held out."""
+    """Return the overloaded addresses kept in rotation, and those held out by flap damping."""
     full, held_out = set(), set()
-    # Usually there are none, and a large configuration takes long to search.
+    # Skip the search if the snapshot records no special conditions: it is slow in a large
+    # configuration, and would usually find nothing.
     for _, selection in selections(view) if view.snapshot.conditions else ():
         for choice in selection.choices:
             member = choice.member
@@ -353,7 +354,7 @@ def is_flapping(view: View, target: Target) -> bool:
 
 
 def in_rotation(view: View) -> frozenset[Use]:
-    """Return each `Use` whose address is in rotation for at least one MX host."""
+    """Return the node addresses that are in rotation for at least one MX host."""
     found: set[Use] = set()
     for host, selection in selections(view):
         answered = {member.target.address for member in selection.selected}

@@ -67,7 +67,8 @@ def _outcome(result: str, phase: str | None) -> str:
 def checks_text(node: Mapping[str, Any]) -> str:
     """Describe a node's warnings and the steps that passed; "" if there is nothing to show.
 
-    The steps are listed only for a node that has other health checks besides the fast one.
+    The steps are listed only for a node that has other health checks besides the regular SMTP
+    check.
     """
     words = [f"warning: {each['check']} {each['warning']}" for each in node.get("warnings", ())]
     if node.get("tested") and node["checks"].keys() - {"fast"}:

@@ -22,17 +22,17 @@ class _LabelByLabel(dns.name.IDNACodec):
         return label.encode() if label.isascii() else dns.name.IDNA_2008_UTS_46.encode(label)
 
 
-# NID and L64 (RFC 6742).
+# The types NID and L64 (RFC 6742), whose RDATA has colon-separated groups of hexadecimal digits.
 _WITH_GROUPS: Final = (104, 106)
 _GROUP: Final = re.compile(r"(?<=[:\s])[0-9A-Fa-f]{1,4}(?=:|\s*$)")
-# EUI48 and EUI64.
+# The types EUI48 and EUI64, whose RDATA is written as pairs of hexadecimal digits.
 _WITH_PAIRS: Final = (108, 109)
 # SVCB and HTTPS. BIND accepts any bytes in `ech` but dnspython validates them, so a placeholder is
 # parsed instead and swapped back afterwards.
 _SERVICES: Final = (64, 65)
 _ECH: Final = re.compile(r'(?<=\s)ech="?([^"\s]*)', re.IGNORECASE)
 _STAND_IN: Final = b"\0\x10stand-in for ech"
-# TXT and SPF.
+# The types TXT and SPF, whose RDATA is a sequence of strings.
 _TEXTS: Final = (16, 99)
 _MOST_OCTETS: Final = 255
 _STRING: Final = re.compile(r'"((?:[^"\\]|\\.)*)"|(?:[^\s"\\]|\\.)+', re.DOTALL)
@@ -49,7 +49,8 @@ def read_any(rrtype: int, text: str, origin: Name) -> bytes:
     """Return the uncompressed wire RDATA of a record in presentation format."""
     base = dns.name.from_wire(origin, 0)[0]
     if rrtype in _WITH_GROUPS:
-        # BIND omits leading zeros in a group, but dnspython requires them.
+        # Pad each group of hexadecimal digits: BIND omits leading zeros, but dnspython requires
+        # them.
         text = _GROUP.sub(lambda group: group[0].zfill(4), text)
     if rrtype in _WITH_PAIRS:
         text = "-".join(pair.zfill(2) for pair in text.split("-"))
@@ -101,5 +102,5 @@ def any_text(rrtype: int, rdata: bytes) -> str:
     text = dns.rdata.from_wire(
         dns.rdataclass.IN, dns.rdatatype.RdataType.make(rrtype), rdata, 0, len(rdata)
     ).to_text()
-    # dnspython writes a space at the end of the empty generic form.
+    # For empty RDATA in RFC 3597's generic form, dnspython writes a trailing space.
     return text.rstrip()

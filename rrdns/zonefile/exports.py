@@ -13,7 +13,7 @@ from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, CNAME, A
 from rrdns.zonefile.rdata import name_from_text
 
-# A name with one of these types resolves to an address.
+# The record types through which a name resolves to an address.
 LEAD_ON: Final = (A, AAAA, CNAME)
 
 # Ignorable tokens between owner and type: the class of a Route 53 ALIAS, and the record age that
@@ -21,7 +21,7 @@ LEAD_ON: Final = (A, AAAA, CNAME)
 _ANNOTATION = re.compile(r"AWS|\[(?:AGE|Aging):[0-9]+\]", re.IGNORECASE)
 # GoDaddy exports hosted sites as A records with a text value: "Parked", "WebsiteBuilder Site".
 _PAGE = re.compile(r"A\s+(?:parked|[a-z]+(?:\s+[a-z]+)+)\s*", re.IGNORECASE)
-# `knotc zone-read` writes the zone before each record.
+# Matches the "[zone.]" prefix that `knotc zone-read` writes before each record.
 _ZONE = re.compile(r"\[[^\s\[\]]+\.\]\s+(?=\S)")
 # DNSimple and dnscontrol export ALIAS and URL records as comments. The fast parser for hosted
 # zones searches for the same pattern.

@@ -8,7 +8,7 @@ MAX_LINES: Final = 65_536
 _RANGE = re.compile(r"([0-9]{1,9})-([0-9]{1,9})(?:/([0-9]{1,9}))?")
 _PLACE = re.compile(r"\\.|\$\$|\$(?:\{([^}]*)\}?)?")
 _FORM = re.compile(r"([+-]?[0-9]{1,9})(?:,([0-9]{1,3})(?:,([doxXnN]))?)?")
-# A template whose RDATA is one quoted string, after the owner, TTL, class and type.
+# Matches a $GENERATE template whose RDATA (after owner, TTL, class and type) is one quoted string.
 _QUOTED = re.compile(
     r'(\S+(?:\s+(?:[0-9]\w*|IN))*\s+[A-Z][\w-]*\s+)"((?:[^"\\]|\\.)*)"\s*', re.IGNORECASE
 )

@@ -22,7 +22,7 @@ MAX_INCLUDE_DEPTH: Final = 10
 MAX_INCLUDES: Final = 10_000
 MAX_GENERATED: Final = 262_144
 MAX_RECORDS: Final = 1_000_000
-# A signed zone has about ten lines for each signature.
+# The line limit is generous, because a signed zone has about ten lines for each signature.
 MAX_LINES: Final = 5_000_000
 MAX_CHARACTERS: Final = 128 << 20
 MAX_BAD_LINES: Final = 10_000
@@ -30,7 +30,8 @@ MAX_BAD_LINES: Final = 10_000
 _EXPANDING = re.compile(r"\$(?:INCLUDE|GENERATE)", re.IGNORECASE)
 # The start of a line with an owner name and a second word.
 _OWNER_LINE = re.compile(r"\n[\w@*]\S*[ \t]")
-# Outside parentheses, one word is enough to make a line an entry.
+# Matches the start of a line that begins with an owner name. Outside parentheses each such line is
+# a separate entry, so counting matches is a cheap way to count entries.
 _ENTRY_LINE = re.compile(r"\n[\w@*]")
 
 Include = Callable[[str, str], tuple[str, bytes]]
@@ -49,7 +50,7 @@ class IncludedFiles:
         self._errors: dict[tuple[str, str], str] = {}
 
     def load(self, name: str, open_files: Sequence[str]) -> tuple[str, str]:
-        """Return the name and text of a file that the last of `open_files` includes.
+        """Return the name and text of an included file; `open_files` is the chain of includers.
 
         Raises ValueError if the file is unreadable, nested too deeply, or part of a cycle.
         """
@@ -107,7 +108,8 @@ class _Totals:
         self.characters += len(text)
         self.lines += text.count("\n") or text.count("\r")
         self._check(file, 1)
-        # Most records have an owner, and counting those is much faster than splitting entries.
+        # Quick check of the record limit: count the lines that begin with an owner name. Most
+        # records have one, and this is much faster than splitting the text into entries.
         ungrouped = _ENTRY_LINE.finditer(text, text.rfind(")") + 1)
         surplus = next(islice(ungrouped, MAX_RECORDS, None), None) or next(
             islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None

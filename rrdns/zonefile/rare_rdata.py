@@ -17,14 +17,14 @@ LOOSE: Final = frozenset({52, 53})
 # The fields of each type. A number is an integer field of that many bytes. "hex" and "base64"
 # consume the rest of the record.
 _FORMS: Final[Mapping[int, tuple[str | int, ...]]] = {
-    14: ("name", "name"),  # MINFO
-    31: ("hex",),  # EID
-    32: ("hex",),  # NIMLOC
-    40: (1, 1, 1, "base64"),  # SINK
-    57: (2, 1, 1, "base64"),  # RKEY
-    58: ("name", "name"),  # TALINK
-    259: (4, 4, 1, "string", "base64"),  # DOA
-    32768: (2, 1, 1, "hex"),  # TA
+    14: ("name", "name"),  # type MINFO
+    31: ("hex",),  # type EID
+    32: ("hex",),  # type NIMLOC
+    40: (1, 1, 1, "base64"),  # type SINK
+    57: (2, 1, 1, "base64"),  # type RKEY
+    58: ("name", "name"),  # type TALINK
+    259: (4, 4, 1, "string", "base64"),  # type DOA
+    32768: (2, 1, 1, "hex"),  # type TA
     **dict.fromkeys(LOOSE, (1, 1, 1, "hex")),
 }
 _BITS: Final = 128
@@ -41,7 +41,7 @@ def rare_rdata(rrtype: int, words: list[str], name: Callable[[str], Name]) -> by
     if rrtype == NXT:
         return name(words[0]) + _bitmap(words[1:])
     if rrtype == ATMA:
-        # An E.164 number (with a plus sign), or else an ATM address in hexadecimal.
+        # An ATMA record holds an E.164 number (with a plus sign), or an ATM address in hexadecimal.
         (word,) = words
         return (
             b"\1" + word[1:].encode()

@@ -49,14 +49,14 @@ from rrdns.zonefile.lines import (
 )
 from rrdns.zonefile.rdata import in_words, name_from_text, read_rdata
 
-# If a zone exceeds a size limit, only this many entries are read, to find the zone's name.
+# If a zone exceeds a size limit, only this many entries are read: enough to find the zone's name.
 _ENTRIES_OVER_LIMIT: Final = 1000
 # A generous limit on the words between owner and type: TTL, class and vendor annotations.
 _MAX_WORDS_BEFORE_TYPE: Final = 16
 _MAX_SHOWN: Final = 60
 _MAX_NUMBER: Final = 0xFFFFFFFF
 _CLASSES: Final = frozenset({"IN", "CH", "HS", "CLASS1", "CLASS3", "CLASS4"})
-# Advice for records files, which allow only the directives $ORIGIN and $TTL.
+# The directives that a configured zone's `file` may not use, each with the advice for its error.
 _UNSUPPORTED: Final = {
     "$INCLUDE": "put the records of the other file into this one",
     "$GENERATE": "write the records out",
@@ -156,7 +156,7 @@ def read_zone(
 
 
 class _Reader:
-    """Reads entry by entry; omitted fields are taken from the entry before."""
+    """Reads a zone file entry by entry; omitted fields are inherited from the previous entry."""
 
     def __init__(
         self,
@@ -178,7 +178,8 @@ class _Reader:
         self._open_files = [file]
         self._origin, self._owner = Origin(origin), origin
         self._ttls = Ttls(default_ttl)
-        # A block is a run of consecutive records with the same owner.
+        # Number the blocks (runs of consecutive records with the same owner), which decide which of
+        # an RRset's differing TTLs is used.
         self._last_owner, self._block = ROOT, 0
         self._included = included
 
@@ -254,7 +255,7 @@ class _Reader:
             self._owner = self._name(meant_owner(word))
         self._record(self._owner, text)
 
-    # --- records ------------------------------------------------------------------------------
+    # --- parsing records ----------------------------------------------------------------------
 
     def _record(self, owner: Name, text: str) -> None:
         ttl: int | None = None
@@ -279,7 +280,8 @@ class _Reader:
         try:
             rrtype = type_number(word)
         except ValueError as error:
-            # Before any record, this is probably a heading that lacks its comment marker.
+            # An unknown type before the first record is probably a heading that lacks its comment
+            # marker, so add a hint.
             hint = "" if self.sets else ", and a comment begins with a ;"
             raise ValueError(f"{error}{hint}") from None
         if rrtype in META_TYPES:
@@ -327,7 +329,8 @@ class _Reader:
         # Drop duplicates (RFC 2181, section 5). If they differ in letter case, keep the first.
         key = canonical_rdata(rrtype, rdata)
         if rrtype in SINGLE_TYPES and key not in found.rdatas:
-            # Point at the surplus record, since the later error message is about that one.
+            # A second record of a type that allows only one, such as CNAME: remember its line, so
+            # that the later error message points at it.
             found.line, found.file = self._line, self._file
         found.rdatas.setdefault(key, rdata)
 
@@ -335,7 +338,7 @@ class _Reader:
         self._origin = self._origin.after(text)
         return name_from_text(text, self._origin.of(text))
 
-    # --- directives ---------------------------------------------------------------------------
+    # --- directives such as $TTL and $INCLUDE -------------------------------------------------
 
     def _directive(self, word: str, rest: str) -> None:
         included = self._included
@@ -367,11 +370,11 @@ class _Reader:
         self._open_files.append(file)
         self.read(entries(text))
         self._open_files.pop()
-        # The included file does not change the origin of this one (section 5.1).
+        # Restore the origin: an included file does not change it (RFC 1035, section 5.1).
         self._file, self._line, self._origin, self._owner = before
 
 
-# --- origins ------------------------------------------------------------------------------------
+# --- tracking the origin of relative names ------------------------------------------------------
 
 
 class NamelessError(ValueError):
@@ -415,7 +418,7 @@ class Origin:
         return self.apex if "." not in words[0 if rrtype == SOA else -1] else ROOT
 
 
-# --- TTLs ---------------------------------------------------------------------------------------
+# --- parsing TTLs and supplying their defaults --------------------------------------------------
 
 _TTL = re.compile(r"[0-9]+(?:[wdhms][0-9]+)*[wdhms]?", re.IGNORECASE)
 _PART = re.compile(r"([0-9]+)([a-z]?)")

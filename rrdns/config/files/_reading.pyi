@@ -7,4 +7,4 @@ from rrdns.config.files.reading import Stamp
 def read_small(
     paths: Sequence[str], most: int, stamp: type[Stamp], /
 ) -> list[tuple[Stamp, bytes] | None]:
-    """See `rrdns.config.files.reading.read_small`."""
+    """Read many small files in one call; see `rrdns.config.files.reading.read_small`."""

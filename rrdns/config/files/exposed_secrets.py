@@ -14,14 +14,15 @@ from rrdns.model.errors import Problem
 
 _KeyPath = tuple[str | int, ...]
 
-# The sections without secrets that can be large.
+# Configuration keys that are not searched: they hold no secrets, and can be large.
 _SKIPPED = frozenset({"zones", "nodes", "profiles", "names"})
-# The ends of the paths of the keys that name a secret file.
+# A key names a secret file if its YAML path ends in one of these sequences.
 _SECRET_KEYS = (
     ("apprise_file",), ("cookie_secrets",), ("headers_file",), ("password_file",),
     ("secret_file",), ("etcd", "key"), ("alerts", "url", "file"),
 )  # fmt: skip
-# A long random-looking part of a URL's path or query, or a parameter that is named as a secret.
+# Matches a likely token in a URL: a long random-looking string, or a query parameter with a name
+# such as "key" or "token".
 _TOKEN = re.compile(
     r"(?<![A-Za-z0-9])(?=[A-Za-z]*\d|[a-z]+[A-Z]+[a-z]+[A-Z]+[a-z]+[A-Z])[A-Za-z0-9]{20}"
     r"|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
@@ -70,7 +71,7 @@ def _access_of_others(file: Path) -> str | None:
         mode = path.stat().st_mode
         is_reachable = all(parent.stat().st_mode & stat.S_IXOTH for parent in path.parents)
     except (OSError, RuntimeError, ValueError):
-        # The code that reads the file reports this.
+        # Ignore an inaccessible file here: the code that reads the file reports the error.
         return None
     if not (is_reachable and stat.S_ISREG(mode) and mode & (stat.S_IROTH | stat.S_IWOTH)):
         return None

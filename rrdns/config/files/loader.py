@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 # Takes a state directory and a source's name; returns the source's last good list, or None.
 Recall: TypeAlias = Callable[[str | None, str], LastList | None]
-# Returns the whole zones cached in a state directory, so that a start reads only changed files.
+# Returns the hosted zones cached in a state directory, so that a start reads only changed files.
 RecallZones: TypeAlias = Callable[[Path], Known]
 
 
@@ -39,7 +39,7 @@ class Loaded:
 
     `problems` holds warnings and notices; after a tolerant load also the errors of skipped lines.
     `advice` holds the warnings that only `rrdns check-config` adds. `files` maps the absolute path
-    of each file to its stamp, taken just before it was read.
+    of each file to its stamp (inode, size and modification time), taken just before it was read.
 
     `lists` maps each source's name to its domains. `held_back` gives the reason for each domain
     file that was replaced by its last good list, and `texts` holds the contents of the other domain
@@ -47,8 +47,8 @@ class Loaded:
     reload is refused.
 
     `broken_zones` maps each faulty zone file to its first error, and `zone_files` holds the state
-    of each pattern. `known` is passed to the next load. `stale` is set if this is the last accepted
-    configuration, and says why the files on disk were refused.
+    of each pattern. `known` caches the parsed zone files for the next load. `stale` is set if this
+    is the last accepted configuration, and says why the files on disk were refused.
     """
 
     config: Config
@@ -181,7 +181,8 @@ def _resolve_with_last_lists(
 
     Returns the result, the held-back files, and the problems to report about them.
     """
-    # Only a start, whose last lists are bytes, replaces an unreadable file. A reload is refused.
+    # An unreadable domain file is replaced by its last good list only at startup, where those lists
+    # are given as bytes. A reload with an unreadable file is refused instead.
     held = {
         name: Held(f"it cannot be read ({files[name].failure})", known)
         for name, known in last.items()
@@ -204,7 +205,7 @@ def _resolve_with_last_lists(
 
 
 def _stand_in(files: Mapping[str, SourceFile], held: Mapping[str, Held]) -> dict[str, SourceFile]:
-    """Return the files, with the last good lists in place of those that are held back."""
+    """Return the files, with each held-back domain file replaced by its last good list."""
     good = {
         name: files[name]._replace(data=each.text(), failure=None) for name, each in held.items()
     }
@@ -235,7 +236,7 @@ def _resolve(
     )
     if resolved.lenient is None:
         return resolved
-    # Two servers with the same files show the same digest.
+    # The digest covers only file contents, so two servers with the same files show the same digest.
     digest = sha256(source.data)
     for file in files.values():
         digest.update(file.data)
@@ -269,7 +270,7 @@ def _signed_before(directory: Path, state_directory: str | None) -> frozenset[by
     try:
         return read_memory(file.data)
     except ValueError:
-        # The file is damaged, which the server reports at its start.
+        # The list of signed zones is damaged. The server reports that at startup.
         return frozenset()
 
 

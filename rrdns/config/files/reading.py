@@ -26,12 +26,13 @@ _FIND_SECONDS = 60.0
 _SMALL_BYTES = 1 << 16
 # After this many timeouts in one directory, its file server is assumed to be down.
 _MAX_TIMEOUTS = 5
-# The `Stamp.device` that marks the stamp of a glob pattern rather than of a file.
+# A special device number for `Stamp`: it marks metadata that describes a glob pattern's matches
+# instead of a file.
 _LISTING = -1
 
 
 class Stamp(NamedTuple):
-    """The metadata of a file that changes whenever it is written."""
+    """A file's inode, size and modification time, compared to detect that it has changed."""
 
     device: int
     inode: int
@@ -40,7 +41,7 @@ class Stamp(NamedTuple):
 
     @property
     def is_listing(self) -> bool:
-        """Whether this is the stamp of a glob pattern, which changes with the set of matches."""
+        """Whether this describes the set of files that match a glob pattern, not one file."""
         return self.device == _LISTING
 
 
@@ -50,7 +51,7 @@ def read_small(
     stamp: type[Stamp],  # noqa: ARG001
     /,
 ) -> list[tuple[Stamp, bytes] | None]:
-    """Return the stamp and content of each file, or None if the caller must read it itself.
+    """Return each file's metadata and content, or None for a file left to the caller to read.
 
     The C extension reads regular files of up to `most` bytes that cannot begin with a byte-order
     mark. This fallback returns None for every file.
@@ -87,7 +88,7 @@ class Reader:
         return path in self._ahead
 
     def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
-        """Return a file's stamp, taken just before reading, and its content or read error."""
+        """Return a file's metadata, taken just before reading, and its content or read error."""
         if path in self._ahead:
             return self._ahead.pop(path)
         if self._is_unresponsive(path):
@@ -101,7 +102,7 @@ class Reader:
             )
             return file_stamp, self._patience.run(seconds, read_file, path)
         except TimeoutError:
-            # For example a FIFO without a writer, or a file server that is down.
+            # The read timed out, for example on a FIFO without a writer or a dead file server.
             self._hung[os.path.dirname(path)] += 1  # noqa: PTH120
             return None, SourceFile(path, failure=f"it gave nothing for {_SECONDS:g} s")
 
@@ -120,7 +121,7 @@ class Reader:
         return self._patience.run(_FIND_SECONDS, find, pattern)
 
     def stamps(self, paths: Sequence[str]) -> list[Stamp | None]:
-        """Return the present stamps of files; None for all if the disk hangs."""
+        """Return the current metadata (`Stamp`) of each file; None for all if the disk hangs."""
         try:
             return self._patience.run(_SECONDS + len(paths) / _FILES_PER_SECOND, _stamps, paths)
         except TimeoutError:
@@ -132,7 +133,7 @@ class Reader:
 
 
 def stamp(path: str | os.PathLike[str]) -> Stamp | None:
-    """Return the current stamp of a file or glob pattern; None if the file cannot be found."""
+    """Return the change-detection metadata of a file or glob; None if the file is not found."""
     try:
         status = os.stat(path)  # noqa: PTH116 - faster than Path, for very many files
     except (OSError, ValueError):
@@ -164,7 +165,7 @@ def find(pattern: str) -> list[str]:
 
 
 def listing(names: Sequence[str]) -> Stamp:
-    """Return the stamp of a glob pattern that matches exactly these files."""
+    """Return the change-detection metadata of a glob pattern that matches exactly these files."""
     return Stamp(_LISTING, 0, len(names), zlib.crc32("\0".join(names).encode("utf-8", "replace")))
 
 
@@ -201,7 +202,7 @@ def read_file(path: str) -> SourceFile:
             _check_size(status.st_size)
             return _source_file(path, read_limited(file), status.st_mtime_ns)
     except (OSError, ValueError) as error:
-        # ValueError: a NUL in the path.
+        # open() raises ValueError if the path contains a NUL byte.
         return SourceFile(path, failure=getattr(error, "strerror", None) or str(error))
 
 
@@ -210,7 +211,7 @@ def _source_file(path: str, data: bytes, changed_ns: int) -> SourceFile:
 
 
 def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
-    """Return a file's stamp and its content or read error; for a large file, only the stamp."""
+    """Return a file's metadata and its content or read error; a large file is not read."""
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except (OSError, ValueError):
@@ -223,7 +224,8 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
             return file_stamp, None
         data = os.read(descriptor, at.st_size + 1)
         if len(data) != at.st_size:
-            # The size was wrong: this is a pipe, or the file is being written. Read to the end.
+            # fstat gave the wrong size: this is a pipe, or the file is being written. Read to the
+            # end.
             with open(descriptor, "rb", buffering=0, closefd=False) as file:
                 data += read_limited(file)
         return file_stamp, _source_file(path, data, at.st_mtime_ns)
@@ -234,7 +236,7 @@ def _read_small(path: str) -> tuple[Stamp | None, SourceFile | None]:
 
 
 def read_together(paths: Sequence[str]) -> dict[str, tuple[Stamp | None, SourceFile]]:
-    """Read many files at once; return stamp and content by path, omitting the large files."""
+    """Read many files at once; return metadata and content by path, omitting large files."""
     read: dict[str, tuple[Stamp | None, SourceFile]] = {}
     for path, quick in zip(paths, _read_small_ones(paths, _SMALL_BYTES, Stamp), strict=True):
         if quick is not None:

@@ -1,9 +1,9 @@
 """Reloads the configuration when one of its files changes (`server.watch`).
 
 Directories are watched, because editors and deployments replace files instead of writing to them.
-An event only wakes the watcher, which then compares the stamps of the files that the event names.
-If an event could affect any file, as when a symlink is redirected, all stamps are compared. The
-reload waits until the files have stopped changing.
+An event only wakes the watcher, which then compares the stamps (inode, size and modification time)
+of the files that the event names. If an event could affect any file, as when a symlink is
+redirected, all stamps are compared. The reload waits until the files have stopped changing.
 """
 
 import asyncio
@@ -103,16 +103,20 @@ def _directories(paths: Iterable[Path]) -> Iterator[tuple[str, tuple[int, int]]]
 
 
 def _are_alike(old: Stamps, new: Stamps, some: Stamps) -> bool:
-    """Return whether the watches still fit: same paths, and no symlink among the changed `some`."""
+    """Return whether the directory watches are still valid after a reload.
+
+    They are if the set of files is the same, and none of the changed files in `some` is a symlink.
+    """
     return old.keys() == new.keys() and not any(map(os.path.islink, some))
 
 
 class Watcher:
-    """Calls `reload` when the stamps of files have changed and are stable again.
+    """Calls `reload` once configuration files have changed and then stopped changing.
 
-    `files` returns the stamps of the active configuration. `reload` gets the names of the changed
-    files, and returns whether the new configuration was accepted. After a refused reload, any event
-    in the directories triggers another attempt, because a missing file may have appeared.
+    `files` returns the metadata of the active configuration's files, as of their last load.
+    `reload` gets the names of the changed files, and returns whether the new configuration was
+    accepted. After a refused reload, any event in the directories triggers another attempt, because
+    a missing file may have appeared.
     """
 
     def __init__(
@@ -150,7 +154,7 @@ class Watcher:
 
     async def _watch(self) -> None:
         """Watch the files' directories; return when the watches have to be set up again."""
-        # Imported only if needed, because it takes memory and time.
+        # Import watchfiles only when watching is enabled, because the import costs memory and time.
         import watchfiles
 
         places = await self._in_thread(Places.of, self._files())
@@ -209,7 +213,7 @@ class Watcher:
     async def _reload_if_changed(
         self, some: Stamps | None = None, *, stirred: bool = False
     ) -> None:
-        """Compare stamps, and reload once changed files have stopped changing.
+        """Check the files for changes, and reload once they have stopped changing.
 
         `some` limits the comparison to these files. `stirred` means that an event, not the polling
         timer, caused the call; a refused configuration is then tried again.
@@ -235,8 +239,8 @@ class Watcher:
         _log.info("event=watch_changed files=%s%s", ",".join(changed[:_MAX_LOGGED_FILES]), more)
         started = time.monotonic()
         is_accepted = await self._reload(changed)
-        # Wait at least this long before the next reload, so that a large export does not cause
-        # reloads back to back.
+        # Remember how long the reload took. The next one waits at least as long, so that a large
+        # export does not cause reloads back to back.
         self._reload_seconds = time.monotonic() - started
         self._refused = None
         if not is_accepted:

@@ -1,6 +1,6 @@
 """Merges several lists of domains; if two lists have a domain, the first one decides its profile.
 
-The order of the lists is that of the mapping.
+The lists are passed as a mapping from source name to domains, in order of precedence.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -11,7 +11,7 @@ from rrdns.model.domains import NO_DOMAINS, DomainMap, newer_domains
 from rrdns.model.names import Name
 from rrdns.model.zones import Profile
 
-# The domains of each source by its name.
+# Maps each source's name to its domains, in order of precedence.
 Lists: TypeAlias = Mapping[str, DomainMap]
 
 
@@ -32,7 +32,7 @@ def claim(lists: Lists, name: Name) -> Claim | None:
 
 
 def contested(lists: Lists, source: str, domains: DomainMap) -> Iterator[tuple[Name, Claim]]:
-    """Yield the `domains` to which a source ahead of `source` assigns a different profile."""
+    """Yield the `domains` to which a source of higher precedence assigns a different profile."""
     for other, before in lists.items():
         if other == source:
             return
@@ -53,9 +53,10 @@ def merged(lists: Lists) -> DomainMap:
 
 
 def followed(domains: DomainMap, old: Lists, new: Lists) -> DomainMap:
-    """Return `merged(new)`, computed incrementally from `domains`, which is `merged(old)`.
+    """Update the merged domain map `domains` after the lists have changed from `old` to `new`.
 
-    The cost is proportional to the differences, if old and new lists share their memory blocks.
+    The result equals `merged(new)`. If the old and new lists share their memory blocks, the cost is
+    proportional to their differences.
     """
     if [source for source in old if source in new] != [source for source in new if source in old]:
         return merged(new)
@@ -70,7 +71,7 @@ def followed(domains: DomainMap, old: Lists, new: Lists) -> DomainMap:
 
 
 def updated(lists: Lists, domains: DomainMap, names: Iterable[Name]) -> DomainMap:
-    """Return the merged map `domains` with the entries for `names` looked up again in `lists`."""
+    """Return the merged domain map with the entries for `names` refreshed from `lists`."""
     put: dict[Name, Profile] = {}
     drop: list[Name] = []
     for name in names:
@@ -92,8 +93,8 @@ def fitted(domains: DomainMap, profiles: Mapping[str, Profile], taken: Iterable[
     newer = {profile.name for profile in newer_domains(domains).values() if profile is not None}
     if not profiles.keys() >= newer.union(profile.name for profile in domains.profiles):
         drop += [name for name, profile in domains.items() if profile.name not in profiles]
-        # Compact the map: while it shares blocks with the old one, it still refers to the removed
-        # profile.
+        # Compact the domain map: as long as it shares memory with the old map, it still refers to
+        # the removed profile.
         domains = domains.changed({}, drop).settled()
     elif drop:
         domains = domains.changed({}, drop)

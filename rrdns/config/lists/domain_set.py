@@ -21,7 +21,7 @@ from rrdns.model.zones import Profile
 Locate = Callable[[int], Place]
 Builder: TypeAlias = DomainMapBuilder | Revision
 
-# The keys of an item that say where domains come from.
+# The keys of an item of `domains` that say where its domain names come from.
 _ORIGINS = ("names", "file", "zone_files", "primaries")
 # The source name for domains that are listed in the configuration file itself.
 CONFIGURATION = "configuration"
@@ -29,7 +29,7 @@ _UTF_16 = "this file is UTF-16 text: if its bad lines look right in your editor,
 
 
 class ReadDomains(NamedTuple):
-    """All domains of a configuration and its files, and those of each source by its name."""
+    """The filtered domains of a configuration: all of them merged, and separately by source."""
 
     domains: DomainMap
     lists: Mapping[str, DomainMap]
@@ -94,7 +94,9 @@ class _List:
 
 
 class DomainSet:
-    """Collects the domains; errors in the lines of files go to `bad_lines`, not to the report.
+    """Collects the filtered domains of a configuration.
+
+    Errors in the lines of domain files go to `bad_lines`, not to the configuration's report.
 
     `taken` maps the names that cannot be filtered domains to the reason. `expected` is an estimate
     of the number of domains. If little has changed since the `earlier` result, the new one shares
@@ -175,7 +177,7 @@ class DomainSet:
         return result
 
     def _revise(self) -> ReadDomains:
-        """Read the lists as changes to the earlier result; raises FarError if too much differs."""
+        """Read the lists as changes to the previous load; raises FarError if too much differs."""
         earlier, lists = self._earlier
         profiles = {each.profile.name: each.profile for each in self._lists if each.profile}
         if not all(profile.name in profiles for profile in earlier.profiles):
@@ -186,9 +188,12 @@ class DomainSet:
         )
 
     def _read(self, everything: Builder, part: Callable[[str], Builder]) -> ReadDomains:
-        """Read all lists into `everything`, and each into a builder made by `part(source)`."""
+        """Read all lists into the builder `everything`, and into one builder per source.
+
+        `part(source)` makes the builder for a source.
+        """
         sources = list(dict.fromkeys(each.source for each in self._lists))
-        # A single source needs no second map.
+        # With a single source, its domain map is the merged map, so no separate one is built.
         self._by_source = {source: part(source) for source in sources if len(sources) > 1}
         self._all = everything
         for each in self._lists:
@@ -233,7 +238,7 @@ class DomainSet:
                     problems.append(_problem(each.locate(lines.last), message, severity))
 
     def _warn_of_websites(self, each: _List) -> None:
-        """Warn of names such as www.customer.test without the domain that gets the mail."""
+        """Warn if a name such as www.customer.test is listed but customer.test is not."""
         if b"www." not in each.data and b"WWW." not in each.data:
             return
         found = [
@@ -288,7 +293,7 @@ class DomainSet:
         return f"{shown} has already the profile {profile} at {first}: keep one of the two"
 
     def _first_places(self) -> dict[Name, Place]:
-        """Return the first place of each duplicate name."""
+        """Return the file position at which each duplicated domain first appears."""
         wanted = {
             detail
             for each in self._lists

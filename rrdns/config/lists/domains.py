@@ -20,14 +20,15 @@ from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, ROOT, Name, lab
 from rrdns.model.texts import printable, shortened, without_comment
 
 MAX_TOLD = 100
-# Small enough that each operation on a piece holds the GIL for less than a millisecond.
+# The size of the chunks in which a file is parsed: small enough that each operation on a chunk
+# holds the GIL for less than a millisecond.
 _PIECE_BYTES = 32_768
 _SMALLER_BYTES = 1024
 _COUNTED_BYTES = 1 << 18
 _MOST_PARENTS = 1000
 _WRITTEN = 1000
-# The maximum length of a line without its comment. It exceeds any valid name in UTF-8, and is below
-# the size of the smaller pieces, at which lines are truncated.
+# The maximum length of a line without its comment. It is above the length of any valid name in
+# UTF-8, and below the smallest chunk size, so a line truncated to a chunk is always rejected.
 _MAX_LINE_BYTES = 1000
 # Invisible characters to strip from names; str.strip() misses some. They come from web pages and
 # spreadsheets, from DOS programs (a final Ctrl-Z), and from databases that pad with NUL.
@@ -58,9 +59,9 @@ _PLAIN = re.compile(
     rb"(?=.{1,253}\Z)"
     rb"(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)+[a-z_](?:[a-z0-9_-]{0,61}[a-z0-9_])?",
 )
-# Matches a run of plain lines, without checking lengths. The quantifiers are possessive because a
-# line can match in only one way. The groups within a line are not: Python 3.11.2 would then fail to
-# match.
+# Matches a run of lines that are lowercase ASCII domains, without checking lengths. Most
+# quantifiers are possessive, because a line can match in only one way. Those of the groups within a
+# line are not possessive, because Python 3.11.2 would then fail to match.
 _PLAIN_LINES = re.compile(
     rb"(?:(?:[a-z0-9_]++(?:-++[a-z0-9_]++)*\.)+[a-z_][a-z0-9_]*+(?:-++[a-z0-9_]++)*\n)*+"
 )
@@ -74,7 +75,7 @@ _OCTET = [bytes([n]) for n in range(MAX_LABEL_OCTETS + 1)]
 
 @dataclass(frozen=True, slots=True)
 class DomainList:
-    """The valid names of a list with their lines, and the errors in the other lines."""
+    """A parsed domain list: the valid names, their line numbers, and the errors by line."""
 
     names: Sequence[Name]
     lines: Sequence[int]
@@ -103,7 +104,7 @@ def parse_domain_file(data: bytes) -> Iterator[DomainList]:
 
 
 def _stripped(line: bytes) -> bytes:
-    """Return a line without its comment and the blanks around."""
+    """Return a line without its comment and without surrounding whitespace."""
     line = without_comment(line).strip(_ASCII_BLANKS)
     with suppress(UnicodeDecodeError):
         return line if line.isascii() else line.decode().strip(_BLANKS).encode()
@@ -218,7 +219,7 @@ def _of_line(line: bytes) -> Name:
     try:
         return _domain(line)
     except ForbiddenNameError as error:
-        # Exports contain names that IDNA 2008 forbids, since some registries once sold them.
+        # Suggest the A-label: some registries once sold names that IDNA 2008 forbids.
         raise ValueError(f"{error} (if it is registered, write its A-label, xn--...)") from None
 
 

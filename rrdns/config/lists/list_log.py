@@ -19,7 +19,8 @@ _END_OF_THE_WHOLE = b"*\n"
 _BAD_LINE = re.compile(
     rb"^(?!(?:[\w-]+(?:\.[\w-]+)+|\+[^\0-\x1f]+|[*-]|#of \w*)\n)[^\n]*\n", re.MULTILINE
 )
-# Starts the first line, which has the digest of the source. The list's parser ignores it.
+# The prefix of a list file's first line, which holds the digest of the source. The line is a
+# comment to the domain parser.
 _SOURCE = b"#of "
 # The file is rewritten when the appended changes exceed 1/16 of the size of the full list.
 _PART = 16
@@ -31,7 +32,7 @@ def digest_of(line: bytes) -> str:
 
 
 def whole_text(domains: DomainMap, digest: str = "") -> Iterator[bytes]:
-    """Yield the lines of a list file without changes; `digest` identifies the source."""
+    """Yield the lines of a new list file with all domains; `digest` identifies the source."""
     yield _SOURCE + digest.encode() + b"\n"
     # With a single profile, skip the lookup for each domain: it would dominate the run time.
     only = domains.profiles[0] if len(domains.profiles) == 1 and domains.newer is None else None

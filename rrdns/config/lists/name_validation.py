@@ -1,4 +1,4 @@
-"""Checks names of domains from other systems, and reports the invalid ones."""
+"""Validates domain names that come from other systems, and reports the invalid ones."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

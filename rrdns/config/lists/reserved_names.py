@@ -29,7 +29,10 @@ def taken_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
 
 
 def _self_delegations(contents: Contents) -> Set[Prefix]:
-    """Return the delegations to the zone's own name servers; these names may be domains."""
+    """Return the subdomains that a zone delegates to its own name servers.
+
+    These names are not reserved: they may be listed as filtered domains.
+    """
     ours = contents.rrsets.get(b"", {}).get(NS)
     return {
         cut
@@ -41,7 +44,10 @@ def _self_delegations(contents: Contents) -> Set[Prefix]:
 
 
 def taken_by(zones: Mapping[Name, Zone]) -> dict[Name, str]:
-    """Like `taken_names`, for the zones of a loaded configuration, including packed ones."""
+    """Return the names that a loaded configuration's zones prevent from being domains.
+
+    Unlike `taken_names`, this also covers the zones that are stored in packed form.
+    """
     own = taken_names({apex: zone.contents for apex, zone in own_zones(zones).items()})
     return own | dict.fromkeys(packed_zones(zones), _IS_A_ZONE)
 

@@ -27,7 +27,7 @@ _ANY = Profile("", Contents(Soa(b"\0", b"\0", False, 0, 0, 0, 0, 0, 0), {}))
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    """A list that is held back: the reason, and the last good list that is used instead."""
+    """A domain list that was not applied: the reason, and the last good list used instead."""
 
     why: str
     last: LastList
@@ -37,7 +37,7 @@ class Held:
         return self.last if isinstance(self.last, bytes) else b"".join(as_lines(self.last))
 
     def problem(self, file: str) -> Problem:
-        """Return the problem to report."""
+        """Return the error that tells the operator that `file` was held back, and why."""
         message = (
             f"held back: {self.why}, and the last good list stays in force; mend the file, or take"
             " it as it is: rrdns reload --accept"
@@ -59,7 +59,7 @@ class Counts:
         return cls(len(config.zones), count_whole(config.zones), len(config.domains))
 
     def may_have_lost(self, now: "Counts", max_shrink: int) -> bool:
-        """Return whether the counts have dropped enough in `now` that `lost` must be checked."""
+        """Return whether `now` has so many fewer zones or domains that a full check is needed."""
         pairs = (
             (self.zones, now.zones),
             (self.whole_zones, now.whole_zones),

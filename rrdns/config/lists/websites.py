@@ -17,7 +17,7 @@ def websites(names: Iterable[Name], find: Callable[[Name], object | None]) -> li
 
 
 def about_websites(names: Sequence[Name]) -> str:
-    """Return the warning for the names that `websites` found."""
+    """Return the warning for www.DOMAIN names that are listed without their DOMAIN."""
     first, domain = (to_text(name).removesuffix(".") for name in (names[0], names[0][len(_WWW) :]))
     more = f" ({len(names)} such names in all)" if len(names) > 1 else ""
     return f"{first} is a website, and mail goes to {domain}, which is not listed{more}"

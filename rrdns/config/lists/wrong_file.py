@@ -20,7 +20,7 @@ _ARCHIVE_AT, _ARCHIVE = 257, b"ustar"
 _JSON = re.compile(rb"\s*(?:\[\s*[\[{\"]|\{\s*[\"}])")
 _MARKUP = re.compile(rb"\s*<[!?a-zA-Z]")
 _FORM = re.compile(rb"\s*[\w.-]+(?:\[\])?=[^&\s]*(?:&[\w.-]+(?:\[\])?=\S*)?\s*")
-# What psql, mysql, sqlite3 and PowerShell draw around the rows of a table.
+# Matches the separator lines that psql, mysql, sqlite3 and PowerShell print in a table.
 _RULE = re.compile(
     rb"[-+|][-+| ]{2,}[-+|]|\*{4,} \d+\. row \*{4,}|-\[ RECORD \d+ \][-+]*"
     rb"|(?:\xe2[\x94\x95][\x80-\xbf]){4,}"
@@ -121,10 +121,10 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
 def _field_in_quotes(
     lines: list[bytes], cells: list[list[bytes]], column: int, quote: bytes
 ) -> int:
-    """Return the awk field number of the names with `quote` as separator; 0 if they are unquoted.
+    """Return the awk field number of the domain column if lines are split at `quote`.
 
-    Splitting at the quotes removes them from the names. The number is counted from a real line,
-    because some exports quote text but not numbers.
+    Returns 0 if the domains are not quoted. Splitting at the quotes removes them from the names.
+    The field is counted in a real line, because some exports quote text but not numbers.
     """
     rows = (pair for pair in zip(lines, cells, strict=True) if len(pair[1]) > column)
     line, row = next(pair for pair in rows if _is_name(pair[1][column]))

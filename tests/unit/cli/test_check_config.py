@@ -1,4 +1,4 @@
-"""check-config: what it prints, and how it exits."""
+"""Tests the output and the exit codes of `rrdns check-config`."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""The program as a whole: help, version, and trouble that ends as one line."""
+"""Tests the command line as a whole: --help, --version, and one-line error messages."""
 
 import io
 import re
@@ -40,7 +40,8 @@ def test_every_verb_has_help_with_an_example(rrdns: Rrdns, verb: str) -> None:
     result = rrdns(verb, "--help")
     assert result.exit_code == 0
     assert re.search(rf"Examples?: rrdns {verb}\b", result.stdout)
-    # The demo has a configuration of its own, init and import-zone make one, the others need none.
+    # These commands have no --config: `demo` brings its own configuration, `init` and `import-zone`
+    # generate one, and the rest need none.
     without = ("demo", "init", "import-zone", "completion", "schema")
     assert ("--config FILE" in result.stdout) is (verb not in without)
 

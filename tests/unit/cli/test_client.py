@@ -1,4 +1,4 @@
-"""The client of the control socket: which server it finds, and its line for each error."""
+"""Tests the control socket client: how it finds the server, and its message for each error."""
 
 import socket
 from concurrent.futures import ThreadPoolExecutor
@@ -94,7 +94,7 @@ def test_a_running_server_is_found_beside_a_broken_file(
     first, second = result.stderr.splitlines()
     assert first.endswith("indent with spaces, not with tabs")
     assert second == "warning: querying the server, which keeps its previous configuration"
-    # The server tells what is wrong, and knows of it.
+    # `reload` prints no warning about the file, because the server's reply reports the error.
     refused = rrdns("reload")
     assert (refused.exit_code, refused.stderr.splitlines()[0]) == (1, "a tab")
 

@@ -1,4 +1,4 @@
-"""The table of the other name servers."""
+"""Tests the terminal table that compares this server's answers with those of its peers."""
 
 from rrdns.cli.columns import others_table
 

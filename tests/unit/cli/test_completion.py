@@ -1,4 +1,4 @@
-"""The words that come up when a command is completed."""
+"""Tests shell completion of commands and their arguments."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from rrdns.cli import cli
 
 
 def _complete(config_path: Path, *words: str) -> list[str]:
-    """Return what bash would be offered for the last of the words."""
+    """Return the completions that bash would be offered for the last word."""
     *before, incomplete = words
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("RRDNS_CONFIG", str(config_path))

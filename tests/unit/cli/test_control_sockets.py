@@ -1,4 +1,4 @@
-"""The control sockets of running servers, as Linux shows processes and sockets."""
+"""Tests finding the control sockets of running servers through /proc."""
 
 from pathlib import Path
 
@@ -24,5 +24,5 @@ def test_only_servers_of_rrdns_count(tmp_path: Path) -> None:
     _process(tmp_path / "1", "/sbin/init serve", inode=7)
     _process(tmp_path / "2", "python /usr/bin/rrdns serve -c x", inode=7)
     _process(tmp_path / "3", "python /usr/bin/rrdns serve", inode=9)
-    (tmp_path / "4").mkdir()  # it has just ended
+    (tmp_path / "4").mkdir()  # a process that has just exited
     assert list(control_sockets(tmp_path)) == ["/run/rrdns/my control.sock"]

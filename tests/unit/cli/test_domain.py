@@ -1,4 +1,4 @@
-"""`rrdns domain`: against a stub of the control socket."""
+"""Tests `rrdns domain` against a stub of the control socket."""
 
 import time
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""explain: the answer from the running server, or from the configuration alone."""
+"""Tests `rrdns explain`, both with a running server and with --offline."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Root is told what the service's user cannot read."""
+"""Tests the warnings that root gets about files that the service user cannot read."""
 
 import os
 import pwd
@@ -30,7 +30,7 @@ def test_files_that_a_user_cannot_read_are_told(
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     assert _told(files, "nobody") == ["closed", "shared"]
     assert _told(files, pwd.getpwuid(os.getuid()).pw_name) == []
-    # A user that systemd is yet to make is in no group.
+    # A user that does not exist yet (systemd creates it at startup) belongs to no group.
     assert _told(files, "nobody-has-this-name") == ["closed", "shared"]
     group = Path(files[2]).stat().st_gid
     monkeypatch.setattr(os, "getgrouplist", lambda _name, _gid: [group])

@@ -1,4 +1,4 @@
-"""What an imported configuration answers otherwise than the zones that it was made from."""
+"""Tests the comparison of an imported configuration with its original zone files."""
 
 import pytest
 from support.worlds.snapshots import contents
@@ -22,7 +22,7 @@ RDATA = from_text("ns.other.test.") + from_text("hostmaster.example.com.")
 
 
 def compare(records: str, text: str = TEXT) -> list[str]:
-    """Return the differences to a zone with these records, without those about SOA and NS."""
+    """Compare the configuration `text` with a zone of these records, ignoring SOA and NS."""
     found = contents(records, "example.com.")
     rrsets = {owner + APEX: dict(types) for owner, types in found.rrsets.items()}
     rrsets[APEX][SOA] = RRset(SOA, 3600, (RDATA + bytes(20),))

@@ -1,4 +1,4 @@
-"""import-zone: its output, its errors, and the differences that it reports."""
+"""Tests `rrdns import-zone`: its output, its errors, and the differences that it reports."""
 
 import json
 from pathlib import Path
@@ -75,7 +75,7 @@ def test_what_a_server_would_not_answer_is_left_out_alone(rrdns: Rrdns, zone_fil
     assert result.exit_code == 0
     assert "www.example.com. TXT is left out: the name has a CNAME" in result.stderr
     assert "example.com. SOA is left out: a zone has one SOA" in result.stderr
-    # An automatic TTL of Cloudflare.
+    # Cloudflare exports an automatic TTL as 1, which the import changes to 300.
     assert "a TTL of 1 means automatic at the provider: changed to 300" in result.stderr
     assert "- {type: A, ttl: 300, values: [192.0.2.9]}" in result.stdout
 
@@ -226,7 +226,7 @@ def test_types_that_only_some_servers_have_are_left_out_and_told(
 
 
 def test_names_keep_their_capitals(rrdns: Rrdns, zone_file: Path, tmp_path: Path) -> None:
-    """As RFC 4343, section 4.1, wants it. Each of them is found whatever its letters are."""
+    """The import preserves letter case (RFC 4343, section 4.1), but matches names in any case."""
     capitals = ZONE.replace("SOA ns1", "SOA Ns1").replace("NS ns1", "NS NS1.Example.com.")
     zone_file.write_text(capitals.replace("MX 10 mx1", "MX 10 MX1") + "Www CNAME Mx1\n")
     result = rrdns("import-zone", str(zone_file))

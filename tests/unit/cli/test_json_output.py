@@ -1,4 +1,4 @@
-"""`--json`: one document on stdout, on success and on failure."""
+"""Tests that `--json` prints one document on stdout, on success and on failure."""
 
 import json
 

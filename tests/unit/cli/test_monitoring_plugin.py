@@ -1,4 +1,4 @@
-"""`rrdns status --check`: the line and the exit codes that monitoring systems know."""
+"""Tests the Nagios-style output line and exit codes of `rrdns status --check`."""
 
 from typing import Any
 

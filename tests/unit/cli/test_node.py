@@ -1,4 +1,4 @@
-"""node: its requests to the running server, and its output."""
+"""Tests `rrdns node`: its requests to the running server, and its output."""
 
 from typing import Any
 
@@ -36,13 +36,13 @@ def test_all_nodes_of_a_site_leave_with_one_command(rrdns: Rrdns, stub: ControlS
         stub.replies["PUT", f"/api/v1/nodes/{name}"] = _done(change)
     lines = rrdns("node", "down", "server1", "server2").stdout.splitlines()
     assert [line.partition(":")[0] for line in lines] == ["server1", "server2"]
-    # The others leave also if one has another name.
+    # A mistyped node name does not stop the other nodes from being marked down.
     error = "no node matches 'servr3': did you mean server3?"
     stub.replies["PUT", "/api/v1/nodes/servr3"] = (404, {"error": error})
     result = rrdns("node", "down", "server1", "servr3", "server2")
     assert (result.exit_code, result.stderr) == (1, f"{error}\n")
     assert result.stdout.splitlines() == lines
-    # A typo is noticed before anything is changed.
+    # A malformed NODE/ROLE argument is rejected before any request is sent.
     assert rrdns("node", "down", "server1", "/primary").exit_code == 1
     assert len(stub.bodies) == 5
 

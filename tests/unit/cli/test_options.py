@@ -1,4 +1,4 @@
-"""Arguments that are names and record types."""
+"""Tests the command-line argument types for domain names and record types."""
 
 import click
 import pytest
@@ -12,7 +12,7 @@ def test_names_may_be_international_and_lack_the_final_dot() -> None:
     name = from_text("xn--bcher-kva.test.")
     convert = DomainName().convert
     assert convert("Bücher.test", None, None) == convert(name, None, None) == name
-    # Octets as Python has them where the locale does not know them.
+    # UTF-8 bytes that the locale cannot decode reach Python as surrogate escapes.
     assert convert("b\udcc3\udcbccher.test", None, None) == name
     for bad in ("a..test", "b\udcfccher.test", "http://a.test"):
         with pytest.raises(click.BadParameter):

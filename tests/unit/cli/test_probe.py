@@ -1,4 +1,4 @@
-"""probe: which addresses it takes, what it shows, how it exits."""
+"""Tests `rrdns probe`: which addresses it checks, its output, and its exit codes."""
 
 from pathlib import Path
 
@@ -12,7 +12,10 @@ from support.stages.verbs import NODE_ADDRESSES, Rrdns, SmtpNode
 
 @pytest.fixture
 def watched(config_path: Path, smtp_node: SmtpNode) -> SmtpNode:
-    """server1 is a real node, server2 nobody; mx2 has the node's second address as its own."""
+    """Point server1 at a working SMTP node, and server2 at an address where nothing listens.
+
+    The host mx2 lists the working node's second address directly.
+    """
     primary, secondary = NODE_ADDRESSES
     text = config_path.read_text()
     text = text.replace("primary: 192.0.2.11", f"primary: {primary}")

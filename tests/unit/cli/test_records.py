@@ -1,4 +1,4 @@
-"""records: the MX records of each profile, in each format."""
+"""Tests `rrdns records`: the MX records of each profile, in each output format."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""How `rrdns serve` loads a configuration: as much of it as can be served."""
+"""Tests that `rrdns serve` loads the usable part of a configuration that has errors."""
 
 import logging
 from pathlib import Path

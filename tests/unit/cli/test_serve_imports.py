@@ -5,7 +5,7 @@ import sys
 
 from support.servers.serving import configuration
 
-# As `serve` does it.
+# A script that imports and loads what `rrdns serve` does at startup, then lists the modules.
 START = """
 import sys
 from rrdns.prober.checker import run
@@ -14,7 +14,7 @@ from rrdns.service.cold_start import load_or_recall
 load_or_recall(sys.argv[1])
 print(*sys.modules)
 """
-# Each of these is imported on first use.
+# The modules that must be imported only on first use, not at startup.
 LATE = {
     "aiohttp",
     "cryptography",

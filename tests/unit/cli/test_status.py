@@ -1,4 +1,4 @@
-"""status and reload: against a stub of the control socket, and against none."""
+"""Tests `rrdns status` and `rrdns reload`, with a stub control socket and without a server."""
 
 import json
 import socket
@@ -22,7 +22,7 @@ STATUS = {
 
 @pytest.fixture
 def stub(stub: ControlStub) -> ControlStub:
-    """The control socket of a server that has nothing to tell yet."""
+    """A stub control socket that replies only to status requests."""
     stub.replies = {("GET", "/api/v1/status"): (200, STATUS)}
     return stub
 
@@ -119,7 +119,7 @@ def test_an_unexpected_reply_is_reported(rrdns: Rrdns, stub: ControlStub, comman
 def test_no_server_is_told_in_one_line_with_how_to_start_it(
     rrdns: Rrdns, config_path: Path, command: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # This machine may have the package installed.
+    # If the rrdns package is installed on the test machine, the message would suggest systemctl.
     monkeypatch.setattr(client, "runs_the_server", lambda: False)
     result = rrdns(command)
     assert (result.exit_code, result.stdout) == (1, "")

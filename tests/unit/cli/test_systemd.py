@@ -1,4 +1,4 @@
-"""Whether systemd runs the server here."""
+"""Tests detecting whether systemd manages rrdns on this machine."""
 
 from pathlib import Path
 

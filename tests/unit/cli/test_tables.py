@@ -1,4 +1,4 @@
-"""Status tables: what a person sees of a status document."""
+"""Tests how `rrdns status` renders the status JSON as tables."""
 
 import io
 import re

@@ -1,4 +1,4 @@
-"""Text from outside never reaches a terminal with its control characters."""
+"""Tests that control characters in external text are escaped before they reach a terminal."""
 
 import io
 import json

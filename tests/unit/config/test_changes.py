@@ -1,4 +1,4 @@
-"""What a reload says that it changed."""
+"""Tests the summary of changes that a reload reports."""
 
 from dataclasses import fields, replace
 from pathlib import Path
@@ -48,7 +48,7 @@ domains:
             "      mx1: {role: primary, ttl: 30}\n      mx2: {role: primary}\n",
             ["hosts: added mx2.example.com.; changed mx1.example.com."],
         ),
-        # A host before another one moves its rank, and that is nobody's business.
+        # Inserting a host shifts the position of the next one, which must not count as a change.
         (
             "      mx1: {role: primary}\n",
             "      mx0: {role: primary}\n      mx1: {role: primary}\n",

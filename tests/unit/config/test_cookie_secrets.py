@@ -1,4 +1,4 @@
-"""The file of cookie secrets; what is wrong with one is told without telling the secret."""
+"""Tests the file of DNS cookie secrets; error messages must not reveal a secret."""
 
 import logging
 from pathlib import Path

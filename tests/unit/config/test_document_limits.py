@@ -1,4 +1,4 @@
-"""The limits of a configuration file."""
+"""Tests the size and nesting limits of a configuration file."""
 
 from rrdns.config import document
 from rrdns.config.document import read_document

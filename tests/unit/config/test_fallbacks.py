@@ -1,4 +1,4 @@
-"""Fallbacks: which names are taken, and which hosts cannot stand in for another."""
+"""Tests the validation of `fallback`: which hosts can serve as another host's fallback."""
 
 from dataclasses import replace
 
@@ -13,7 +13,7 @@ APEX = from_text("example.com.")
 
 
 def check(unsure: tuple[str, ...] = (), /, **written: str) -> list[str]:
-    """Return what is said of hosts, each written as its fallback and its addresses."""
+    """Validate hosts, each given as "FALLBACK ADDRESS...", and return the messages."""
     report = make_report(unsure=unsure)
     fallbacks, hosts = Fallbacks(report), {}
     for label, words in written.items():

@@ -1,4 +1,4 @@
-"""Fields that take one value or several."""
+"""Tests configuration fields that accept a single value or a list."""
 
 from typing import Annotated, Any
 

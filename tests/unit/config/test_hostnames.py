@@ -1,4 +1,4 @@
-"""Domain names as operators write them, to wire format."""
+"""Tests converting domain names from the configuration to wire format."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Hosts: their addresses from the roles of nodes."""
+"""Tests how MX hosts get their addresses from the roles of nodes."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Which names of a zone are hosts of filtering nodes."""
+"""Tests how the zone import guesses which names are the MX hosts of filtering nodes."""
 
 import pytest
 
@@ -37,14 +37,14 @@ def test_what_nodes_cannot_have_or_is_delegated_is_no_host() -> None:
 
 
 def _addresses(*names: str) -> str:
-    """Two addresses for each name."""
+    """Return zone file lines with two A records for each name."""
     return "".join(f"{name} A 192.0.2.{n}\n{name} A 192.0.3.{n}\n" for n, name in enumerate(names))
 
 
 @pytest.mark.parametrize(
     ("text", "chosen", "unchecked"),
     [
-        # A filter's own mail goes to one server, that of its customers to several.
+        # The provider's own mail goes to a single server, while its customers use mx1 and mx-2.
         (
             "@ MX 10 mail\nmail A 192.0.2.9\n" + _addresses("mx1", "mx-2", "www"),
             "mx1 mx-2",

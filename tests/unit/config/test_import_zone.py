@@ -1,4 +1,4 @@
-"""A zone file becomes a configuration with the same answers."""
+"""Tests that an imported zone file becomes a configuration with the same answers."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -101,12 +101,12 @@ def test_both_families_of_a_host_are_paired(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("addresses", "nodes"),
     [
-        # One address each: machines of their own.
+        # Hosts with one address each become separate nodes.
         (
             {"mx1": ["192.0.2.1"], "mx2": ["192.0.2.2"]},
             {"server1": {"primary": ["192.0.2.1"]}, "server2": {"secondary": ["192.0.2.2"]}},
         ),
-        # An address that two hosts have is one machine with both roles.
+        # An address shared by two hosts becomes one node with both roles.
         (
             {"mx1": ["192.0.2.1", "192.0.2.2"], "mx2": ["192.0.2.2", "192.0.2.3"]},
             {
@@ -244,7 +244,7 @@ def test_texts_keep_their_chunks_and_octets(tmp_path: Path) -> None:
 
 
 def test_the_strings_of_a_mail_key_become_one_text(tmp_path: Path) -> None:
-    # As opendkim-genkey cuts them.
+    # A DKIM key, split into several strings as opendkim-genkey writes it.
     key = f'_x._domainkey TXT ( "v=DKIM1; k=rsa; " "p={"K" * 250}" "{"K" * 20}" )\n'
     text = f"@ MX 10 mx1\nmx1 A 192.0.2.1\n{key}"
     assert imported(text, tmp_path)

@@ -1,4 +1,4 @@
-"""The JSON Schema, judged by the library jsonschema, agrees with the reader."""
+"""Tests, with the jsonschema library, that the JSON Schema agrees with rrdns's own validation."""
 
 from pathlib import Path
 from typing import Annotated, Any
@@ -28,7 +28,7 @@ VALUES += ["192.0.2.1", "'192.0.2.1:53'", "[]", "[word]", "[192.0.2.1]", "{}", "
 
 
 def schema_errors(text):
-    # In JSON, keys are strings.
+    # Convert all YAML keys to strings, because JSON has no other keys.
     def with_text_keys(tree):
         if isinstance(tree, dict):
             return {str(key): with_text_keys(value) for key, value in tree.items()}

@@ -1,4 +1,4 @@
-"""Valid configurations that break mail, found in finished contents."""
+"""Tests the warnings about records that are valid but would break mail delivery."""
 
 from dataclasses import replace
 
@@ -77,7 +77,7 @@ def test_what_is_not_known_of_a_customers_zone_is_no_error() -> None:
 def findings(
     text: str, *, profile: str | None = None, failed: bool = False, nodes: tuple[str, ...] = ()
 ) -> list[str]:
-    """Return what is said of a zone with two hosts, or of a profile beside it."""
+    """Lint a zone with two hosts, and optionally a profile; return the messages."""
     report = make_report()
     if failed:
         report.error(report.at(), "wrong")

@@ -1,4 +1,4 @@
-"""Sockets of one server that cannot be bound together."""
+"""Tests detecting listen addresses that conflict with each other."""
 
 from pathlib import Path
 

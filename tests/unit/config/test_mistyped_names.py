@@ -1,4 +1,4 @@
-"""Names of a configuration as people type them, and what is said of them."""
+"""Tests the warnings about names that are valid but probably mistyped."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Nodes: the settings of their checks, and targets that several hosts share."""
+"""Tests the health check settings of nodes, and addresses that several hosts share."""
 
 import dataclasses
 from pathlib import Path

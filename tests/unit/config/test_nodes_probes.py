@@ -1,4 +1,4 @@
-"""How each target is probed: every setting at its three places, and the names that TLS asks for."""
+"""Tests each health check setting at all levels (global, node, host), and TLS server names."""
 
 from dataclasses import fields
 from pathlib import Path
@@ -20,7 +20,7 @@ from rrdns.model.targets import (
     TransactionSettings,
 )
 
-# key -> what is written, the field of ProbeSettings, its value
+# Maps each configuration key to (its YAML value, its field in ProbeSettings, the parsed value).
 SETTINGS = {
     "check": ("banner", "check", Check.BANNER),
     "port": ("2525", "port", 2525),
@@ -48,7 +48,7 @@ SETTINGS = {
 def written(
     tmp_path: Path, health: str = "{}", node: str = "{}", host: str = "{}"
 ) -> tuple[Target, Target]:
-    """Return the node's and the host's target of a configuration with these settings."""
+    """Load these health settings; return the check targets of the node and of the host."""
     config = load_text(
         tmp_path,
         f"""\

@@ -1,4 +1,4 @@
-"""Static records in octoDNS's form become RDATA."""
+"""Tests converting static records from octoDNS's format to RDATA."""
 
 from pathlib import Path
 
@@ -36,7 +36,7 @@ def test_every_octodns_record_becomes_its_rdata() -> None:
         ("v=spf1\n  mx\n  -all\n", "v=spf1   mx   -all"),
         ("\ufeffv=spf1\xa0mx \u2013all\u200b", "v=spf1 mx -all"),
         ("\u201cv=DMARC1; p=none\u201d", "v=DMARC1; p=none"),
-        # Other texts are for people.
+        # TXT records other than SPF, DKIM and DMARC keep their non-ASCII characters.
         ("caf\xe9 \u2013 open\n", "caf\\195\\169 \\226\\128\\147 open"),
     ],
 )

@@ -1,4 +1,4 @@
-"""RRsets from several sources: which may stand together, and how static records are read."""
+"""Tests which RRsets may coexist in a zone, and how static records are read."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ WWW, BELOW = b"\3www", b"\1a\3www"
 
 
 def collect(*sets: tuple[bytes, int], hosts: tuple[bytes, ...] = ()) -> list[str]:
-    """Return what is said of RRsets at these owners, beside some hosts."""
+    """Check RRsets, given as (owner, type), against each other and `hosts`; return the messages."""
     report = make_report()
     rrsets = Rrsets(report)
     for owner, rrtype in sets:
@@ -74,7 +74,7 @@ def test_a_set_has_one_source_and_the_first_one_counts() -> None:
 
 
 def read(records: str, apex: bytes | None = APEX) -> tuple[dict[Any, Any], list[str]]:
-    """Return the RRsets of `records` in the YAML text of a zone, and what is said of them."""
+    """Parse the YAML of a zone's `records`; return the RRsets and the messages."""
     text = f"zones:\n  z: {{nameservers: {{}}, records: {records}}}\n"
     model = check("rrdns.yaml", text.replace("{}", "{ns.test.: []}")).root.zones["z"]
     report = make_report(text)

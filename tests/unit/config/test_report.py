@@ -1,4 +1,4 @@
-"""Problems have a place, and are not reported where a part that was left out may be the reason."""
+"""Tests that problems have a file position, and that follow-up errors are suppressed."""
 
 from support.worlds.reports import make_report, said
 

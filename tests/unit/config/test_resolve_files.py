@@ -1,4 +1,4 @@
-"""Whole files: broken ones beside their exact errors, good ones, and those that we ship."""
+"""Tests complete configurations: invalid ones with their exact errors, valid and shipped ones."""
 
 import shutil
 from pathlib import Path
@@ -40,7 +40,8 @@ def test_there_are_enough_broken_files_and_each_has_its_errors() -> None:
 def test_a_good_file_loads_with_exactly_these_remarks(
     path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Git does not keep a file private, and a secret that everyone can read draws a warning.
+    # Copy the files and make the keys private: Git does not preserve mode 0600, and a
+    # world-readable secret causes a warning.
     copy = shutil.copytree(path.parent, tmp_path / "good")
     for secret in copy.glob("*.key"):
         secret.chmod(0o600)

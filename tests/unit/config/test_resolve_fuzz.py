@@ -1,4 +1,4 @@
-"""Whatever is in a file: a configuration, or problems with places in it, and never a traceback."""
+"""Fuzz test: any input gives a configuration or errors with positions, never a traceback."""
 
 import re
 from collections.abc import Mapping

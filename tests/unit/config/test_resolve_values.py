@@ -1,4 +1,4 @@
-"""The settings of a configuration, its digest, and files that cannot be read."""
+"""Tests the resolved settings of a configuration, its digest, and unreadable files."""
 
 import hashlib
 from ipaddress import ip_network

@@ -20,7 +20,10 @@ def node(name: str, *roles: str, tier: int = 1, pool: str = "default") -> Node:
 
 
 def findings(nodes: Sequence[Node], written: str, **members: str) -> list[str]:
-    """Return what is said of hosts as written, and their members, each as ``node/role``."""
+    """Return the role warnings for the hosts in the YAML `written`.
+
+    `members` gives each host's addresses as ``node/role``.
+    """
     text = f"zones:\n  z: {{nameservers: {{ns.test.: []}}, hosts: {written}}}\n"
     zones = check("rrdns.yaml", text).root.zones
     assert all(isinstance(each, HostModel) for each in zones["z"].hosts.values())

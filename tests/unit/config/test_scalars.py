@@ -1,4 +1,4 @@
-"""Readers of single values: what they take, and what the words of a refusal are."""
+"""Tests the parsers of single configuration values: valid input, and the error messages."""
 
 import math
 

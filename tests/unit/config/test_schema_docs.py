@@ -1,4 +1,4 @@
-"""The page about the configuration knows every key, and its examples load."""
+"""Tests that the configuration reference lists every key, and that its examples load."""
 
 import re
 from pathlib import Path
@@ -49,7 +49,7 @@ SECTIONS: dict[str, type[Model]] = {
     "`alerts.url`": HookModel,
 }
 EXAMPLES = re.findall(r"^```yaml\n(.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
-# What an example leaves out.
+# The sections that are added to an example from the manual if it omits them.
 REST = {
     "nodes": "nodes: {server1: {primary: 192.0.2.11, secondary: 192.0.2.12}}\n",
     "zones": """\

@@ -1,4 +1,4 @@
-"""A mapping is read by the annotations of a class, and all its errors are told together."""
+"""Tests reading a mapping by a class's annotations, with all errors reported together."""
 
 from typing import Annotated, Any, ClassVar
 

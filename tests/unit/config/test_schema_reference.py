@@ -1,4 +1,4 @@
-"""The page about the configuration has the right type and default for each key."""
+"""Tests that the configuration reference gives the right type and default for each key."""
 
 import re
 from collections.abc import Iterator
@@ -36,7 +36,7 @@ MODELS: dict[str, type[Model]] = {
     "transfers.secondaries": transferschema.SecondaryModel,
     "transfers.catalog": transferschema.CatalogModel,
 }
-# What else a section needs.
+# The required keys of each section, which are added to the key under test.
 REST = {
     "health.command": "run: [/bin/true]\n",
     "records": "type: A\n",
@@ -44,7 +44,7 @@ REST = {
     "transfers.keys": "secret_file: fleet.key\n",
     "transfers.catalog": "name: catalog.example\n",
 }
-# What is written for each type: values that are taken, and values that are refused.
+# For each type named in the reference: example values that are accepted, and ones that are refused.
 KINDS: dict[str, tuple[list[str], list[str]]] = {
     "": ([], ["nonsense"]),
     "IPv4 address": (["192.0.2.1"], ["example.com", '"2001:db8::1"']),
@@ -88,9 +88,9 @@ KINDS: dict[str, tuple[list[str], list[str]]] = {
     "word": (["lab"], ["a b", "[[lab]]"]),
     "word or list": (["lab", "[lab, other]"], ["a b", "{}"]),
 }
-# The page has these once, under "How values are written".
+# The minimum of each TTL-like key. The reference gives these once, under "How values are written".
 TTLS = {"ttl": 0, "ipv6_ttl": 0, "minimum": 0, "refresh": 1, "retry": 1, "expire": 1, "validity": 1}
-# Defaults that the page describes in words, because the schema has no value for them.
+# Defaults that the reference describes in words, each with the value that the schema has instead.
 IN_WORDS: dict[str, Any] = {
     "the first name server": None,
     "`hostmaster` in the zone": None,
@@ -102,7 +102,7 @@ IN_WORDS: dict[str, Any] = {
 
 
 class Row(NamedTuple):
-    """A row of one of the page's tables."""
+    """One row of a table of keys in the configuration reference."""
 
     section: str
     key: str
@@ -123,7 +123,7 @@ ROWS = {f"{row.section}: {row.key}": row for row in _rows()}
 
 
 def read(row: Row, text: str) -> Any:
-    """Return what the schema reads of a value; an error where it refuses it."""
+    """Parse `text` as the value of the row's key; raises an error if the schema refuses it."""
     rest = REST.get(row.section, "")
     text = f"{row.key}: {text}\n" + "".join(
         line for line in rest.splitlines(keepends=True) if not line.startswith(row.key)
@@ -160,16 +160,18 @@ def _check_default(row: Row) -> None:
     elif row.default in IN_WORDS:
         assert field.default == IN_WORDS[row.default]
     elif row.default == "":
-        # Nothing, or a mapping whose own keys have a table.
+        # If the reference gives no default, the key has none, or is a section with its own table.
         assert field.default is None or isinstance(field.default, Model)
     elif (row.section, row.key) == ("hosts", "pool"):
-        # Left out, it is filled in later: beside `addresses` it must not stand.
+        # The default pool is filled in after parsing, because a host with `addresses` must not have
+        # one.
         assert (row.default, field.default) == ("`default`", None)
     else:
-        # Written into a file, it is the same as nothing.
+        # Setting the documented default explicitly must equal omitting the key.
         written, default = read(row, row.default.strip("`")), field.default
         if row.key == "listen":
-            # Endpoints that nobody wrote may be missing: that is not in their text.
+            # Compare listen addresses as text, to ignore the flag that marks an address as a
+            # default.
             written, default = [*map(str, written)], [*map(str, default)]
         assert written == default
 
@@ -196,7 +198,8 @@ def _check_type(row: Row) -> None:
     parts = re.split(r", or | or |, ", row.kind.removesuffix(", or null"))
     words = [part.strip("`") for part in parts if part.startswith("`")]
     numbers = [match for part in parts if (match := re.fullmatch(r"(\d+) to (\d+)", part))]
-    # "word or list" is one kind.
+    # Rejoin the remaining parts below, because a type such as "word or list" is a single entry of
+    # KINDS.
     others = [part for part in parts if not part.startswith("`") and " to " not in part]
     taken, refused = KINDS[" or ".join(others)]
     for text in (*words, *taken):

@@ -1,4 +1,4 @@
-"""The name that a check with TLS asks for is that of the first host with the address."""
+"""Tests that a STARTTLS check sends the name of the first host that has the address (SNI)."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The short forms mean the same as the long ones, and their errors point at the right line."""
+"""Tests that configuration shorthands equal the long forms, with errors on the right line."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Sizes with binary units."""
+"""Tests parsing sizes with binary units, such as 256MiB."""
 
 import pytest
 

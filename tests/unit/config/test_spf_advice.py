@@ -1,4 +1,4 @@
-"""SPF records are judged by the nodes that they authorize."""
+"""Tests the warning about SPF records that authorize a node only while it is in rotation."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Values that a template or a shell should have replaced draw a warning, and only those."""
+"""Tests the warnings about values that a template or a shell should have replaced."""
 
 import pytest
 

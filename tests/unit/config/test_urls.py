@@ -1,4 +1,4 @@
-"""Addresses of databases and pages."""
+"""Tests validating database and HTTP URLs, and hiding their secrets."""
 
 from itertools import product
 

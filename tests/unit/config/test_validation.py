@@ -1,4 +1,4 @@
-"""The schema's findings in plain words; a part with an error is left out, and the rest is kept."""
+"""Tests the messages for schema errors; an invalid value is dropped, and the rest is kept."""
 
 import pytest
 
@@ -21,7 +21,7 @@ ZONE = "  z: {nameservers: {ns.test.: []}}\n"
         ("limits: 3\n", "limits", "must be a mapping of keys and values, not a single value"),
         ("limits: [3]\n", "limits", "must be a mapping of keys and values, not a list"),
         ("domains: {a: b}\n", "domains", "must be a list, not a mapping"),
-        # An address alone stands for a mapping.
+        # `alerts.url` accepts a bare URL as shorthand for a mapping, so the error is about the URL.
         ("alerts: {url: chat.example}\n", "alerts.url", "must be a URL such as"),
     ],
 )

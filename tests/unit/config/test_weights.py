@@ -1,4 +1,4 @@
-"""check-config warns of weights that steer no mail, and of a long negative TTL at secondaries."""
+"""Tests the warnings about ineffective weights, and a long negative TTL at secondaries."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Files that are not quite YAML: the error says what to do."""
+"""Tests that the error for a YAML syntax mistake says how to fix it."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Zones and profiles: SOA, name servers, MX and serials."""
+"""Tests building zones and profiles: SOA, name servers, MX and serials."""
 
 import os
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The demo's SMTP node as the program that it is."""
+"""Tests the demo's SMTP node, run as a separate process."""
 
 import contextlib
 import signal

@@ -1,4 +1,4 @@
-"""The demo's configuration and what it prints, without running it."""
+"""Tests the demo's configuration and printed instructions, without running the demo."""
 
 import socket
 import subprocess
@@ -21,7 +21,7 @@ from rrdns.model.errors import StartError
 
 @pytest.fixture
 def nodes() -> list[NodeProcess]:
-    """Nodes that have ended, which is enough to speak of them."""
+    """Demo nodes whose process has exited; the tests need only their names, ports and PIDs."""
     with subprocess.Popen(["true"], text=True) as process:
         return [NodeProcess(name, process, 2525) for name in ADDRESSES]
 

@@ -1,4 +1,4 @@
-"""The page about the API has exactly the keys and types that a real server's documents have."""
+"""Tests that docs/api.md has exactly the keys and types of a real server's JSON replies."""
 
 import json
 import re
@@ -15,18 +15,18 @@ from rrdns.web.app import make_app
 from rrdns.web.control_api import add_verbs
 
 PAGE = (Path(__file__).parents[3] / "docs/api.md").read_text()
-# Their keys are names of the world, not ours.
+# JSON objects whose keys are data, such as addresses, so the manual cannot list them.
 OPEN = ("nodes[].last.seconds", "hosts[].leads", "hosts[].recent_leads")
 Documents = dict[str, list[Any]]
 
 
 def documented(heading: str) -> dict[str, tuple[Any, bool]]:
-    """Return what a section's example has: each value, and whether it may be null, by its path."""
+    """Parse a section's JSON example; map each path to (value, whether it may be null)."""
     (text,) = re.findall(rf"^## {heading}\n.*?^```jsonc\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
     lines = []
     for line in text.splitlines():
         code, _, comment = line.partition("  //")
-        # Values of which the comment says so get a mark in their key.
+        # Append "?" to each key whose comment in the example says "or null".
         lines.append(re.sub(r'"(\w+)":', r'"\1?":', code) if "or null" in comment else code)
     found = {}
     for path, value in values(json.loads("\n".join(lines))):
@@ -35,7 +35,7 @@ def documented(heading: str) -> dict[str, tuple[Any, bool]]:
 
 
 def values(document: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield each value of a document with its path, those that hold others too."""
+    """Yield each value in a JSON document with its path, including objects and arrays."""
     if path:
         yield path, document
     if isinstance(document, dict):
@@ -49,7 +49,7 @@ def values(document: Any, path: str = "") -> Iterator[tuple[str, Any]]:
 
 @pytest.fixture(scope="module")
 async def documents(tmp_path_factory: pytest.TempPathFactory) -> Documents:
-    """What a real server says, with one node up, one down, one overridden and one gone."""
+    """The replies of a real server with one node up, one down, one overridden and one removed."""
     found: Documents = {}
 
     async with set_up(tmp_path_factory.mktemp("api")) as stage:
@@ -95,7 +95,8 @@ async def documents(tmp_path_factory: pytest.TempPathFactory) -> Documents:
 @pytest.mark.parametrize("heading", ["Status", "Domains", "Overrides", "Explain"])
 def test_each_value_is_as_the_example_has_it(documents: Documents, heading: str) -> None:
     keys = documented(heading)
-    # What they hold is told in words.
+    # The example leaves some objects and arrays empty, and the manual describes their contents in
+    # prose.
     closed = tuple(path for path, (example, _) in keys.items() if example in ({}, []))
     wrong = []
     for path, value in (pair for one in documents[heading] for pair in values(one)):
@@ -124,7 +125,8 @@ def test_each_key_of_the_example_is_there(documents: Documents, heading: str) ->
 def test_the_requests_are_those_that_there_are(documents: Documents) -> None:
     assert documents["Reload"][0]["ok"] is False
     listed = {
-        # Words in capitals stand for any, and one route has both verbs for keys.
+        # Upper-case words in the manual's paths are placeholders. A single route serves both DNSSEC
+        # key commands.
         (method, re.sub(r"\b[A-Z]+\b", "*", path))
         for method, path in re.findall(r"`(GET|POST|PUT|DELETE) (/[^`?]*)", PAGE)
     }

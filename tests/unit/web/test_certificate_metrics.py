@@ -1,4 +1,4 @@
-"""What the metrics say of the nodes' certificates."""
+"""Tests the metrics of the nodes' TLS certificates."""
 
 from support.wire.metrics_page import samples
 from support.worlds.views import host, make_view, member, state

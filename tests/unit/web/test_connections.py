@@ -126,7 +126,7 @@ async def test_connections_that_end_are_forgotten() -> None:
 
 
 async def replies(sent):
-    """Return all that a client gets who says no more than this."""
+    """Send these bytes, close the sending side, and return everything that the server replies."""
     async with serving(bounded()) as endpoint:
         reader, writer = client = await connect(endpoint)
         writer.write(sent)
@@ -150,7 +150,7 @@ def statuses(found):
         (b"GET http://x HTTP/1.1\r\nHost: x\r\n\r\n", [200], b"ok"),
         (PUT + b"Content-Length: 2\r\n\r\nab" + REQUEST, [200, 200], b"ok"),
         (PUT + b"Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n", [200], b"ab"),
-        # A body that nobody reads is no request.
+        # A request body that the handler does not read must not be parsed as the next request.
         (REQUEST[:-2] + b"Content-Length: 27\r\n\r\n" + REQUEST, [200], b"ok"),
         (PUT + b"Content-Length: 900000\r\n\r\n" + bytes(900_000) + REQUEST, [413, 200], b"ok"),
         (PUT + b"Content-Length: 3\r\n\r\nab", [400], b'"}\n'),

@@ -1,4 +1,4 @@
-"""PUT /api/v1/nodes: overrides over the control socket, and only there."""
+"""Tests PUT /api/v1/nodes: overrides are accepted on the control socket, and only there."""
 
 from dataclasses import replace
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The filtered domains over HTTP: pages, one of them, and orders on the control socket."""
+"""Tests the domain API: paged lists, single domains, and changes over the control socket."""
 
 import json
 from pathlib import Path
@@ -23,7 +23,7 @@ DEFAULT, PARKED = (Profile(name, contents("", "test.")) for name in ("default", 
 
 @pytest.fixture
 def backend() -> FakeBackend:
-    """A server with a file of five domains and the list of the API."""
+    """A fake server with two domain sources: a file of five domains, and the API."""
     found = FakeBackend(cluster())
     names = [from_text(f"{name}.test.") for name in ("bbb", "aaa", "ccc", "eee", "ddd")]
     found.domains.lists = {
@@ -54,10 +54,11 @@ async def test_pages_have_every_domain_once(backend: FakeBackend) -> None:
             after = page["next"]
         assert [each["domain"] for each in found] == [f"{char * 3}.test" for char in "abcdef"]
         assert found[-1] == {"domain": "fff.test", "profile": "parked", "source": "api"}
-        # The last page may be a full one.
+        # A last page that is exactly full has no `next` cursor.
         _, page = await _ask(session, "GET", "/api/v1/domains?limit=6")
         assert (len(page["domains"]), page["next"]) == (6, None)
-        # What was removed meanwhile is a place, too.
+        # The cursor `after` may name a domain that is not listed, such as one removed between
+        # pages.
         _, page = await _ask(session, "GET", "/api/v1/domains?after=eef.test")
         assert [each["domain"] for each in page["domains"]] == ["fff.test"]
 

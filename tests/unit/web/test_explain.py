@@ -12,7 +12,7 @@ from rrdns.web.words import age_text, left_text
 
 
 def selected(overrides: Overrides) -> View:
-    """The cluster with the selections that its states and these overrides lead to."""
+    """Return a view of the test nodes, with the answers that result from these overrides."""
     view = cluster()
     healths = {key: health(state) for key, state in view.states.items()}
     answers = {

@@ -1,4 +1,4 @@
-"""The page has the samples of all families, in slices and in the format that is asked for."""
+"""Tests that /metrics has all samples, encoded in slices and in the requested format."""
 
 from dataclasses import replace
 

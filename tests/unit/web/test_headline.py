@@ -1,4 +1,4 @@
-"""The first lines about a server: does mail flow, by how many filters, since when, why."""
+"""Tests the status summary: whether mail flows, through how many nodes, since when and why."""
 
 from typing import Any
 
@@ -7,7 +7,7 @@ import pytest
 from rrdns.web.concerns import Level
 from rrdns.web.headline import headline, others
 
-NOW = 1_764_000_000.0  # 16:00 UTC
+NOW = 1_764_000_000.0  # 2025-11-24 16:00 UTC
 OK, WARNING, CRITICAL = Level
 WELL: dict[str, Any] = {"config": {"last_error": None}}
 
@@ -118,7 +118,7 @@ def order(reason: str = "") -> dict[str, Any]:
                 (WARNING, "2 more nodes are down"),
             ],
         ),
-        # A filter that an operator took out is no trouble, unless nothing is left.
+        # A drained node is not a problem, unless no other node is left.
         (
             [node(1), node(2, "down", override=order("new disks"))],
             "Mail flows: 1 of 2 nodes up",
@@ -129,7 +129,7 @@ def order(reason: str = "") -> dict[str, Any]:
             "Mail does not flow: the only node is down",
             [(CRITICAL, "filter1 is drained by an operator since 15:50 UTC (10m)")],
         ),
-        # One of a filter's addresses is not the filter.
+        # A node still counts as up if only one of its addresses is down.
         (
             [node(1), node(1, "down", role="secondary", address="192.0.2.9")],
             "Mail flows: 1 of 1 node up",
@@ -220,7 +220,7 @@ def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
         "not ready yet: no queries are being answered",
         why,
     ]
-    # In a cluster the others still see the filters.
+    # In a cluster, mail flow is known even if this server cannot run checks, because its peers can.
     found = headline({**document, "cluster": {}}, NOW)
     assert found.flow == "Mail flows: 1 of 1 node up"
 
@@ -248,7 +248,7 @@ def test_what_others_see_of_nodes_that_cannot_be_checked_here() -> None:
         "blind",
         "filter1 cannot be checked here, and 203.0.113.53 leaves it out of its answers",
     ]
-    # In a cluster the votes of the others count.
+    # In a cluster, the peers' votes decide the state of a node that this server cannot check.
     voted = [node(1, "down", last=BLOCKED, votes={"ns2": "down"}), node(2, last=BLOCKED)]
     found = headline({"nodes": voted, "hosts": [], **WELL, "blind": True, "cluster": {}}, NOW)
     assert found.flow == "Mail flows: 1 of 2 nodes up"
@@ -269,7 +269,7 @@ def test_hosts_without_healthy_addresses() -> None:
 
 
 def test_mail_does_not_flow_where_no_name_of_the_mx_is_answered() -> None:
-    # Their zone is signed, and its key is not there.
+    # The hosts are withheld (not served), as when their zone is signed but its key is missing.
     hosts = [host(1, withheld=True), host(2, withheld=True)]
     found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert found.flow == "Mail does not flow: the MX host names are not being served"

@@ -23,7 +23,7 @@ def test_addresses_that_fail_and_are_answered_say_so() -> None:
     assert '<rect class="down" width="75.0" height="4"/>' in text
     assert '<rect class="up" width="25.0" height="4"/>' in text
     assert "failing open: too few addresses are healthy" in text
-    # One that has left the answers is struck out, which is enough.
+    # An address that is out of rotation is struck through, and needs no "down" label.
     text = card(host(addresses=["192.0.2.21"]), down)
     assert '<span class="address out">192.0.2.11</span>' in text
     assert "too few" not in text

@@ -1,4 +1,4 @@
-"""Who is answered by name."""
+"""Tests which Host headers the HTTP server accepts (protection against DNS rebinding)."""
 
 import asyncio
 import socket
@@ -15,7 +15,7 @@ from rrdns.web.sockets import bind_tcp, tcp_endpoint
 
 
 async def ask(head: str) -> int:
-    """Return the status that a server known as ns1.example.com gives to a request."""
+    """Send a request to a server named ns1.example.com, and return the HTTP status."""
     app = known_hosts(lambda: ["NS1.example.com."], make_app(FakeBackend(cluster())))
     sock = bind_tcp(Endpoint("127.0.0.1", 0))
     endpoint = tcp_endpoint(sock)
@@ -51,7 +51,8 @@ async def test_foreign_names_are_not_but_for_programs() -> None:
 @pytest.mark.parametrize(
     "header",
     [
-        # Over plain HTTP a browser sends no Sec-Fetch, and a page can leave out the Referer.
+        # Over plain HTTP a browser sends no Sec-Fetch headers, and a web page can suppress the
+        # Referer, so other headers must also identify a browser.
         "Accept-Language: de",
         "User-Agent: Mozilla/5.0 (X11; Linux x86_64)",
         "Sec-Fetch-Site: same-origin",

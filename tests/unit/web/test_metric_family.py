@@ -1,4 +1,4 @@
-"""A family of metrics gives samples with its labels."""
+"""Tests that a metric family yields its samples with the right labels."""
 
 from support.worlds.views import make_view
 

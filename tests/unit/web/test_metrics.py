@@ -28,7 +28,7 @@ DESIGN = (
     " `rrdns_config_last_reload_successful`,"
     " `rrdns_config_last_reload_success_timestamp_seconds`, `rrdns_config_info{sha256}`"
 )
-# How families begin that came later.
+# The name prefixes of the metrics that are not in the original list, DESIGN.
 LATER = (
     "rrdns_answers_", "rrdns_other_server_", "rrdns_certificate_", "rrdns_check_",
     "rrdns_audit_", "rrdns_cluster_", "rrdns_config_stale", "rrdns_dnssec_", "rrdns_notifies_",
@@ -65,7 +65,8 @@ def test_names_follow_prometheus() -> None:
         assert family.documentation.endswith(".")
         assert not re.search(r"_(ms|milliseconds|minutes|kilobytes|percent)(_|$)", family.name)
         if re.search(r"\b[Dd]uration|^When|^Time", family.documentation):
-            # The certificate's expiry has blackbox_exporter's name, which users know.
+            # The certificate expiry metric lacks "_seconds", to match blackbox_exporter's
+            # well-known name.
             assert family.name.endswith(("_seconds", "_ssl_earliest_cert_expiry"))
 
 
@@ -155,7 +156,7 @@ def test_a_target_that_was_not_probed_has_no_series_of_probes() -> None:
         "ssl_cert_info",
     ):
         assert samples(view, f"rrdns_probe_{name}") == {}
-    # But it has an age, so that an alert notices a check without results.
+    # A target without any result still has a probe age, so that an alert can detect a stuck check.
     assert samples(view, "rrdns_probe_age_seconds") == {f'address="192.0.2.11",{SERVER1}': 60}
 
 

@@ -1,4 +1,4 @@
-"""The page about metrics has exactly the families, labels, values and alerts that there are."""
+"""Tests that docs/metrics.md lists exactly the existing metrics, labels, values and alerts."""
 
 import re
 from pathlib import Path
@@ -56,7 +56,7 @@ def test_the_values_of_labels_are_those_of_the_code() -> None:
         if label != "label"
     }
     assert told.pop("type") == {"other"}
-    # They are on a page of their own.
+    # The values of the label `code` are documented on another page of the manual.
     assert told.pop("code") == set()
     assert told == {
         "proto": {"udp", "tcp"},
@@ -65,7 +65,8 @@ def test_the_values_of_labels_are_those_of_the_code() -> None:
         "action": _counted(r'_counts\["(\w+)"\]', "rrdns/executor/rate_limit.py"),
         "state": {str(verdict) for verdict in Verdict if verdict is not Verdict.UNKNOWN},
         "vote": {"up", "down"},
-        # Only the fast check has its durations measured.
+        # Phase durations are measured only for the regular (fast) SMTP check, which sends no
+        # message.
         "phase": {"connect", *PHASES.values()} - {"data", "message"},
     }
 

@@ -1,4 +1,4 @@
-"""A filter is all its addresses together."""
+"""Tests that a node counts as down only if all its addresses are unusable."""
 
 from typing import Any
 
@@ -8,7 +8,7 @@ from rrdns.web.node_concerns import filters
 
 UP: dict[str, Any] = {"state": "up", "in_rotation": True, "last": None}
 DOWN = {**UP, "state": "down", "in_rotation": False}
-# Up, and in no answer for its certificate.
+# An address that is up, but out of rotation because of its certificate.
 UNFIT = {**UP, "in_rotation": False, "last": {"result": "tls"}}
 
 

@@ -1,4 +1,4 @@
-"""Large pages are made once for all who ask within a moment; small ones are always new."""
+"""Tests that large pages are cached briefly, and that small ones are always rebuilt."""
 
 import asyncio
 

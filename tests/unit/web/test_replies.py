@@ -1,4 +1,4 @@
-"""Documents are JSON that no cache keeps."""
+"""Tests that JSON replies are marked as not cacheable."""
 
 from rrdns.web.replies import json_reply
 

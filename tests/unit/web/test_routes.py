@@ -1,4 +1,4 @@
-"""Which handler gets a request, and what it reads there."""
+"""Tests routing HTTP requests to handlers, and the request data that a handler gets."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""The sockets of the pages: their addresses, their files, and who may use them."""
+"""Tests the HTTP listening sockets: their addresses, socket files and permissions."""
 
 import grp
 import os

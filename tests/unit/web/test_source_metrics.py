@@ -1,4 +1,4 @@
-"""The metrics of the lists of domains."""
+"""Tests the metrics of domain lists."""
 
 from support.worlds.views import UNIX_NOW, make_view
 

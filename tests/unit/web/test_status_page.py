@@ -1,4 +1,4 @@
-"""The status page: what it shows, and that nothing from outside becomes markup."""
+"""Tests the contents of the status page, and that external text is HTML-escaped."""
 
 import base64
 import hashlib
@@ -22,7 +22,7 @@ VOID = {"meta", "link", "rect", "br", "wbr"}
 
 
 class Reader(HTMLParser):
-    """Reads a page, and fails where its elements are not closed as they were opened."""
+    """Parses an HTML page, and fails the test if its elements are not properly nested."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -43,7 +43,7 @@ class Reader(HTMLParser):
 
     def handle_data(self, data: str) -> None:
         if self.joined:
-            # An address that may be broken here is one word all the same.
+            # Join the text around a <wbr> tag: an address with line break hints is still one word.
             self.words[-1] += data
         elif self.open and self.open[-1] not in ("style", "script"):
             self.words.append(data)
@@ -186,7 +186,7 @@ def test_of_very_many_nodes_those_in_trouble_are_shown() -> None:
         },
     )
     reader = read(view)
-    # What is well is folded, and has a header of its own.
+    # Healthy addresses are collapsed into a second table, so there are two header rows.
     assert sum(tag == "tr" for tag, _ in reader.tags) == page.MAX_ROWS + 2
     assert sum(tag == "details" for tag, _ in reader.tags) == 2
     assert f"{last.address}:25 down" in reader.text
@@ -216,8 +216,8 @@ async def test_it_is_served_with_a_policy_that_lets_in_nothing_else() -> None:
             (inline,) = re.findall(f"<{tag}>(.*?)</{tag}>", text, re.DOTALL)
             digest = base64.b64encode(hashlib.sha256(inline.encode()).digest()).decode()
             assert f"{tag}-src 'sha256-{digest}'" in policy
-        # No address but its own, also if a proxy serves it below another path; and no attribute
-        # that the policy would have to allow.
+        # The page must use only relative links, which also work behind a proxy under another path.
+        # It must have no attribute that the Content-Security-Policy would need to allow.
         assert set(re.findall(r"(?:src|href)=\"(.*?)\"", text)) == {
             "data:,",
             "api/v1/status",

@@ -1,4 +1,4 @@
-"""The targets of a configuration as JSON, and back."""
+"""Tests converting a configuration's health check targets to JSON and back."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Ages, results and secondaries in words."""
+"""Tests the display texts for ages, health check results and the state of secondaries."""
 
 from typing import Any
 

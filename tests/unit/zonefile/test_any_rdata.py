@@ -1,4 +1,4 @@
-"""RDATA by dnspython, and where it is not needed."""
+"""Tests parsing RDATA with dnspython, and the cases that do not need dnspython."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""Common RDATA is what dnspython reads, or is left to it."""
+"""Tests that the fast RDATA parser agrees with dnspython, or leaves the record to it."""
 
 import dns.name
 import dns.rdata

@@ -1,4 +1,4 @@
-"""What exports write in their own way is answered as the owner's server answers it."""
+"""Tests that nonstandard syntax in zone exports is read as the exporting server meant it."""
 
 import pytest
 
@@ -10,18 +10,18 @@ from rrdns.zonefile.reader import read_zone
 @pytest.mark.parametrize(
     ("line", "record"),
     [
-        # GoDaddy, Microsoft 365's records in it.
+        # GoDaddy exports the SRV records of Microsoft 365 with "@" as the last label.
         ("_sip._tls.@ 60 IN SRV 100 1 443 sip.test.", "_sip._tls.shop.test. SRV"),
-        # Route 53, and converters of tinydns-data.
+        # Route 53 and converters of tinydns data write "*" as an octal escape.
         (r"\052.shop.test. 60 IN A 192.0.2.1", "*.shop.test. A"),
         (r"\052 60 IN A 192.0.2.1", "*.shop.test. A"),
         (r"a\052.x 60 IN A 192.0.2.1", "a4.x.shop.test. A"),
         ('"www" 60 A 192.0.2.1', "www.shop.test. A"),
         ("www 60 AWS A 192.0.2.1", "www.shop.test. A"),
-        # Windows: files, and what dnscmd prints.
+        # Windows DNS adds a record's age, both in zone files and in the output of dnscmd.
         ("pc [AGE:3561234] 60 A 192.0.2.1", "pc.shop.test. A"),
         ("pc [Aging:3712345] 60 A 192.0.2.1", "pc.shop.test. A"),
-        # Knot's knotc zone-read.
+        # Knot's `knotc zone-read` puts the zone name before each record.
         ("[shop.test.] www.shop.test. 60 A 192.0.2.1", "www.shop.test. A"),
         ("[x] 60 A 192.0.2.1", r"\[x\].shop.test. A"),
     ],
@@ -61,5 +61,5 @@ www 60 IN A 192.0.2.1
     found = read_zone(text, "f.zone", apex, include=lambda *_: ("", b""))
     assert [to_text(owner) for owner, _ in found.specials] == ["shop.test.", "old.shop.test."]
     assert [each.line for each in found.problems] == [2, 3]
-    # Files of records for the configuration may have what comments they want.
+    # In a configured zone's `file`, commented-out ALIAS and URL records are ordinary comments.
     assert read_zone(text, "f.zone", apex).problems == []

@@ -1,4 +1,4 @@
-"""BIND's $GENERATE."""
+"""Tests expanding BIND's $GENERATE directive."""
 
 import pytest
 
@@ -12,10 +12,10 @@ from rrdns.zonefile.generate import generate
         ("0-4/2 $ PTR h${1,3}.test.", ["0 PTR h001.test.", "2 PTR h003.test.", "4 PTR h005.test."]),
         ("10-10 ${0,4,x} TXT ${0,2,X} ${-8} ${0,0,o}", ["000a TXT 0A 2 12"]),
         ("26-26 ${0,5,n}.ip6 PTR ${0,1,N}", ["a.1.0.ip6 PTR A.1"]),
-        # The width counts the dots, so an even one ends in a dot.
+        # In the nibble formats (n, N) the width includes the dots, so an even width ends in a dot.
         ("10-10 ${0,4,n}ip6 PTR a${0,2,N}", ["a.0.ip6 PTR aA."]),
         ("10-10 h${-20} TXT ${-20,3,x}", ["h-10 TXT fffffff6"]),
-        # The data is one text, which may stand in quotes.
+        # The RDATA of $GENERATE is a single argument, which may be enclosed in quotes.
         ('1-1 h$ 60 IN MX "10 mail$"', ["h1 60 IN MX 10 mail1"]),
         ('1-1 h$ TXT "\\"no $\\""', ['h1 TXT "no 1"']),
         ("5-5 a\\$ TXT $$ \\. $", ["a\\$ TXT \\$ \\. 5"]),

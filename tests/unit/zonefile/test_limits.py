@@ -1,4 +1,4 @@
-"""The limits of a zone file: each passes at its value, and is refused before parsing beyond it."""
+"""Tests that a zone file at each size limit is accepted, and one above it is refused unparsed."""
 
 import pytest
 

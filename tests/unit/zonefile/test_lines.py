@@ -1,4 +1,4 @@
-"""The lines of zone files, whatever system wrote them."""
+"""Tests splitting zone files into entries, with the line endings of any operating system."""
 
 import re
 
@@ -80,7 +80,7 @@ def test_what_is_exported_beside_zone_files_is_called_what_it_is(data: bytes, wh
         "www\tIN\tCNAME\tdata ; a, b, type",
         "a CNAME b ; x ; type",
         ";;\n;; Domain: shop.test.\n",
-        # A search that tries all ways to divide this would not end.
+        # This input would hang a regular expression that backtracks exponentially.
         "# " * 400,
     ],
 )

@@ -1,4 +1,4 @@
-"""Rare types as BIND reads them."""
+"""Tests that rare record types are parsed as BIND parses them."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""RDATA between text and wire."""
+"""Tests converting RDATA between presentation format and wire format."""
 
 import pytest
 from hypothesis import given, settings
@@ -58,7 +58,7 @@ def test_rdata(rrtype: str, text: str, wire: bytes) -> None:
 def test_what_is_no_rdata(rrtype: str, text: str, message: str) -> None:
     with pytest.raises(ValueError, match=message) as caught:
         parse_rdata(type_number(rrtype), text, ORIGIN)
-    # There is always a reason.
+    # The error message must always give a reason after the colon.
     assert not str(caught.value).endswith(": ")
 
 

@@ -1,4 +1,4 @@
-"""Zone files of all kinds, and every problem at its line."""
+"""Tests parsing zone files, and that every problem is reported with its line number."""
 
 import pytest
 from hypothesis import given, settings
@@ -38,7 +38,8 @@ def listed(text: str) -> list[str]:
         ("$DATE 20261224163000\n", []),
         ("www A 192.0.2.1", ["1: www.zone.test. 300 A 192.0.2.1"]),
         ("@ A 192.0.2.1", ["1: zone.test. 300 A 192.0.2.1"]),
-        # Without an owner: the one before, at first the origin.
+        # A record without an owner inherits the previous owner, or the origin if it is the first
+        # record.
         (" A 192.0.2.1", ["1: zone.test. 300 A 192.0.2.1"]),
         ("\nWWW 60 IN A 192.0.2.1\n IN 60 TXT x",
          ["2: www.zone.test. 60 A 192.0.2.1", '3: www.zone.test. 60 TXT "x"']),
@@ -50,7 +51,7 @@ def listed(text: str) -> list[str]:
           "4: www.zone.test. 300 MX 10 mx.zone.test."]),
         ("www A (\n 192.0.2.1 ; first\n)\nx A 192.0.2.2",
          ["1: www.zone.test. 300 A 192.0.2.1", "4: x.zone.test. 300 A 192.0.2.2"]),
-        # One RRset from several places, and equal records once.
+        # Records on separate lines are merged into one RRset, and duplicates are dropped.
         ("a A 192.0.2.1\nb A 192.0.2.9\na A 192.0.2.2\na A 192.0.2.1",
          ["1: a.zone.test. 300 A 192.0.2.1 | 192.0.2.2", "2: b.zone.test. 300 A 192.0.2.9"]),
         ("a NS Ns.Other.\na NS nS.other.\na TXT x\na TXT X",
@@ -95,10 +96,11 @@ OUTSIDE = "www.other. is outside the zone zone.test."
         (f"a A {'b' * 80}", [(1, f"this is not an IPv4 address: a A {'b' * 56}...")]),
         ("a A 192.0.2.1 (", [(1, None)]),
         ('a TXT "open', [(1, None)]),
-        # Where a line begins with what cannot be read: the reading ends, or goes on behind it.
+        # A line that starts with a syntax error is reported, and parsing continues with the next
+        # line.
         ('a A 192.0.2.1\n"', [(2, None)]),
         ("a A 192.0.2.1\n) b A 192.0.2.1\nc A bad", [(2, None), (3, None)]),
-        # All of them at once, and the sound lines between are read.
+        # All errors are reported in one run, and the valid lines between them are still parsed.
         ("a A bad\nb A 192.0.2.1\nc NOPE x\n d\ne MX mx\nf CH TXT x",
          [(1, None), (3, None), (4, None), (5, None), (6, None)]),
         ("a A (\n bad\n)\nb A 192.0.2.1\nc A bad", [(1, None), (5, None)]),
@@ -111,7 +113,7 @@ def test_problems_have_their_line(text: str, problems: list[tuple[int, str | Non
         ("f.zone", 1, "")
     }
     for problem, (_, message) in zip(found, problems, strict=True):
-        # The place is said once, by the problem itself.
+        # The message must not repeat the file name, which the problem already carries.
         assert problem.message == message or (message is None and "f.zone" not in problem.message)
 
 
@@ -165,7 +167,7 @@ SOA = "SOA ns1 hostmaster 1 7200 900 1209600 300"
     [
         (f"$ORIGIN com.\n$TTL 60\nexample {SOA}\n", "example.com."),
         (f"$ORIGIN .\n$TTL 60\nmx1.example.com {SOA}\n", "mx1.example.com."),
-        # Exports that forget the last dot, and say no origin.
+        # Some exports have no $ORIGIN and omit the trailing dot of names.
         (f"example.com 60 IN {SOA}\nexample.com. A 192.0.2.1\n", "example.com."),
         (f"example.com. 60 IN {SOA}\n@ A 192.0.2.1\n", "example.com."),
         (f"$ORIGIN example.com\n$TTL 60\n@ {SOA}\n", "example.com."),
@@ -188,10 +190,12 @@ def test_a_file_that_names_nothing_is_told_of_once() -> None:
 @pytest.mark.parametrize(
     ("text", "records"),
     [
-        # The last one stated (RFC 1035), a default (RFC 2308), else the SOA's minimum.
+        # A missing TTL is the $TTL default (RFC 2308), else the last explicit TTL (RFC 1035), else
+        # the SOA's minimum.
         (f"a. 70 {SOA}\na. NS b.\na. 80 TXT x\na. A 192.0.2.1",
          ["a. 70 SOA", "a. 70 NS", "a. 80 TXT", "a. 80 A"]),
-        # The SOA's minimum is the default of all records that say nothing (Windows).
+        # If the SOA has no TTL, its minimum applies to all records without one, as in Windows
+        # exports.
         (f"a. {SOA}\na. 80 TXT x\na. A 192.0.2.1", ["a. 300 SOA", "a. 80 TXT", "a. 300 A"]),
         (f"$TTL 90\na. 70 {SOA}\na. NS b.", ["a. 70 SOA", "a. 90 NS"]),
         (f"a. 1w2d3h4m5s {SOA}", ["a. 788645 SOA"]),
@@ -213,7 +217,8 @@ def test_a_record_before_any_ttl_is_told() -> None:
 @pytest.mark.parametrize(
     ("text", "ttl", "warnings"),
     [
-        # As in BIND: the first one of records that stand together.
+        # As in BIND, the first TTL of consecutive records wins, but a later group of records
+        # overrides it.
         ("a. 60 A 192.0.2.1\na. 50 A 192.0.2.2\na. 55 A 192.0.2.3", 60, 2),
         ("a. 60 A 192.0.2.1\na. 50 A 192.0.2.2\nb. 9 A 192.0.2.3\na. 70 A 192.0.2.3", 70, 2),
     ],
@@ -294,10 +299,10 @@ def test_what_is_of_no_dns_type_is_told_apart() -> None:
     assert special.message.startswith("ALIAS at ")
     assert special.message.endswith("is not a DNS type: give the name A and AAAA records")
     assert [type_text(each.rrset.rrtype) for each in found.rrsets] == ["SOA", "A"]
-    # An export of Route 53.
+    # Route 53 exports an ALIAS record with the class AWS.
     found = whole(f"a.test. {SOA}\n@ 300 AWS ALIAS A d1.cdn.test. Z2FDTNDATAQYW2 false\n")
     assert [problem.message for _, problem in found.specials] == [special.message]
-    # One of GoDaddy.
+    # GoDaddy exports a parked domain as an A record with the value "Parked".
     found = whole(f"$ORIGIN a.test.\n@ {SOA}\n@\t600\t IN \tA\tParked\nwww A 192.0.2.1\n")
     ((owner, special),) = found.specials
     assert special.message.startswith(
@@ -322,7 +327,7 @@ def test_files_that_are_no_text_have_one_problem(data: bytes, why: str) -> None:
     assert not found.rrsets
 
 
-# --- origins ------------------------------------------------------------------------------------
+# --- tests of the origin of relative names ------------------------------------------------------
 
 EXPORT = """\
 shop.test IN SOA ns1 host 7 3600 600 86400 300
@@ -347,7 +352,7 @@ def test_short_names_beside_complete_ones_are_those_of_the_zone() -> None:
     ]
 
 
-# --- TTLs ---------------------------------------------------------------------------------------
+# --- tests of TTL parsing and defaults ----------------------------------------------------------
 
 SOA_RDATA = bytes(18) + (300).to_bytes(4, "big")
 

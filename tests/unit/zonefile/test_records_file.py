@@ -1,4 +1,4 @@
-"""A file of records for a zone of the configuration."""
+"""Tests parsing the file of additional records that a configured zone can name."""
 
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text

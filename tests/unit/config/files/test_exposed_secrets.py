@@ -1,4 +1,4 @@
-"""Secrets that every user can read draw a warning."""
+"""Tests the warning about secrets that every user can read."""
 
 import tempfile
 from collections.abc import Iterator
@@ -39,7 +39,7 @@ SECRETS = {
 
 @pytest.fixture
 def directory() -> Iterator[Path]:
-    """A directory that all users can enter, unlike pytest's."""
+    """A directory that all users can enter, unlike pytest's tmp_path."""
     with tempfile.TemporaryDirectory(dir="/tmp") as name:
         Path(name).chmod(0o755)
         (Path(name) / "secret").write_text("0123456789abcdef" * 2)

@@ -1,4 +1,4 @@
-"""A configuration with all files that it names, and the stamps that tell whether they changed."""
+"""Tests loading a configuration with the files that it names, and detecting their changes."""
 
 from pathlib import Path
 
@@ -19,7 +19,7 @@ domains:
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """A configuration with a list of two domains in a file beside it."""
+    """A configuration file that refers to a list of two domains in the same directory."""
     file = tmp_path / "rrdns.yaml"
     file.write_text(BASE + DOMAINS)
     (tmp_path / "list").write_text("a.test\nb.test\n")

@@ -1,4 +1,4 @@
-"""Files that are read one by one or many at once, and what shows that they have changed."""
+"""Tests reading files singly and in batches, and the metadata that shows their changes."""
 
 import os
 from importlib.util import find_spec
@@ -73,7 +73,7 @@ def test_many_files_are_read_alike_with_and_without_the_extension(
         "utf-16": "www".encode("utf-16"),
         "\u00fc": b"a\0b",
         "\udcff": b"its name is no UTF-8",
-        # More than are open at once.
+        # More files than the C extension keeps open at once (64).
         **{f"{number}": b"%d" % number for number in range(70)},
     }
     for name, text in texts.items():
@@ -91,7 +91,7 @@ def test_what_is_no_regular_file(directory: Path) -> None:
     reader = Reader()
     folder = str(directory / "d.zone")
     assert reader.read(folder) == (stamp(folder), reading.read_file(folder))
-    # The size of these says nothing.
+    # Files in /proc and pipes report a size that does not match their content.
     assert reader.read("/proc/self/comm")[1].data == Path("/proc/self/comm").read_bytes()
     out, into = os.pipe()
     os.write(into, b"www A 192.0.2.1\n")
@@ -128,7 +128,7 @@ def test_a_directory_whose_files_hang_is_given_up(
     failures = [reader.read(pipe)[1].failure for pipe in pipes]
     given_up = "other files beside it gave nothing"
     assert failures == ["it gave nothing for 0.05 s"] * 5 + [given_up] * 2
-    # Nor is anything there read ahead.
+    # Batch reading also skips the files of a directory in which too many reads timed out.
     reader.read_ahead([str(directory / "a.zone")])
     assert reader.read(str(directory / "a.zone"))[1].failure == given_up
     reader.close()

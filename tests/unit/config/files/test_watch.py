@@ -1,4 +1,4 @@
-"""The watcher: what makes it reload, and what does not."""
+"""Tests which file changes make the watcher reload the configuration, and which do not."""
 
 import asyncio
 import os
@@ -19,7 +19,7 @@ DEADLINE_SECONDS = 20.0
 
 
 class Stage:
-    """Files in a directory, and who reloads them."""
+    """A directory of watched files, with a fake reload function that records their contents."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
@@ -48,7 +48,7 @@ class Stage:
         return self.good
 
     async def next(self) -> tuple[str | None, ...]:
-        """What the next reload finds in the files."""
+        """Wait for the next reload, and return the file contents that it read."""
         async with asyncio.timeout(DEADLINE_SECONDS):
             await self.reloaded.wait()
         self.reloaded.clear()
@@ -57,7 +57,7 @@ class Stage:
 
 @asynccontextmanager
 async def watched(stage: Stage) -> AsyncIterator[Stage]:
-    """Watch the stage's files while the block runs."""
+    """Run the watcher on the test's files for the duration of the `async with` block."""
     task = asyncio.create_task(Watcher(lambda: stage.known, stage.reload).run())
     try:
         yield stage
@@ -129,7 +129,8 @@ async def test_a_file_is_left_alone_while_it_is_written(
         found = stamp(path)
         if Path(path).name == "domains.txt" and found is not None and found.octets > 3:
             looked.append(Path(path))
-            # At every look but the last ones there is more of it.
+            # Simulate a file that is still being written: it grows on each of the first three
+            # checks.
             with Path(path).open("a") as file:
                 file.write("." if len(looked) < 4 else "")
         return found
@@ -155,7 +156,7 @@ async def test_other_files_make_no_reload(tmp_path: Path) -> None:
     async with watched(Stage(tmp_path)) as stage:
         (tmp_path / "notes.txt").write_text("nothing to do with it")
         stage.main.touch()
-        # The touch is seen after the notes.
+        # The only reload is for the touched file: writing the unrelated notes.txt caused none.
         assert await stage.next() == ("one", "one")
     assert len(stage.read) == 1
 
@@ -184,7 +185,7 @@ async def test_a_file_that_is_gone_is_a_change_and_comes_back(tmp_path: Path) ->
     ("error", "told"),
     [
         (OSError(28, "no more watches"), "[Errno 28] no more watches"),
-        # So watchfiles says that there are no instances of inotify left.
+        # watchfiles raises this error when no inotify instances are left.
         (RuntimeError("Too many open files"), "Too many open files"),
         (ExceptionGroup("in a task", [RuntimeError("no\ntext")]), "no text"),
         (KeyError(), "KeyError()"),
@@ -260,7 +261,7 @@ async def test_a_directory_whose_name_is_not_utf_8_is_looked_at(
 async def test_a_directory_that_is_made_anew_is_watched_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Only an event can tell of the last change.
+    # Disable polling, so that only an inotify event can reveal the last change.
     monkeypatch.setattr(watch, "_MOST_REST_SECONDS", 1000.0)
     monkeypatch.setattr(watch, "_REST_FACTOR", 1e9)
     (tmp_path / "here").mkdir()
@@ -295,7 +296,8 @@ def test_an_event_is_about_the_files_that_it_names(tmp_path: Path) -> None:
     assert concerned(zones / "a.zone") == {"a.zone"}
     assert concerned(zones / "new.zone", zones / ".a.zone.tmp") == {"*.zone"}
     assert concerned(zones / "notes.txt") == set()
-    # The target of a link, another directory, one that is above, a link that nobody knows.
+    # An event on any of these paths may affect every file: a symlink's target, a path in an
+    # unwatched directory, a directory that contains watched files, and an unknown symlink.
     (zones / "way").symlink_to(other)
     for path in (other / "c", tmp_path / "x", zones, zones / "way"):
         assert concerned(path) is None

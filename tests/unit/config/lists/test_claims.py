@@ -1,4 +1,4 @@
-"""Several lists of domains as one set."""
+"""Tests merging several domain lists into one, in order of precedence."""
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -102,5 +102,5 @@ def test_a_source_contests_what_those_before_it_have_otherwise() -> None:
     (found,) = contested(lists, "two", lists["two"])
     assert (found[0], found[1].source) == (ONE, "one")
     assert not list(contested(lists, "one", lists["one"]))
-    # One that is not in force yet comes last.
+    # A source that is not among the active lists yet has the lowest precedence.
     assert [name for name, _ in contested(lists, "new", DomainMap.of({TWO: PARKED}))] == [TWO]

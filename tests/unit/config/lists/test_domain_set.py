@@ -1,4 +1,4 @@
-"""Lists of filtered domains: which names are taken, and what is said of the others."""
+"""Tests which names in domain lists are accepted, and the messages for the rejected ones."""
 
 from pathlib import Path
 from typing import Any
@@ -23,7 +23,7 @@ OWN = {from_text("own.test."): "is a zone of its own here"}
 
 
 class _Result:
-    """What came of the items of `domains`, and of their files."""
+    """The domains and problems that result from reading `domains` items and their files."""
 
     def __init__(
         self, items: str, earlier: ReadDomains = NOTHING_READ, **files: str | None
@@ -81,7 +81,7 @@ def test_a_later_reading_shares_the_memory_and_tells_the_same() -> None:
         have_same_blocks(domains, first.read.lists[source])
         for source, domains in again.read.lists.items()
     )
-    # A profile that is gone, or a source that was not there.
+    # Reusing the previous load also works if a profile was removed or a source was added.
     assert _Result("- {file: list}\n", first.read, list="b.test\n").domains == {
         "b.test.": "default"
     }

@@ -1,4 +1,4 @@
-"""Domain lists: what a line may be, and that a plain line costs next to nothing."""
+"""Tests parsing domain lists: the allowed line formats, and the fast path for plain ASCII."""
 
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
@@ -34,7 +34,7 @@ domains:
 
 @pytest.fixture(params=KINDS, autouse=True, scope="module")
 def loops(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Every test is for the loops in Python and for the compiled ones."""
+    """Run every test twice: with the pure-Python loops and with the C extension."""
     with pytest.MonkeyPatch.context() as patch:
         use_loops(request.param, patch)
         yield
@@ -47,7 +47,7 @@ def _configuration(tmp_path: Path, lines: bytes) -> Path:
 
 
 def _parsed(data: bytes) -> DomainList:
-    """What a file says, whatever pieces it was read in."""
+    """Parse a domain file, and join the results of its chunks into one list."""
     pieces = list(domains.parse_domain_file(data))
     return DomainList(
         [name for piece in pieces for name in piece.names],
@@ -141,7 +141,7 @@ LINES = (
     st.lists(st.sampled_from(LINES), max_size=40),
     st.sampled_from(["\n", "\r\n"]),
     st.sampled_from(["", "\n", "\n\n"]),
-    # A line that is longer than a piece is cut off, and no name is that long.
+    # Chunk sizes. They exceed the length of any name, because a longer line would be truncated.
     st.tuples(st.integers(400, 900), st.integers(400, 500)),
 )
 def test_pieces_of_any_size_say_what_the_lines_say_alone(

@@ -1,4 +1,4 @@
-"""What is said of lines that are no domains, and of those that only look so."""
+"""Tests the messages for lines of a domain list that are not valid domains."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The text of a list of domains that survives a restart."""
+"""Tests the file format in which a domain list is saved in the state directory."""
 
 import pytest
 from hypothesis import given, settings
@@ -41,7 +41,7 @@ def test_a_text_has_the_whole_and_every_change(
         drop = [name for name in change if name not in put]
         text += change_text(put, drop)
         model = {name: profile for name, profile in (model | put).items() if name not in drop}
-    # A crash may leave a part of a last line.
+    # A truncated last line, as left by a crash, must be ignored.
     domains, lost = read_list(text + torn, PROFILES)
     assert (dict(domains), lost) == (model, 0)
 

@@ -1,4 +1,4 @@
-"""Names of domains from elsewhere: lists that were fetched, and orders."""
+"""Tests validating domain names from fetched lists and from API requests."""
 
 import pytest
 from support.worlds.snapshots import contents
@@ -85,7 +85,8 @@ def test_a_change_adds_what_is_new() -> None:
     assert done.changed == {TWO: DEFAULT}
     assert done.same == 2
     assert [name for name, _ in done.refused] == ["not a name", "zone.test"]
-    # Another profile is a change, and so is what an order before this one removed.
+    # Adding a listed domain counts as a change if its profile differs, or if a pending request
+    # removes it.
     assert read_change(["one.test"], PARKED, "api", lists, {}, {}).changed == {ONE: PARKED}
     assert read_change(["one.test"], DEFAULT, "api", lists, {}, {ONE: None}).changed == {
         ONE: DEFAULT

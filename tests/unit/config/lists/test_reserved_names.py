@@ -1,4 +1,4 @@
-"""Names that cannot be filtered domains."""
+"""Tests which names cannot be filtered domains because they collide with a zone."""
 
 from support.worlds.snapshots import contents, host
 from support.worlds.wholezones import PLAIN, WHOLE
@@ -35,7 +35,8 @@ customer NS ns.other.test.
 moved NS ns.elsewhere.test.
 """
     taken = taken_names({APEX: contents(text, "example.com.")})
-    # Where the zone's own name servers are delegated to, a domain is what the delegation is for.
+    # A name that is delegated to the zone's own name servers is not reserved: the delegation exists
+    # so that it can be a filtered domain.
     assert taken == {APEX: "is a zone of its own here"} | {
         from_text(f"{name}.example.com."): "would hide records of the zone example.com."
         for name in ("ns1", "*.w", "w", "_dmarc.shop", "shop", "moved")

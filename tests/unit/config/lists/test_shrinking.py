@@ -1,4 +1,4 @@
-"""Lists that lost too much are held back."""
+"""Tests that a domain list is not applied if it has lost too many domains."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -40,7 +40,7 @@ def test_more_than_a_tenth_and_more_than_twenty(before: int, gone: int, said: st
 def test_what_came_does_not_make_up_for_what_went() -> None:
     assert why_held_back(_domains(*range(100)), _domains(*range(50, 200)), 10) is not None
     assert why_held_back(_domains(*range(100)), _domains(*range(50, 200)), 50) is None
-    # A few may be exchanged altogether.
+    # A very short list may be replaced completely without being held back.
     assert why_held_back(_domains(1, 2), _domains(3), 10) is None
 
 

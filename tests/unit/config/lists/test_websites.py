@@ -1,4 +1,4 @@
-"""Websites in a list of domains."""
+"""Tests detecting www.DOMAIN names that are listed instead of the mail domain."""
 
 from rrdns.config.lists.websites import about_websites, websites
 from rrdns.model.names import from_text

@@ -1,4 +1,4 @@
-"""Files that are no list of domains, and what is said of them."""
+"""Tests the messages for files that are not domain lists, such as archives or JSON."""
 
 import gzip
 import json
