@@ -28,9 +28,10 @@ MAX_ALIASED = 1_000_000
 _VALUE_CHARACTERS = 100
 # Characters that YAML forbids. libyaml rejects them too, but with a less helpful message.
 _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
-# Patterns for counting YAML values without parsing. One matches a line that starts a key or a list
-# item, the other a line that has both a key and a value.
-_VALUE_LINES = (re.compile(r'\n *+(?:- |[\w"])'), re.compile(r'\n *+[\w."-]++: ++[^\s#]'))
+_COMMENT = re.compile("#.*")
+# A list item or a key in block style. A line after a comma or a bracket continues flow style.
+_BLOCK_ITEM = re.compile(r"\n *+- ")
+_BLOCK_KEY = re.compile(r'\n(?<![,{[]\n) *+(?:- )?[\w."-]++:(?=\s)')
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
 
@@ -175,12 +176,21 @@ class _Extent:
     is_open: bool = False
 
 
+def _estimated_values(text: str) -> int:
+    """Estimate the number of keys and values from the punctuation, without parsing the text."""
+    text = _COMMENT.sub("", text)
+    # A colon precedes each value. In flow style, a comma or a bracket precedes each key or item.
+    values = text.count(": ") + text.count(":\n") + text.count('":') - text.count('": ')
+    in_flow_style = sum(map(text.count, ",[{")) - text.count("[]") - text.count("{}")
+    in_block_style = sum(1 for each in (_BLOCK_ITEM, _BLOCK_KEY) for _ in each.finditer(text))
+    return values + in_flow_style + in_block_style
+
+
 def _exceeded_limit(file: str, text: str) -> Problem | None:
     """Return an error for the first size limit that a text exceeds, without expanding aliases."""
     too_many = f"the file exceeds the limit of {MAX_VALUES:,} keys and values"
-    # Count lines first: parsing a file over the limit takes seconds, and in block-style YAML the
-    # number of lines already shows that there are too many values.
-    if sum(1 for pattern in _VALUE_LINES for _ in pattern.finditer(text)) > MAX_VALUES:
+    # Parsing that many values takes seconds, so refuse a file that clearly has too many.
+    if len(text) > MAX_VALUES and _estimated_values(text) > MAX_VALUES:
         return Problem(file, 1, 1, "", too_many)
     parents = [_Extent()]
     anchors: dict[str | None, _Extent] = {}

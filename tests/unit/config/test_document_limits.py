@@ -1,5 +1,12 @@
 """Tests the size and nesting limits of a configuration file."""
 
+import json
+from copy import deepcopy
+from functools import partial
+
+import pytest
+import yaml
+
 from rrdns.config import document
 from rrdns.config.document import read_document
 
@@ -43,9 +50,20 @@ def test_the_number_of_values_is_limited(monkeypatch):
     ]
 
 
-def test_too_many_lines_with_values_are_refused_without_parsing(monkeypatch):
-    monkeypatch.setattr(document, "MAX_VALUES", 5)
-    assert errors("a:\n- x\n- y\n" + "# key: value\n\n" * 9) == []
+@pytest.mark.parametrize(
+    "dump",
+    [
+        json.dumps,
+        partial(json.dumps, separators=(",", ":")),
+        partial(json.dumps, indent=2),
+        *(partial(yaml.safe_dump, default_flow_style=style) for style in (True, False, None)),
+    ],
+)
+def test_too_many_values_are_refused_without_parsing_in_any_style(monkeypatch, dump):
+    zone = {"addresses": ["2001:db8::1", "192.0.2.1"], "soa": {"mname": "ns1"}, "records": []}
+    text = dump({f"zone{n}": deepcopy(zone) for n in range(50)}) + "\n# a, b, key: value" * 99
+    monkeypatch.setattr(document, "MAX_VALUES", 601)
+    assert errors(text) == []
+    monkeypatch.setattr(document, "MAX_VALUES", 595)
     monkeypatch.delattr(document.yaml, "parse")
-    for text in ("a:\n" + "- x\n" * 6, "a:\n" + "  key: value\n" * 3):
-        assert errors(text) == ["rrdns.yaml:1:1: the file exceeds the limit of 5 keys and values"]
+    assert errors(text) == ["rrdns.yaml:1:1: the file exceeds the limit of 595 keys and values"]
