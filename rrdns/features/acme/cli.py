@@ -41,8 +41,8 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
     The command returns once this server, its peers and its secondaries serve the records. Call it
     from the hook of an ACME client. Clients that support dynamic updates (RFC 2136) do not need it.
 
-    Exit 0: all name servers serve the records, 1: at least one does not.
-    A name server that cannot be checked from here causes only a warning.
+    Exit 0: all name servers serve the records, 1: at least one does not, or cannot be checked.
+    An unreachable name server causes only a warning if it may be this server or a peer behind NAT.
 
     \b
     Example: rrdns acme mx1.example.com gfj9Xq...Rg85nM --for 10m

@@ -47,8 +47,11 @@ class Propagation:
         self._added = added
         self._removed = removed
         self._refusing: set[Endpoint] = set()
+        # Addresses that do not respond, or are not authoritative for the zone.
         self._ignored: set[Endpoint] = set()
-        # A warning for each name server that could not be checked; `run` fills it.
+        # The addresses of each of the zone's name servers.
+        self._public: dict[Name, set[Endpoint]] = {}
+        # Warnings from `run` about unreachable name servers that may be checked ones behind NAT.
         self.unconfirmed: list[str] = []
 
     @property
@@ -57,7 +60,7 @@ class Propagation:
         return bool(self._refusing)
 
     async def run(self, lifetime_seconds: float) -> list[str]:
-        """Return a message for each name server that lacks the change after the timeout."""
+        """Return a message for each name server that is not known to have the change in time."""
         peers = self._config.other_servers
         notified = [
             Endpoint(str(each.network.network_address), each.port)
@@ -73,7 +76,36 @@ class Propagation:
             if not is_this_one(server, self._config.server.listen)
         ]
         checks += [self._check_name_server(name, configured) for name in self._name_servers()]
-        return list(dict.fromkeys(filter(None, await asyncio.gather(*checks))))
+        problems = list(dict.fromkeys(filter(None, await asyncio.gather(*checks))))
+        unconfirmed = list(self._unreachable_name_servers())
+        if len(unconfirmed) > self._explained_by_nat(configured):
+            return problems + unconfirmed
+        self.unconfirmed = unconfirmed
+        return problems
+
+    def _unreachable_name_servers(self) -> Iterator[str]:
+        """Yield and log a message for each name server that could not be checked at any address."""
+        for name, servers in sorted(self._public.items()):
+            if servers <= self._ignored:
+                why = "it gives no authoritative answer" if servers else "its name does not resolve"
+                message = f"cannot confirm the record on {to_text(name).removesuffix('.')}: {why}"
+                _log.warning("event=acme_unanswered: %s", message)
+                yield message
+
+    def _explained_by_nat(self, configured: Collection[Endpoint]) -> int:
+        """Return how many unreachable name servers may be servers that are known to be up to date.
+
+        Behind NAT, the public address of this server or of a configured one may be unreachable from
+        here. So count each of them that was not found at the address of a name server.
+        """
+        listen = self._config.server.listen
+        public = set[Endpoint]().union(*self._public.values())
+        if public & self._ignored.intersection(configured):
+            # A configured secondary has replied that it does not serve the zone.
+            return 0
+        others = [each for each in configured if not is_this_one(each, listen)]
+        is_found = any(is_this_one(each, listen) for each in public)
+        return (not is_found) + sum(each not in public for each in others)
 
     def _name_servers(self) -> list[Name]:
         """Return the NS names of the updated zone, if they need to be checked."""
@@ -91,7 +123,7 @@ class Propagation:
         Addresses in `configured` are skipped, because they are checked separately.
         """
         addresses = list(self._own_addresses(name)) or await _resolve(name)
-        servers = {Endpoint(address, _DNS_PORT) for address in addresses}
+        servers = self._public[name] = {Endpoint(address, _DNS_PORT) for address in addresses}
         problems = await asyncio.gather(
             *(
                 self._await_transfer(server, must_respond=False)
@@ -99,11 +131,6 @@ class Propagation:
                 if server not in configured and not is_this_one(server, self._config.server.listen)
             )
         )
-        if servers <= self._ignored:
-            reason = "it gives no authoritative answer" if servers else "its name does not resolve"
-            warning = f"cannot confirm the record on {to_text(name).removesuffix('.')}: {reason}"
-            _log.warning("event=acme_unanswered: %s", warning)
-            self.unconfirmed.append(warning)
         return next(filter(None, problems), None)
 
     def _own_addresses(self, name: Name) -> Iterator[str]:

@@ -95,9 +95,9 @@ class AcmeTexts(Component):
     async def set_texts(self, host: str, texts: list[str], seconds: float) -> dict[str, list[str]]:
         """Publish challenge TXT records for `seconds`, and report the name servers that lack them.
 
-        In the result, `troubles` lists the servers that lack the records, with the reason, and
-        `unconfirmed` those that could not be checked. Raises RrdnsError for an unknown host or an
-        invalid challenge text.
+        In the result, `troubles` lists the servers that are not known to have the records, and
+        `unconfirmed` the unreachable ones that NAT may explain. Raises RrdnsError for an unknown
+        host or an invalid challenge text.
         """
         try:
             name = from_text(host).removeprefix(acme.LABEL)

@@ -134,13 +134,19 @@ async def test_a_server_without_the_record_is_reported(monkeypatch, is_secondary
     assert ("transferred" in problem) == is_secondary
 
 
-async def test_name_servers_outside_our_zones_are_checked(monkeypatch):
+@asynccontextmanager
+async def with_name_servers(monkeypatch, names, peers="", transfers=None):
+    """Start as ns.example.net. Of the others, only a.example.net answers, with the value "one"."""
+    numbers = {"a": 1, "silent": 2, "ns": 3, "nat": 4, "lame": 5}
+
     async def getaddrinfo(host, *_, **__):
         if host == "gone.example.net.":
             raise socket.gaierror
-        return [(0, 0, 0, "", ({"a": "127.0.0.1", "b": "127.0.0.2"}[host[0]], 0))]
+        return [(0, 0, 0, "", (f"127.0.0.{numbers[host.split('.')[0]]}", 0))]
 
     async def query(server, _host):
+        if server.address == "127.0.0.5":
+            return b"\0\0\x80\5" + bytes(8)
         header = b"\0\0\x84\0" + bytes(8)
         return header + b"\0\4\3one" if server.address == "127.0.0.1" else None
 
@@ -148,20 +154,55 @@ async def test_name_servers_outside_our_zones_are_checked(monkeypatch):
     monkeypatch.setattr(propagation, "_query", query)
     monkeypatch.setattr(propagation, "_DNS_PORT", 53)
     monkeypatch.setattr(propagation, "TIMEOUT_SECONDS", 0)
-    config = configure("""
-server: {listen: ["127.0.0.3:53"]}
-nodes: {one: 192.0.2.11}
+    config = configure(f"""
+server: {{listen: ["127.0.0.3:53"]}}
+nodes: {{one: 192.0.2.11}}
+other_servers: [{peers}]
 delegated:
-  nameservers: [a.example.net, b.example.net, gone.example.net]
+  nameservers: [{", ".join(f"{name}.example.net" for name in names.split())}]
   hosts: [mx1.example.com]
 """)
-    async with started(server=config.server, zones=config.zones) as (_, acme):
-        assert await acme.set_texts("mx1.example.com", ["one"], 60) == {
-            "troubles": [],
-            "unconfirmed": [
-                "cannot confirm the record on b.example.net: it gives no authoritative answer",
-                "cannot confirm the record on gone.example.net: its name does not resolve",
-            ],
-        }
+    changes = {"server": config.server, "zones": config.zones, "transfers": transfers}
+    async with started(other_servers=config.other_servers, **changes) as (_, acme):
+        yield acme
+
+
+async def test_name_servers_outside_our_zones_are_checked(monkeypatch):
+    async with with_name_servers(monkeypatch, "ns a") as acme:
+        result = await acme.set_texts("mx1.example.com", ["one"], 60)
+        assert result == {"troubles": [], "unconfirmed": []}
         (problem,) = (await acme.set_texts("mx1.example.com", ["two"], 60))["troubles"]
     assert problem.startswith("127.0.0.1:53 lacks the record")
+
+
+SILENT = "cannot confirm the record on silent.example.net: it gives no authoritative answer"
+NAT = "cannot confirm the record on nat.example.net: it gives no authoritative answer"
+GONE = "cannot confirm the record on gone.example.net: its name does not resolve"
+
+
+@pytest.mark.parametrize(
+    ("names", "peers", "errors", "warnings"),
+    [
+        ("ns silent", "", [SILENT], []),
+        ("ns gone", "", [GONE], []),
+        ("ns a silent", "127.0.0.1", [SILENT], []),
+        # Only one of the two unreachable name servers can be this server.
+        ("nat silent", "", [NAT, SILENT], []),
+        ("nat a", "", [], [NAT]),
+        # Both name servers are behind NAT, and the peer is listed with its private address.
+        ("nat silent", "127.0.0.1", [], [NAT, SILENT]),
+    ],
+)
+async def test_an_unreachable_name_server_is_an_error_unless_nat_explains_it(
+    monkeypatch, names, peers, errors, warnings
+):
+    async with with_name_servers(monkeypatch, names, peers) as acme:
+        result = await acme.set_texts("mx1.example.com", ["one"], 60)
+    assert result == {"troubles": errors, "unconfirmed": warnings}
+
+
+async def test_a_secondary_of_a_hidden_primary_must_serve_the_zone(monkeypatch):
+    transfers = Transfers(secondaries=(Secondary(ip_network("127.0.0.5"), None, 53, is_told=True),))
+    async with with_name_servers(monkeypatch, "a lame", transfers=transfers) as acme:
+        result = await acme.set_texts("mx1.example.com", ["one"], 60)
+    assert result["troubles"] == [SILENT.replace("silent", "lame")]
