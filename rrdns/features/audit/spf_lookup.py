@@ -1,6 +1,7 @@
 """Resolves a domain's SPF record and its includes, as a receiving mail server would."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
+from functools import partial
 from ipaddress import ip_address
 
 from rrdns.dns.client.resolver import Asker, Shared
@@ -77,6 +78,7 @@ class SpfReader:
             mistakes.append(f"it needs more than {MOST_LOOKUPS} lookups; remove what is not used")
         mistakes += await self._miscounts(asked, domain, exchanges)
         names = frozenset(each.name for each in asked if each.passes and each.rrtype == TXT)
+        passing = [(owner, record) for owner, record, passes, _ in waiting if passes]
         needs_proof = not mistakes and self._include not in names
         return SpfRecord(
             text=" and ".join(own),
@@ -85,23 +87,35 @@ class SpfReader:
             mistake=next(iter(mistakes), ""),
             passes_all=passes_all,
             allows_ours=needs_proof and await self._allows_ours(own[0], domain, rotating),
-            blocks_ours=await self._blocking_term(own[0], domain, rotating)
+            blocks_ours=await self._blocking_term(passing, rotating)
             if not mistakes and self._include in names
             else "",
         )
 
-    async def _blocking_term(self, record: str, domain: Name, rotating: Collection[Name]) -> str:
-        """Return the first term, such as `-ip4:`, that denies an address before our include."""
-        terms = [each for each in mechanisms(record, domain) if each.kind != "all"]
-        if self._include is None or all(each.passes for each in terms):
+    async def _blocking_term(
+        self, records: Sequence[tuple[Name, str]], rotating: Collection[Name]
+    ) -> str:
+        """Return a term, such as `-ip4:`, that denies one of our addresses before our include.
+
+        `records` are the domain's own record and those that it includes, each with its owner.
+        """
+        denying = [
+            (owner, term)
+            for owner, record in records
+            for term in mechanisms(record, owner)
+            if not term.passes and term.kind != "all"
+        ]
+        if self._include is None or not denying:
             return ""
-        undecided = await _Evaluation(self._texts, self._rdatas, rotating).included(self._include)
-        theirs = _Evaluation(self._texts, self._rdatas, rotating)
-        for term in terms:
-            remaining = without(undecided, await theirs.matched(term))
-            if not term.passes and remaining != undecided:
-                return term.written
-            undecided = remaining
+        evaluation = partial(_Evaluation, self._texts, self._rdatas, rotating)
+        domain, record = records[0]
+        denied = without(
+            await evaluation().included(self._include), await evaluation().allowed(record, domain)
+        )
+        for owner, term in denying:
+            if without(denied, await evaluation().matched(term)) != denied:
+                place = "" if owner == domain else f" (in the record of {shown(owner)})"
+                return term.written + place
         return ""
 
     async def _allows_ours(self, record: str, domain: Name, rotating: Collection[Name]) -> bool:

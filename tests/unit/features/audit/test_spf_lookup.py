@@ -139,3 +139,18 @@ async def test_a_term_before_the_include_may_deny_our_servers(words, term):
     with fake_resolver(f'shop.test. 300 TXT "v=spf1 {words}"', OURS) as resolver:
         reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
         assert (await reader.read(from_text("shop.test."), 2)).blocks_ours == term
+
+
+@pytest.mark.parametrize(
+    ("words", "term"),
+    [
+        ("include:_spf.shop.test -all", "-ip4:192.0.2.7 (in the record of _spf.shop.test)"),
+        # A denial only ends the include, so a later term can still allow the address.
+        ("include:_spf.shop.test ip4:192.0.2.7 -all", ""),
+    ],
+)
+async def test_a_term_in_a_nested_include_may_deny_our_servers(words, term):
+    nested = '_spf.shop.test. 300 TXT "v=spf1 -ip4:192.0.2.7 include:_spf.example.com"'
+    with fake_resolver(f'shop.test. 300 TXT "v=spf1 {words}"', nested, OURS) as resolver:
+        reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
+        assert (await reader.read(from_text("shop.test."), 2)).blocks_ours == term
