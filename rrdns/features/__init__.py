@@ -20,11 +20,14 @@ if TYPE_CHECKING:
 
 
 class Feature(NamedTuple):
-    """An optional feature: `key` turns it on, and `is_used` returns whether a Config has that key.
+    """One row of the table of optional features.
 
-    `entry` is the module that a server imports for the feature. With `starts_early` its component
-    starts before the first answers. If `state_file` is in the state directory, a start loads the
-    feature even without its key, so that the file is checked and updated.
+    - `key` is the configuration key that turns the feature on.
+    - `is_used` returns whether a Config has that key.
+    - `entry` is the module that a server imports for the feature.
+    - `starts_early` starts the feature's component before DNS queries are served.
+    - `state_file` names a file of the state directory. If that file exists, startup loads the
+      feature even without its key, so that the file is checked and updated.
     """
 
     key: str
@@ -48,7 +51,8 @@ def _has_acme_key(config: "Config") -> bool:
 
 
 def _receives_notify(config: "Config") -> bool:
-    # With `transfers` alone, a NOTIFY with a wrong TSIG key is still logged by `primaries`.
+    # The feature `primaries` is also loaded if only `transfers` is set, because it logs NOTIFY
+    # messages that have a wrong TSIG key.
     return bool(config.intake.feeds) or config.transfers is not None
 
 

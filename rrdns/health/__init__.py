@@ -1,1 +1,1 @@
-"""Turns probe results into verdicts. Times and results are arguments; this package does no I/O."""
+"""Turns probe results into health states. Does no I/O: times and results are arguments."""

@@ -27,9 +27,9 @@ from rrdns.model.targets import (
 # A failed transaction is retried after this time, so a filter that restarts faster stays in
 # rotation.
 _CONFIRM_SECONDS: Final = 2.0
-# These failures need no second probe, because no network glitch can cause them. An agent confirms
-# its own findings. A stall has already lasted for a whole timeout. An accepted test message proves
-# that the filter failed.
+# These kinds of failure take a node down without a second probe, because no network glitch can
+# cause them. An agent confirms its own findings, a stalled transaction has already lasted for a
+# whole timeout, and an accepted spam or virus sample proves that the filter failed.
 _CONFIRMED_REASONS: Final = frozenset(
     {Reason.AGENT_DOWN, Reason.AGENT_DRAIN, Reason.STALLS, Reason.UNFILTERED}
 )
@@ -45,7 +45,7 @@ _UNCHECKED: Final = CheckState()
 
 
 class Failure(NamedTuple):
-    """A check that is down. `result` is None if a fast check's verdict was restored from disk."""
+    """A check that is down. `result` is None if the state was restored from disk (fast check)."""
 
     check: CheckKind
     result: ProbeResult | None
@@ -60,7 +60,7 @@ class CheckWarning(NamedTuple):
 
 
 def configured(state: TargetState, settings: ProbeSettings, now: float) -> TargetState:
-    """Adapt a state to new settings: add and drop slow checks, and drop unused samples."""
+    """Adapt a target's state to new settings: add or drop slow checks, drop unused samples."""
     slow = {kind: state.slow.get(kind, _UNCHECKED) for kind in settings.slow_checks}
     samples = settings.transaction.samples if settings.transaction else ()
     fast = Verdict.UP if settings.check is Check.NONE else state.fast_verdict
@@ -145,7 +145,10 @@ def _counted(check: CheckState, result: ProbeResult, fall: int, rise: int) -> Ch
 
 
 def _is_confirmed(result: ProbeResult) -> bool:
-    """Return whether a failure needs no second probe; a slow refusal has lasted long enough."""
+    """Return whether a failure takes the node down without a second probe to confirm it.
+
+    A refusal of mail qualifies if the reply took longer than the wait for a second probe would.
+    """
     if result.reason is Reason.REFUSES_MAIL:
         return result.seconds.get(result.phase or "", 0.0) > _CONFIRM_SECONDS
     return result.reason in _CONFIRMED_REASONS
@@ -193,7 +196,7 @@ def failures(state: TargetState) -> list[Failure]:
 
 
 def failure(state: TargetState) -> Failure | None:
-    """Return the check that explains a verdict of down, None for any other verdict."""
+    """Return the failed check that makes a target count as down; None if it is not down."""
     return next(iter(failures(state)), None)
 
 

@@ -124,9 +124,10 @@ def _faults(state: TargetState) -> list[combined.Failure]:
 
 def _response(result: ProbeResult | None, before: Response) -> Response:
     if result is not None and result.ok:
-        # The target is down but recovering: keep its previous class. After a network outage at this
-        # server, the other nodes recover a moment later, and preferring this one would send it all
-        # mail for a TTL.
+        # The target is still down but has passed a check: keep its previous kind of failure, so
+        # that it does not rank above other down targets. After a network outage at this server, the
+        # other nodes recover a moment later, and preferring this one would send it all mail for a
+        # TTL.
         return before
     if result is None or result.reason in _SILENT:
         return Response.SILENT

@@ -8,18 +8,18 @@ from typing import Final, NamedTuple
 
 from rrdns.model.targets import ProbeSettings
 
-# The first hold (the time a flapping target must stay healthy) lasts this many check intervals, but
-# no longer than the default TTL.
+# The first hold (the time that a flapping target must stay healthy before it returns to DNS) lasts
+# this many check intervals, but no longer than the default TTL.
 _HOLD_INTERVALS: Final = 20
 _FIRST_HOLD_SECONDS: Final = 60.0
 _MOST_DOUBLINGS: Final = 3
-# A recovered target is on probation for this many times the length of the first hold. If it goes
-# down during that time, it is held out of the answers.
+# A recovered target is on probation for this many times the shortest damping period. If it goes
+# down again during that time, flap damping keeps it out of DNS.
 _SOON_HOLDS: Final = 10
 # Isolated failures are counted over a window of this many check intervals.
 _WINDOW_INTERVALS: Final = 25
-# The flapping alert fires when a target goes down this many times within the window below. An
-# outage that lasts longer than the window clears the record.
+# The flapping alert fires when a target goes down _ALERT_FALLS times within _ALERT_SECONDS. An
+# outage that lasts longer than _ALERT_SECONDS resets the count.
 _ALERT_FALLS: Final = 3
 _ALERT_SECONDS: Final = 300.0
 
@@ -93,16 +93,16 @@ def _first_hold_seconds(settings: ProbeSettings) -> float:
 
 
 def _hold(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
-    """Start a hold twice as long as the previous one, or restart the current hold."""
+    """Start a damping period twice as long as the previous one, or restart the current one."""
     holds = flaps.holds + (flaps.held_until is None)
     seconds = _first_hold_seconds(settings) * 2 ** min(holds - 1, _MOST_DOUBLINGS)
     return flaps._replace(holds=holds, held_until=now + seconds)
 
 
 def _hold_for_lapses(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
-    """Damp a target with intermittent failures, starting at twice the shortest hold.
+    """Damp a target with intermittent failures, starting at twice the shortest damping period.
 
-    A target that fails one check in five would often get through the shortest hold by chance.
+    A target that fails one check in five would often get through the shortest period by chance.
     """
     least = 1 if flaps.held_until is None else 2
     return _hold(flaps._replace(holds=max(least, flaps.holds)), now, settings)

@@ -16,7 +16,7 @@ class Tally:
         self._examples.setdefault(event, example)
 
     def take(self) -> Iterator[tuple[str, int, str]]:
-        """Yield each kind of event with its count and its example, and start from zero."""
+        """Yield each kind of event with its count and its first example; then reset the counts."""
         counts, examples = self._counts, self._examples
         self._counts, self._examples = {}, {}
         for event, count in counts.items():

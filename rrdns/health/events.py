@@ -11,7 +11,7 @@ from rrdns.model.targets import CheckKind, ProbeResult, Target, TargetKey
 
 
 def describe_key(key: TargetKey) -> str:
-    """Return the text for a target's identity."""
+    """Return the key=value pairs that identify a target in the log."""
     return f"address={key.address} port={key.port} check={key.check}"
 
 
@@ -22,7 +22,7 @@ def describe_target(target: Target, used_by: str = "") -> str:
 
 
 def describe_result(result: ProbeResult) -> str:
-    """Return the text for the result of a probe."""
+    """Return the key=value pairs that describe a probe result in the log."""
     words = [f"result={result.reason}"]
     if result.phase is not None:
         words.append(f"phase={result.phase}")
@@ -34,7 +34,7 @@ def describe_result(result: ProbeResult) -> str:
 
 
 def describe_change(before: TargetState, after: TargetState) -> str:
-    """Return the text for a change of verdict: how long the old one held, and the last result."""
+    """Return the log text for a state change: how long the old state lasted, and the result."""
     words = f"state={after.verdict} was={before.verdict}"
     words += f" was_seconds={after.since - before.since:.3f}"
     if after.renewed_at is None and before.renewed_at is not None:
@@ -47,7 +47,7 @@ def describe_change(before: TargetState, after: TargetState) -> str:
 
 
 def describe_warning(warning: CheckWarning) -> str:
-    """Return the text for a warning about a check."""
+    """Return the key=value pairs that describe a health check warning in the log."""
     return f"kind={warning.check} warning={warning.caution} text={json.dumps(warning.text)}"
 
 

@@ -77,7 +77,7 @@ class Event(NamedTuple):
 
 
 class Minute(NamedTuple):
-    """One minute of an address: whether there is data, and its most serious event, if any."""
+    """One minute in an address's timeline: whether it has data, and its most serious event."""
 
     has_data: bool
     kind: Kind | None = None
@@ -102,7 +102,7 @@ class History:
         return sorted(recent, key=lambda event: event.start)
 
     def timeline(self, place: Place, now: float) -> list[Minute]:
-        """Return the last hour of an address, oldest minute first."""
+        """Return an address's timeline for the last hour: one entry per minute, oldest first."""
         first = now - 60 * TIMELINE_MINUTES
         known_since = max(self.first_seen.get(place, now), self.complete_since or 0.0)
         minutes = [
@@ -132,7 +132,7 @@ class History:
 
 
 def _minutes_of(event: Event, first: float, now: float) -> Iterator[int]:
-    """Yield the indexes of the minutes that an event touches, in the hour from `first`."""
+    """Yield the indexes of the minutes that an event overlaps, in the hour starting at `first`."""
     start, end = (int((time - first) // 60) for time in (event.start, event.until(now)))
     if event.start <= now:
         last = TIMELINE_MINUTES - 1

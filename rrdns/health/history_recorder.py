@@ -30,12 +30,16 @@ from rrdns.model.targets import Health, TargetKey, Verdict
 MAX_EVENTS = 5000
 MAX_EVENTS_PER_SUBJECT = 100
 _MAX_REASON_CHARACTERS = 200
-# Every new address is unchecked for a moment, which is not worth an entry.
+# Periods without a health check result are recorded only if they last this long, because every new
+# address is unchecked for a moment.
 _MIN_UNCHECKED_SECONDS = 15.0
 
 
 class _Problem(NamedTuple):
-    """Something that is wrong in a snapshot. An outage has a `target` instead of a `reason`."""
+    """A problem found in a published snapshot.
+
+    For an outage, `target` is set instead of `reason`, and the reason is looked up from it.
+    """
 
     subject: Subject
     reason: str = ""
@@ -52,7 +56,8 @@ class HistoryRecorder:
         self._describe_failure = describe_failure
         self._answers: Mapping[HostKey, HostAnswer] = {}
         self._problems_by_host: dict[HostKey, set[_Problem]] = {}
-        # Hosts share addresses, so a problem lasts until the last host stops showing it.
+        # Counts the hosts that have each problem. Hosts share addresses, so a problem ends only
+        # when no host has it any more.
         self._host_counts: Counter[_Problem] = Counter()
         self._open: dict[_Problem, Event] = {}
         self._ended: dict[Subject, list[Event]] = {}
@@ -133,7 +138,7 @@ class HistoryRecorder:
             _merge_closest(events)
 
     def _shrink(self) -> None:
-        """Enforce MAX_EVENTS at the expense of the subjects that have the most events."""
+        """Enforce MAX_EVENTS by merging events of the addresses and hosts that have the most."""
         excess = sum(map(len, self._ended.values())) - MAX_EVENTS
         if excess <= 0:
             return
@@ -149,7 +154,8 @@ class HistoryRecorder:
                 _merge_closest(events)
                 heapq.heappush(heap, (-len(events), end, index, subject))
             else:
-                # Every subject is down to one event, so the oldest has to go.
+                # No events are left to merge, because every address and host has only one. Delete
+                # the oldest event.
                 del self._ended[subject]
                 self._complete_since = max(self._complete_since or end, end)
 
@@ -163,7 +169,7 @@ def _seconds(event: Event) -> float:
 
 
 def _merge_closest(events: list[Event]) -> None:
-    """Merge the two neighbours that span the shortest time, so that isolated events stay exact."""
+    """Merge the two consecutive events that span the shortest time; isolated ones stay exact."""
     index = min(range(len(events) - 1), key=lambda at: _end(events[at + 1]) - events[at].start)
     first, second = events[index : index + 2]
     start, end = min(first.start, second.start), max(_end(first), _end(second))

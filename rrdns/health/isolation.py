@@ -65,10 +65,10 @@ def blindness(before: Blindness | None, states: Collection[TargetState]) -> Blin
 
 
 def look(before: Sight, states: Collection[TargetState]) -> Sight:
-    """Return the stage of recovery from an outage, updated with the current states.
+    """Return the stage of recovery from a network outage, updated with the current states.
 
-    DAY is reached once each target's verdict is confirmed by a check that started at least
-    _CALM_SECONDS after DAWN.
+    Recovery is complete (DAY) once every target's state is confirmed by a health check that started
+    at least _CALM_SECONDS after the first passing check (DAWN).
     """
     if is_nothing_up(states):
         return Sight(Light.DARK, max((state.last_at or 0.0 for state in states), default=0.0))
@@ -90,7 +90,7 @@ def is_nothing_up(states: Collection[TargetState]) -> bool:
 
 
 def _passed_at(state: TargetState) -> float:
-    """Return when the last check ended if it passed, else 0."""
+    """Return the end time of a target's last health check if that check passed, else 0."""
     return state.last_at or 0.0 if state.last is not None and state.last.ok else 0.0
 
 

@@ -20,7 +20,7 @@ class Pulse:
 
     @property
     def due(self) -> float:
-        """The time of the next beat."""
+        """The time at which the next heartbeat is due."""
         return self._due
 
     def beat(self, now: float) -> float:
@@ -44,9 +44,9 @@ class Pulse:
 def excuses(result: ProbeResult) -> bool:
     """Return whether a late event loop may have caused this result.
 
-    A deadline may have passed before the loop looked, and a peer that waited too long for a command
-    may have sent 421 (RFC 5321, section 3.8), closed or reset the connection. A refused connection,
-    and a greeting or reply that rejects us, do not depend on our timing.
+    A timeout may have expired before the loop read the reply. A peer that waited too long for a
+    command may have sent 421 (RFC 5321, section 3.8), closed or reset the connection. A refused
+    connection, and a greeting or reply that rejects us, do not depend on our timing.
     """
     match result.reason:
         case Reason.TIMEOUT | Reason.PROTOCOL | Reason.TLS:

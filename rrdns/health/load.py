@@ -34,7 +34,7 @@ class Load(NamedTuple):
 
     @property
     def was_busy(self) -> bool:
-        """Whether the target recovered from a 421 in the last minutes."""
+        """Whether the target has recovered from a 421 reply within the last few minutes."""
         return self.recovered_at is not None
 
 

@@ -11,7 +11,7 @@ from typing import Final, Generic, NamedTuple, TypeVar
 
 _SLOTS_PER_SECOND: Final = 10
 _TOGETHER: Final = 32
-# The heap may hold this many cancelled entries beyond one per live entry before it is compacted.
+# The heap is compacted when its cancelled entries outnumber its live entries by more than this.
 _SPARE: Final = 100
 
 Key = TypeVar("Key")
@@ -25,7 +25,7 @@ class _Plan(NamedTuple, Generic[Key]):
 
 
 class Agenda(Generic[Key]):
-    """The next start of every target.
+    """The time of the next probe of every target.
 
     Among due targets, urgent ones come first, then those that have waited longest. No target
     starves, because each ordinary probe leads to only a few urgent ones.
@@ -52,7 +52,7 @@ class Agenda(Generic[Key]):
             heapq.heapify(self._ahead)
 
     def forget(self, key: Key) -> None:
-        """Cancel a target's plan, if it has one."""
+        """Cancel a target's next scheduled start, if it has one."""
         plan = self._plans.pop(key, None)
         if plan is not None:
             slot = _slot(plan.at)
@@ -105,7 +105,7 @@ class Agenda(Generic[Key]):
         return None
 
     def next_at(self) -> float | None:
-        """Return when the next target becomes due after the last `take`, None if there is none."""
+        """Return the earliest start time that was not yet due at the last `take`, or None."""
         while self._ahead:
             plan = self._ahead[0]
             if self._plans.get(plan.key) is plan:

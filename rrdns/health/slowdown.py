@@ -41,7 +41,7 @@ def next_slowdown(
 
 
 def slowed_seconds(interval_seconds: float, slowdown: Slowdown | None) -> float:
-    """Return a check's interval under a slowdown."""
+    """Return a health check's interval, lengthened by the backoff after rate limiting."""
     if slowdown is None:
         return interval_seconds
     longest = max(2 * interval_seconds, _LONGEST_INTERVAL_SECONDS)

@@ -32,8 +32,8 @@ _REPLIES = {
     Check.RCPT: 4,
 }
 _INTERVALS_BEFORE_LAPSE = 3
-# Extra validity of a verdict while the node rate-limits probes: the limit's window, usually a
-# minute, plus one backed-off interval.
+# While a node rate-limits the probes, its health state stays valid for this much longer: the rate
+# limit's window (usually a minute) plus one backed-off check interval.
 _RATE_LIMIT_SECONDS = 90.0
 
 
@@ -151,7 +151,8 @@ def step(
         state = replace(state, last=result, last_at=now, slowdown=slowdown, added_by_reload=False)
         return with_fast_verdict(state, state.fast_verdict, now)
     passed = result.ok or result.is_unfit
-    # This runs for every probe, and `replace` takes twice as long.
+    # Call the constructor instead of `dataclasses.replace`, which takes twice as long: this code
+    # runs for every probe.
     state = TargetState(
         verdict=state.verdict,
         since=state.since,
@@ -175,7 +176,8 @@ def _fits(
 ) -> Mapping[str, Fit]:
     validity = dict(result.verified)
     if settings.dane is Dane.REQUIRE:
-        # A result lists all hosts only with `verify`. Hosts that it omits keep their state.
+        # Without `verify`, a probe result may omit some host names. Those hosts keep their previous
+        # certificate state.
         validity = validity or dict.fromkeys(before)
         for host, records in result.tlsa:
             validity[host] = bool(records) and validity.get(host) is not False
@@ -217,7 +219,7 @@ def with_fast_verdict(state: TargetState, fast: Verdict, now: float) -> TargetSt
 
 
 def lapse(state: TargetState, now: float, settings: ProbeSettings) -> TargetState:
-    """Return the state; the fast check's verdict becomes unknown if it is too old."""
+    """Return the state, with the fast check's verdict set to unknown if its result is too old."""
     holds_seconds = lapse_seconds(settings) + (_RATE_LIMIT_SECONDS if state.slowdown else 0.0)
     if state.renewed_at is None or now - state.renewed_at <= holds_seconds:
         return state
@@ -227,7 +229,7 @@ def lapse(state: TargetState, now: float, settings: ProbeSettings) -> TargetStat
 
 
 def lapse_seconds(settings: ProbeSettings) -> float:
-    """Return how long a verdict holds without a result: all timeouts of a probe and 3 intervals."""
+    """Return how long a state is valid without a new result: all probe timeouts + 3 intervals."""
     seconds = settings.connect_timeout_seconds
     seconds += _INTERVALS_BEFORE_LAPSE * settings.interval_seconds
     if settings.check is not Check.TCP:
@@ -253,7 +255,7 @@ _HEALTHS = {verdict: Health(verdict.value) for verdict in Verdict}
 
 
 def health(state: TargetState) -> Health:
-    """Return the state that selection uses, without overrides."""
+    """Return the health that decides whether the target is in DNS answers, ignoring overrides."""
     if state.verdict is Verdict.UNKNOWN and state.added_by_reload:
         return Health.PENDING
     return _HEALTHS[state.verdict]

@@ -16,9 +16,10 @@ from rrdns.model.targets import (
 
 # A transaction reaches STARTTLS only if the node demanded it in its reply to MAIL FROM or RCPT TO.
 PHASES: Final = ("starttls", "mail", "rcpt", "data", "message")
-# These fast checks miss some failures before MAIL FROM, so the transaction check counts those.
+# These kinds of fast check stop before EHLO, so they miss some failures that occur before MAIL
+# FROM. With them, the transaction check counts such failures.
 _SHALLOW_CHECKS: Final = frozenset({Check.NONE, Check.TCP, Check.BANNER})
-# rspamd sends this both for greylisting and for a failed scanner.
+# rspamd sends this reply text both for greylisting and when a scanner has failed.
 _RSPAMD_SOFT_REJECT: Final = "4.7.1 Try again later"
 
 
@@ -72,7 +73,8 @@ def _counts(result: ProbeResult, settings: TransactionSettings, fast_check: Chec
         return False
     if result.phase not in PHASES:
         return result.reason is Reason.TLS or fast_check in _SHALLOW_CHECKS
-    # A node may refuse the null sender by policy.
+    # A rejection is no failure if the check uses the default sender and recipient, because a node
+    # may refuse the null sender by policy.
     return result.reason is not Reason.REJECTED or bool(settings.sender or settings.recipient)
 
 

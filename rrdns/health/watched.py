@@ -66,13 +66,13 @@ class Watched:
         return self.used_by.partition("/")[0] or self.target.address
 
     def retarget(self, target: Target, now: float) -> None:
-        """Switch to new target settings, and keep the state."""
+        """Switch to new target settings, and keep the target's health state."""
         self.target = target
         self.state = configured(self.state, target.settings, now)
         self.holds_seconds = lapse_seconds(target.settings)
 
     def lapsed(self, now: float) -> TargetState | None:
-        """Return the new state if the verdict is too old, else None."""
+        """Expire the health state if its last result is too old; return the new state, or None."""
         renewed_at = self.state.renewed_at
         if renewed_at is None or now - renewed_at <= self.holds_seconds:
             return None
@@ -155,7 +155,7 @@ class Watched:
 
 
 def watch(target: Target, used_by: str, fresh: TargetState, now: float) -> Watched:
-    """Start to watch a target, with the state `fresh` if it is probed at all."""
+    """Create the scheduler's record of a target; `fresh` is its state if it has a fast check."""
     state = configured(fresh if is_probed(target) else unprobed_state(now), target.settings, now)
     return Watched(target, used_by, state, now, lapse_seconds(target.settings))
 

@@ -22,14 +22,14 @@ _DRAIN_WORDS: Final = ("drain", "maint")
 
 
 class AgentState(StrEnum):
-    """What an agent says about its node."""
+    """The state that an agent reports for its node."""
 
     UP = "up"
     DOWN = "down"
     DRAIN = "drain"
     # A reply without a state, such as a weight: the previous state still holds.
     UNCHANGED = "unchanged"
-    # No usable reply. This says nothing about the node.
+    # The agent gave no usable reply, so the node's state is not known.
     UNREACHABLE = "unreachable"
 
 

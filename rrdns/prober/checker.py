@@ -28,12 +28,13 @@ _REST_SECONDS = 0.02
 # Pause after reporting a state change. If both processes share a CPU core, finishing the probe
 # would otherwise preempt the server while it publishes the change.
 _GIVE_WAY_SECONDS = 0.002
-# Pause at most once in this time: the server batches further changes, so they are not urgent.
+# The checker pauses after a state change at most once per this interval. The server batches further
+# changes, so they are not urgent.
 _CALM_SECONDS = 0.1
 _MOST_LINES = 1000
 # File descriptors reserved for the channel, the event loop and name resolution.
 _OTHER_FILES = 32
-# The pipes and the process handle of a running command.
+# File descriptors per running command check: its pipes and its process handle.
 _FILES_PER_COMMAND = 4
 
 
@@ -155,7 +156,7 @@ class _LogBuffer(logging.Handler):
         self._lines = lines
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Keep a record."""
+        """Buffer a log record until the next report."""
         self._lines.append(record)
 
 

@@ -96,7 +96,7 @@ class Checks:
         """Return messages about problems that prevent health checks from producing results."""
         return self._troubles
 
-    # --- targets ------------------------------------------------------------------------------
+    # --- managing the set of targets ------------------------------------------------------------
 
     def watch(
         self,
@@ -165,7 +165,7 @@ class Checks:
                     self._all_judged.clear()
                     await self._all_judged.wait()
 
-    # --- the process --------------------------------------------------------------------------
+    # --- starting and stopping the checker process ----------------------------------------------
 
     async def start(self) -> None:
         """Start the checker, and replace it if it fails."""
@@ -175,7 +175,7 @@ class Checks:
         self._look_later()
 
     async def close(self) -> None:
-        """End the checker."""
+        """Stop the checker process."""
         self._closing = True
         if self._timer is not None:
             self._timer.cancel()
@@ -210,7 +210,7 @@ class Checks:
                 await asyncio.sleep(_AGAIN_SECONDS)
         await self._connect()
 
-    # --- reports ------------------------------------------------------------------------------
+    # --- processing the checker's reports -------------------------------------------------------
 
     def _publish_late(self) -> None:
         """Publish new verdicts while the event loop hangs; called in the watchdog thread."""
@@ -243,13 +243,13 @@ class Checks:
     ) -> None:
         changed, refitted = self.observe(states, failures), False
         for key, state in states.items():
-            # The report may include a target that a later request has removed.
+            # Ignore targets that were removed after the checker wrote this report.
             if key in self.states:
                 before, self.states[key] = self.states[key], state
                 effective = health(state)
                 refitted |= state.unfit != before.unfit
-                # Treat a newly refused sample as a change, so that it is saved at once and survives
-                # a crash.
+                # Count it as a change if a node has refused a spam or virus sample for the first
+                # time, so that this fact is saved at once and survives a crash.
                 changed |= state.refused_samples != before.refused_samples
                 if effective is not self._healths[key]:
                     self._healths[key] = effective
@@ -263,7 +263,7 @@ class Checks:
         if changed or refitted:
             self._on_change()
 
-    # --- watchdog -----------------------------------------------------------------------------
+    # --- detecting a checker that has stopped reporting -----------------------------------------
 
     def _look_later(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(_LOOK_SECONDS, self._look)

@@ -127,8 +127,8 @@ class _Plugin:
                 setsigmask=[],
                 setsigdef=signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP},
             )
-            # The server ends the checker with SIGKILL. That closes our end of the lifeline, and
-            # the kernel then kills the plugin's process group.
+            # The server stops the checker with SIGKILL, so the checker cannot clean up. Instead,
+            # its end of this pipe closes, and the kernel then kills the plugin's process group.
             with suppress(OSError):
                 fcntl.fcntl(lifeline, fcntl.F_SETOWN, -self.pid)
                 fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)
@@ -140,7 +140,8 @@ class _Plugin:
         """Collect output until the process ends; return its exit code, or minus its signal."""
         while True:
             await asyncio.sleep(_POLL_SECONDS)
-            # Not reaped yet, so that no other process group can get its ID before `kill`.
+            # Do not reap the plugin yet: its process group ID could be reused before `kill` signals
+            # that group.
             status = os.waitid(os.P_PID, self.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)  # noqa: ASYNC222
             for descriptor, output in self._outputs:
                 with suppress(BlockingIOError):

@@ -98,7 +98,8 @@ class Link:
             self._socket.close()
             self._socket = None
         self._end(None)
-        # Our owner refers to us: break the cycle, to spare the garbage collector work.
+        # Drop the callbacks, which refer back to this connection, so that no reference cycle is
+        # left for the garbage collector.
         self._on_connected = self._on_data = _nothing
 
     @property

@@ -18,10 +18,11 @@ from rrdns.health.state import lapse_seconds
 from rrdns.model.targets import Dane, ProbeResult, Reason, Target, TlsaRecords
 from rrdns.prober.probe import TranscriptLine, probe
 
-# All further connections together may take this many check intervals, plus the time that the first
-# connection took.
+# The time limit for probing all other host names of an address: this many check intervals, plus the
+# time that the first connection took.
 _SPARE_INTERVALS: Final = 2
-# Limits the load on a node with many names. Each check then verifies a random sample of them.
+# The most host names that one check verifies besides the first, to limit the load on the node. If
+# there are more, each check verifies a random sample.
 MAX_OTHER_NAMES: Final = 8
 
 
@@ -63,7 +64,8 @@ async def probe_hosts(
     chain: list[bytes] = []
 
     def is_final(result: ProbeResult) -> bool:
-        # Another name may have a valid certificate where the first one has none.
+        # An invalid certificate for the first host name is not final if the address has other
+        # names: their certificates may be valid.
         is_valid = _Connection(result, chain).is_valid
         return is_valid is None or not (is_valid or target.other_names)
 
@@ -108,7 +110,8 @@ def _spare_seconds(target: Target, first: ProbeResult) -> float:
 def _further_names(target: Target) -> list[str]:
     with_tlsa = [host for host, _ in target.tlsa if host != target.server_name]
     others = [host for host in target.other_names if host not in with_tlsa]
-    # In a fixed order, the last names of a slow node would never get their turn.
+    # Choose the names in random order. With a fixed order, a slow node would always hit the time
+    # limit before the last names are checked.
     return with_tlsa + random.sample(others, min(len(others), MAX_OTHER_NAMES))
 
 

@@ -107,17 +107,17 @@ class Channel(asyncio.Protocol):
             self._transport.write(_LENGTH.pack(len(data)) + data)
 
     def close(self) -> None:
-        """Close this end."""
+        """Close this end of the channel."""
         if self._transport is not None:
             self._transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Store the transport."""
+        """Store the transport of the new connection, for sending messages."""
         assert isinstance(transport, asyncio.Transport)  # noqa: S101 - what the loop passes
         self._transport = transport
 
     def data_received(self, data: bytes) -> None:
-        """Pass on each complete message."""
+        """Buffer the received bytes, and call `on_message` for each complete message."""
         received = self._received
         received += data
         while len(received) >= _LENGTH.size:
@@ -134,7 +134,7 @@ class Channel(asyncio.Protocol):
             self._on_message(_report(self._slow, *decoded) if type(decoded) is tuple else decoded)
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
-        """Report that the other end is closed."""
+        """Call `on_lost`, because the other process has closed the channel."""
         self._transport = None
         self._on_lost()
 

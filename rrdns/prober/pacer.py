@@ -15,7 +15,8 @@ from rrdns.model.targets import TargetKey
 
 # Yield to the event loop after starting this many probes, which takes a few milliseconds.
 _STARTS_A_TURN: Final = 16
-# A cancelled connection closes within a turn or two of the loop.
+# How long to wait for a cancelled probe to close its connection, which takes one or two iterations
+# of the event loop.
 _CLOSING_SECONDS: Final = 0.01
 
 
@@ -84,7 +85,7 @@ class Pacer:
         return len(self._running) + len(self._overlapping) >= self.concurrency
 
     def overlap(self, first: Run) -> None:
-        """Start a second probe beside a running one, if the limit allows it."""
+        """Start a second probe of a target while the first still runs, if the limit allows it."""
         if not self._is_full and first.key not in self._overlapping:
             first.may_overlap = False
             self._launch(Run(first.key, self._clock(), 0.0, may_overlap=False), self._overlapping)
@@ -100,7 +101,7 @@ class Pacer:
         self._wake(at)
 
     def give_up(self, key: TargetKey) -> None:
-        """Cancel a target's plan, and its probe if that is running."""
+        """Cancel a target's next scheduled probe, and its running probe if it has one."""
         self.agenda.forget(key)
         for run in (self._running.get(key), self._overlapping.get(key)):
             if run is not None and run.task is not None:
@@ -119,7 +120,7 @@ class Pacer:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _wake(self, at: float) -> None:
-        """Make sure that `_start_due` runs at this time or earlier."""
+        """Set the timer that starts due probes, unless it is already set to an earlier time."""
         if self._waker_at <= at:
             return
         if self._waker is not None:
@@ -134,7 +135,8 @@ class Pacer:
         now = self._clock()
         for _ in range(_STARTS_A_TURN):
             if self._is_full:
-                return  # called again when a probe ends
+                # The concurrency limit is reached. This method is called again when a probe ends.
+                return
             due = self.agenda.take(now)
             if due is None:
                 break

@@ -55,7 +55,7 @@ class Prober(Protocol):
         helo: str | None,
         on_verdict: Callable[[ProbeResult], None],
     ) -> ProbeResult:
-        """Return the result, and pass it to `on_verdict` as soon as it is certain."""
+        """Probe a target and return the result; `on_verdict` gets it as soon as it is certain."""
 
 
 async def probe(
@@ -86,7 +86,7 @@ async def probe(
 
 
 def reason_of(error: OSError) -> Reason:
-    """Return the reason for an error of the network; docs/configuration.md lists the reasons."""
+    """Map a network error to a failure reason; docs/configuration.md lists the reasons."""
     if isinstance(error, TimeoutError):
         return Reason.TIMEOUT
     if isinstance(error, ConnectionError) or error.errno in _FAR_ERRORS:
@@ -114,7 +114,8 @@ class _Probe:
         self._phase = "connect"
         self._seconds: dict[str, float] = {}
         self._result: ProbeResult | None = None
-        # Created in a thread before connecting, because loading TLS would block the event loop.
+        # The TLS client is created in a thread before connecting, because loading the TLS library
+        # would block the event loop.
         self._tls: TlsDialogue | None = None
         self._session: TlsSession | None = None
         self._has_tls_begun = False
@@ -189,7 +190,8 @@ class _Probe:
                 case Send(data, summary):
                     self._send(data, summary)
                 case Handshake() if self._tls is None:
-                    # Only a transaction check gets here: it needs TLS if the node demands it.
+                    # Start TLS on demand. Only a transaction check does that, when the node
+                    # requires STARTTLS.
                     self._link.compute(partial(_open_tls, self._target), self._start_tls)
                 case Handshake() if self._tls is not None:
                     self._start_tls(self._tls)

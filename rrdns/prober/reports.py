@@ -13,8 +13,8 @@ from contextlib import suppress
 
 from rrdns.prober.messages import Channel, Hurry, Report, Watch
 
-# A larger buffer would be mapped again for each read (`process/memory.py`), which is ten times
-# slower.
+# The size of one read from the checker. With a larger size, malloc would call mmap for each read
+# (see `process/memory.py`), which is ten times slower.
 _READ_OCTETS = 64 * 1024
 _LOOK_SECONDS = 0.5
 # The event loop counts as hung after this many watchdog ticks without its heartbeat, which is due
@@ -70,11 +70,11 @@ class Reports:
 
     @property
     def is_connected(self) -> bool:
-        """Whether there is a checker."""
+        """Whether a checker process is connected."""
         return self._channel is not None
 
     def send(self, request: Watch | Hurry) -> None:
-        """Send a request, if there is a checker."""
+        """Send a request to the checker process; do nothing if none is connected."""
         if self._channel is not None:
             self._channel.send(request)
 
@@ -109,7 +109,8 @@ class Reports:
             try:
                 data = self._reader.recv(_READ_OCTETS)
             except BlockingIOError:
-                # The other thread was faster.
+                # The event loop and the watchdog thread both read here, and the other one got the
+                # data first.
                 return True
             except ConnectionError:
                 return False
@@ -132,5 +133,6 @@ class Reports:
                     self._read()
                 if self.waiting:
                     self._on_late()
-                    with suppress(RuntimeError):  # the loop has been closed
+                    # RuntimeError means that the event loop has been closed.
+                    with suppress(RuntimeError):
                         loop.call_soon_threadsafe(self._take_all)

@@ -208,7 +208,7 @@ class Scheduler:
         self._disarm()
         await asyncio.gather(self._pacer.close(), self._slow_checks.close())
 
-    # --- one probe ----------------------------------------------------------------------------
+    # --- running one probe and applying its result ----------------------------------------------
 
     async def _probe(self, run: Run) -> None:
         watched = self._watched[run.key]
@@ -225,7 +225,8 @@ class Scheduler:
         helo = watched.target.settings.helo or self._host_name.text
         result = await self._prober(watched.target, helo=helo, on_verdict=on_verdict)
         if counted is not None and watched.state.last is counted:
-            # Store the same result again, now including the duration of QUIT.
+            # The result was counted before QUIT. Update its timings to include QUIT, without
+            # counting it again.
             watched.state = replace(
                 watched.state, last=counted.measured(result.seconds, counted.tls)
             )
@@ -248,8 +249,9 @@ class Scheduler:
         at = run.started + pace
         is_confirming = watched.state.failures and watched.state.fast_verdict is not Verdict.DOWN
         if run.key in self._hurried and not is_confirming:
-            # Cluster peers triggered this probe, so all servers are now in phase. Shift at random:
-            # staggered probes detect the next failure sooner.
+            # Cluster peers triggered this probe, so all servers now probe this target at the same
+            # time. Move the next probe by a random amount: staggered probes detect the next failure
+            # sooner.
             self._hurried.discard(run.key)
             at -= pace * self._random.random()
         if at > now:
@@ -274,7 +276,7 @@ class Scheduler:
         else:
             self._count(key, watched, result.reason)
             if run.started < watched.passed_probe_started:
-                # An overlapping probe that started later has passed.
+                # Discard this failure, because a probe that started later has already passed.
                 return False
         before = watched.state.last
         if result.reason is Reason.LOCAL and (before is None or before.reason is not Reason.LOCAL):
@@ -304,7 +306,7 @@ class Scheduler:
         self._log_warnings(key, watched)
 
     def _log_warnings(self, key: TargetKey, watched: Watched) -> None:
-        """Log the warnings of a target that began or ended."""
+        """Log each health check warning of a target that has just appeared or cleared."""
         if watched.state.fast_verdict is Verdict.DOWN:
             return
         warnings = {(each.check, each.caution): each for each in cautions(watched.state)}
@@ -326,7 +328,7 @@ class Scheduler:
             watched.failed_by += (reason,)
 
     def _enter(self, key: TargetKey, watched: Watched, state: TargetState) -> None:
-        """Set a state, and report its changes."""
+        """Store a target's new state, and report what has changed."""
         before, watched.state = watched.state, state
         left_or_joined = "" if not (before.fits or state.fits) else describe_fits(before, state)
         effective = health(state)
@@ -342,7 +344,7 @@ class Scheduler:
         if state.last is not None and state.last.tlsa:
             _log_tlsa(watched, state.last)
 
-    # --- periodic supervision -----------------------------------------------------------------
+    # --- periodic checks for event loop stalls and expired states -------------------------------
 
     def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(BEAT_SECONDS, self._beat)
@@ -353,7 +355,8 @@ class Scheduler:
             self._timer = None
 
     def _beat(self) -> None:
-        # A plain timer, not a task, so that it never depends on the probes.
+        # Run the periodic supervision from a timer instead of a task, so that it never depends on
+        # the probes.
         self._arm()
         now = self._clock()
         stall = self._pulse.beat(now)

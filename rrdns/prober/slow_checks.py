@@ -87,7 +87,7 @@ class SlowChecks:
         self._pacers[CheckKind.AGENT].set_concurrency(concurrency)
 
     def start(self, key: TargetKey, at: float) -> None:
-        """Plan the first run of each slow check of a target."""
+        """Schedule the first run of each of a target's slow checks."""
         target = self._watched[key].target
         for kind, interval in target.settings.slow_checks.items():
             # The first transaction normally follows the first success of the fast check.
@@ -95,7 +95,7 @@ class SlowChecks:
             self._pacers[kind].plan(key, at + interval if waits else at)
 
     def stop(self, key: TargetKey) -> None:
-        """Cancel the plans and the running probes of a target."""
+        """Cancel the scheduled and the running slow checks of a target."""
         self._transaction_started.pop(key, None)
         for pacer in self._pacers.values():
             pacer.give_up(key)

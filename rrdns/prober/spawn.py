@@ -53,7 +53,8 @@ def fork_checker() -> CheckerProcess:
     try:
         read_settings = ctypes.CDLL(_ssl.__file__).CONF_modules_load_file
     except AttributeError:
-        # OpenSSL is linked statically, so only a new process can load another configuration.
+        # OpenSSL is linked statically, so a forked child cannot reload its configuration. Start a
+        # new interpreter instead.
         return spawn_checker()
     gc.freeze()
     ours, theirs = socket.socketpair()
@@ -80,7 +81,7 @@ def fork_checker() -> CheckerProcess:
 
 
 def spawn_checker() -> CheckerProcess:
-    """Start a checker; it loads while the caller continues. Raises OSError."""
+    """Start a new checker process, without waiting for it to be ready. Raises OSError."""
     environment = dict(os.environ)
     prepare_handshakes(environment)
     ours, theirs = socket.socketpair()

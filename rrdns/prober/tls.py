@@ -16,8 +16,8 @@ from rrdns.smtp.dialogue import MAX_REPLY_OCTETS, Dialogue, Event, Secured
 
 # The size limit of one SMTP reply, including TLS overhead.
 MAX_OCTETS: Final = 4 * MAX_REPLY_OCTETS
-# Large enough for a node's list of accepted CAs (15 to 20 KB), and small enough to limit the CPU
-# time spent on its certificates.
+# The size limit of a TLS handshake: large enough for a node's list of accepted CAs (15 to 20 KB),
+# and small enough to limit the CPU time spent on its certificates.
 MAX_HANDSHAKE_OCTETS: Final = 32 * 1024
 # X509_V_ERR_HOSTNAME_MISMATCH of OpenSSL.
 _OTHER_NAME: Final = 62
@@ -70,7 +70,7 @@ class TlsDialogue:
     def encrypt(self, data: bytes) -> None:
         """Encrypt a command for `outgoing`, and reset the size limit for its reply."""
         self._octets = 0
-        # The next read reports the error of the connection.
+        # Ignore a TLS error on write: the next read reports it.
         with suppress(ssl.SSLError):
             self._ssl.write(data)
 
@@ -132,8 +132,8 @@ def open_tls(*, verify: bool, server_name: str | None) -> TlsDialogue:
 @lru_cache(maxsize=4)
 def _context(verify: bool, named: bool, _stamp: object) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    # Set explicitly, because the default differs between Python builds (Debian allows older
-    # versions).
+    # Set the minimum TLS version explicitly, because the default differs between Python builds
+    # (Debian allows older versions).
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.check_hostname = verify and named
     # MTA-STS senders accept only subject alternative names (RFC 8461, section 4.2).
@@ -178,7 +178,8 @@ def _shown_chain(connection: ssl.SSLObject) -> list[bytes]:
 
 
 def _chain(connection: ssl.SSLObject, method: str) -> list[bytes]:
-    # The method is public from Python 3.13 on, and exists on the private `_sslobj` since 3.10.
+    # The methods that return the certificate chain are public from Python 3.13 on. Since 3.10 they
+    # exist on the private `_sslobj`.
     public: Any = getattr(connection, method, None)
     if public is not None:
         return list(public())

@@ -13,7 +13,7 @@ PIECE_OCTETS = 1 << 17
 
 
 def read_in_pieces(file: BinaryIO, stop_after: float = inf) -> bytes:
-    """Return the rest of a file, or its start once that is longer than `stop_after` bytes."""
+    """Read the rest of a file in chunks; stop early after more than `stop_after` bytes."""
     content = BytesIO()
     while content.tell() <= stop_after and (piece := file.read(PIECE_OCTETS)):
         content.write(piece)
@@ -21,6 +21,6 @@ def read_in_pieces(file: BinaryIO, stop_after: float = inf) -> bytes:
 
 
 def write_in_pieces(file: BinaryIO, octets: bytes | bytearray) -> None:
-    """Write all octets to a file."""
+    """Write all data to a file, in chunks."""
     starts = range(0, len(octets), PIECE_OCTETS)
     file.writelines(octets[start : start + PIECE_OCTETS] for start in starts)

@@ -12,7 +12,8 @@ _FORWARDED = frozenset({
     signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2,
 })  # fmt: skip
 _AWAITED = _FORWARDED | {signal.SIGCHLD}
-# Signals from the terminal have this si_code. The server receives those directly as well.
+# Signals from the terminal, such as Ctrl-C, have this si_code. They are not forwarded, because the
+# server also receives them directly.
 _SI_KERNEL = 0x80
 
 
@@ -24,7 +25,8 @@ def continue_below_init() -> None:
     if server := os.fork():
         _supervise(server)
     signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-    # Podman passes systemd's sockets and watchdog on to process 1.
+    # Podman addresses systemd's sockets and watchdog to process 1. Put this child's PID into the
+    # variables, so that the server uses them.
     for name in ("LISTEN_PID", "WATCHDOG_PID"):
         if os.environ.get(name) == "1":
             os.environ[name] = str(os.getpid())

@@ -11,7 +11,8 @@ _log = logging.getLogger("rrdns.server")
 # Descriptors needed in addition to TCP connections, probes and UDP loops: HTTP, listening sockets,
 # files and the reserve.
 _OTHERS = 256
-_OF_A_LOOP = 3  # per UDP loop: socket, wake-up descriptor, thread statistics file
+# Each UDP loop needs a socket, a wake-up descriptor and its thread's statistics file.
+_OF_A_LOOP = 3
 
 
 class Capacity(NamedTuple):

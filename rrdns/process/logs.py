@@ -17,9 +17,9 @@ from rrdns.model.texts import escape_controls, escaped
 from rrdns.process.log_writer import LogWriter
 
 _STANDARD = frozenset(logging.makeLogRecord({}).__dict__) | {"message", "asctime", "taskName"}
-# time, level and logger
+# The number of fields before the message in a text line: time, level and logger.
 _LEADING_FIELDS = 3
-# syslog(3); sd-daemon(3) describes the number before the line
+# The syslog(3) priority of each log level, which prefixes lines for the journal (sd-daemon(3)).
 _PRIORITIES = {"debug": 7, "info": 6, "warning": 4, "error": 3, "critical": 2}
 _PAIR = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|[^\s"]*)')
 _PAIRS = re.compile(rf"{_PAIR.pattern}(?: {_PAIR.pattern})*")
@@ -79,7 +79,7 @@ def _is_journal() -> bool:
 
 
 def _as_json(fields: dict[str, Any], message: str) -> str:
-    # If a message has only keys and values, they become keys of the document.
+    # If a message consists only of key=value pairs, they become fields of the JSON record.
     if _PAIRS.fullmatch(message):
         fields = fields | {key: _unquoted(value) for key, value in _PAIR.findall(message)}
     else:
@@ -89,7 +89,8 @@ def _as_json(fields: dict[str, Any], message: str) -> str:
 
 def _as_text(fields: dict[str, Any], message: str) -> str:
     pairs = [f"{key}={_quoted(str(value))}" for key, value in fields.items()]
-    # The message is not quoted: often it has key=value pairs, and text is easier to read.
+    # Leave the message unquoted: it often has key=value pairs of its own, and is easier to read
+    # that way.
     pairs.insert(_LEADING_FIELDS, escaped(message))
     return " ".join(pairs)
 

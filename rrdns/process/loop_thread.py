@@ -52,7 +52,7 @@ class EventLoopThread:
             self._loop.call_soon_threadsafe(lambda: function(*args, **kwargs))
 
     async def stop(self) -> None:
-        """End the loop; its tasks must have ended before."""
+        """Stop the event loop; the caller must have ended its tasks first."""
         assert self._loop is not None  # noqa: S101 - after `start`
         await self.run(_call(self._spare.stop))
         await self.run(self._loop.shutdown_default_executor())
@@ -65,7 +65,7 @@ async def _call(function: Callable[[], object]) -> None:
 
 
 def _run(loop: asyncio.AbstractEventLoop) -> None:
-    # Signals are for the main thread and would only wake this one.
+    # Block signals in this thread: the main thread handles them, and they would only wake this one.
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
     asyncio.set_event_loop(loop)
     try:

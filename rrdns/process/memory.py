@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-_M_MMAP_THRESHOLD = -3  # malloc.h of glibc
+# The mallopt(3) parameter number, from glibc's malloc.h.
+_M_MMAP_THRESHOLD = -3
 _LARGE_OCTETS = 256 * 1024
 _TIMES_BETWEEN = 32
 # The minimum pause after a full garbage collection, as a multiple of its duration.

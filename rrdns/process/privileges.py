@@ -17,7 +17,7 @@ from rrdns.model.errors import StartError
 
 _log = logging.getLogger("rrdns.server")
 
-# Linux's numbers (prctl(2)).
+# Option numbers of the Linux system call prctl(2).
 _PR_CAPBSET_READ = 23
 _PR_CAPBSET_DROP = 24
 _PR_SET_NO_NEW_PRIVS = 38

@@ -55,7 +55,8 @@ def acting_on_signals(
                 for number in numbers:
                     if signal.getsignal(number) is _note:
                         hear(number)
-                        with suppress(RuntimeError):  # the loop has been closed
+                        # RuntimeError means that the event loop has been closed.
+                        with suppress(RuntimeError):
                             loop.call_soon_threadsafe(actions[signal.Signals(number)])
 
     threading.Thread(target=listen, name="signals", daemon=True).start()

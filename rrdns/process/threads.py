@@ -54,7 +54,8 @@ async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
 
     def run() -> T:
         with suppress(OSError):
-            # On Linux, a thread has a priority of its own.
+            # On Linux each thread has its own nice value, so this lowers the priority of this
+            # thread only.
             thread = threading.get_native_id()
             niceness = max(_NICENESS, os.getpriority(os.PRIO_PROCESS, thread))
             os.setpriority(os.PRIO_PROCESS, thread, niceness)

@@ -68,7 +68,8 @@ class AcceptedConfiguration(Component):
     def _take(self, file: AcceptedFile) -> Callable[[], None] | None:
         """Return a function that saves the active files, or None if there is nothing new."""
         files, saver = self._reloads.files, self._saver
-        # Try identity first: comparing 100,000 file stamps takes milliseconds.
+        # Compare by identity first, because comparing the metadata of 100,000 files takes
+        # milliseconds.
         if saver is None or self._reloads.state.stale or files is self._kept or files == self._kept:
             return None
         config, counts, sources = self._publisher.config, self._reloads.counts, self._domain_lists
@@ -79,7 +80,8 @@ class AcceptedConfiguration(Component):
 
         def write() -> None:
             copied = [name for name, found in files.items() if not (found and found.is_listing)]
-            # Each save copies every file except the domain lists, so pause in proportion.
+            # Each save copies every file except the domain lists. Make the pause until the next
+            # save proportional to the number and size of those files.
             octets = sum(each.octets for name, each in files.items() if each and name not in lists)
             saver.pause_seconds = len(copied) / _FILES_PER_SECOND + octets / _OCTETS_PER_SECOND
             self._kept = {}

@@ -32,8 +32,8 @@ def with_kept_zones(loaded: Loaded) -> Loaded:
         reader = _KeptZones(accepted, shown)
         before = load(path, tolerant=True, recall=kept_list, reader=reader, known=known)
     except RrdnsError:
-        # This is unexpected, because the same configuration has just loaded. Continue without the
-        # saved copies.
+        # Loading with the saved zone copies should not fail, because the same configuration has
+        # just loaded. If it does, continue without the copies.
         return loaded
     return replace(loaded, config=with_last_good(loaded.config, before.config, broken))
 
@@ -46,7 +46,7 @@ class KeptFiles(Reader):
         self._accepted = accepted
 
     def read(self, path: str) -> tuple[Stamp | None, SourceFile]:
-        """Return a file's saved copy with the real file's stamp, so that later edits are seen."""
+        """Return a file's saved copy with the real file's metadata, so that edits are noticed."""
         found = self._accepted.files.get(str(Path(path).absolute()))
         if found is None:
             return None, SourceFile(path, failure="no copy of it was kept")

@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("rrdns")
 
-_CHECK_SECONDS = 2.0  # twice the receive timeout of an idle UDP loop
+# The watchdog's interval: twice the receive timeout of an idle UDP loop.
+_CHECK_SECONDS = 2.0
 
 
 class Answers(Component):
@@ -50,7 +51,8 @@ class Answers(Component):
         self.executor = self._kind.name
         self.binding = Sockets(publisher, self._kind.workers(config.server.udp_workers))
         self._table = self._kind.prepare(publisher.table)
-        # Each executor starts its rotations at a different address.
+        # Give the TCP server its own offset in the rotation of addresses, so that it does not start
+        # with the same address as a UDP loop.
         stagger = len(config.server.listen) * self.binding.udp_sockets
         threads = self.binding.udp_sockets
         self._tcp = self._kind.tcp(config.limits, self._table, stagger, threads)
@@ -60,8 +62,8 @@ class Answers(Component):
         self._close_miss_scheduler: Callable[[], None] = lambda: None
         self._on_notify: Callable[[Name, bytes, str | None], None] = lambda *_: None
         self._on_update: Callable[[Update, Callable[[int], None]], None] | None = None
-        # TCP and queries that miss the table get their own event loop, so that clients cannot
-        # overload the main one.
+        # TCP clients, and queries without a precompiled answer, are served by a separate event
+        # loop, so that clients cannot overload the main one.
         self._loop_thread = EventLoopThread("dns", self._tcp.shed)
         self._limit_tcp()
 
@@ -100,11 +102,11 @@ class Answers(Component):
             loop.stop()
 
     def adopt(self, config: Config) -> None:
-        """Use the limits of this configuration."""
+        """Apply the new configuration's rate and connection limits."""
         self._limit_tcp()
         if config.limits == self._configured:
-            # Rebuilding the limits would reset the clients' rate counters, and a domain list or
-            # zone may bring a new configuration every second.
+            # Skip unchanged limits: rebuilding them would reset the clients' rate counters, and a
+            # domain list or zone may bring a new configuration every second.
             return
         self._configured, self._limits = config.limits, self._kind.limits(config.limits)
         for loop in self._loops:
@@ -194,8 +196,8 @@ class Answers(Component):
             after = self._progress()
             had_moved = has_moved
             has_moved = all(now > then for now, then in zip(after, before, strict=True))
-            # Tolerate one failure: after the process was suspended, this check may run before the
-            # loops do.
+            # Tolerate one failed watchdog check: after the process was suspended, the watchdog may
+            # run before the DNS loops do.
             self.healthy = has_moved or had_moved
             if has_moved:
                 self._on_progress()

@@ -63,7 +63,7 @@ class NodeChecks(Component):
                 await task
 
     def adopt(self, config: Config) -> None:  # noqa: ARG002 - the index of it has the targets
-        """Check the targets of this configuration."""
+        """Switch the health checks to the targets of a new configuration."""
         self._watch(added_by_reload=True)
 
     def troubles(self) -> Iterable[str]:

@@ -96,7 +96,8 @@ def _recall(path: str, directories: Iterable[Path]) -> Loaded | None:
             except RrdnsError as error:
                 _log.warning("event=restore_failed directory=%s: %s", directory, error)
                 continue
-            # Drop the parse cache: it pairs the saved copies with the stamps of the real files.
+            # Drop the parse cache. It holds the content of the saved copies under the metadata of
+            # the real files, so a reload would not read the real files.
             loaded = replace(loaded, known=Known())
             user = _writer(accepted.owner)
             if user is not None:

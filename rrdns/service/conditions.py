@@ -53,8 +53,8 @@ class TargetConditions(Component):
     def _on_publish(self, _before: Table, _after: Table) -> None:
         before = self.tracker.conditions
         self._release_overridden()
-        # An override already decides the answers for these targets, so the change can wait for the
-        # next publish.
+        # Do not request another publish for targets whose damping has just ended: an override
+        # already decides whether they are in the answers.
         self._note_changes(before)
 
     def _release_overridden(self) -> None:

@@ -44,7 +44,8 @@ class Descriptors(Component):
 
     def adopt(self, config: Config) -> None:
         """Recompute the descriptor budget if the relevant settings have changed."""
-        # Zones and lists may change every second; do not repeat a warning about a low limit.
+        # Skip the recomputation if the settings are unchanged. Zones and lists may change every
+        # second, and each run would repeat the warning about a low limit.
         wishes = config.server, config.limits, config.probe_concurrency
         if wishes != self._wishes:
             self._wishes = wishes

@@ -34,7 +34,7 @@ _NOT_KEPT = "this will not survive a restart: server.state_directory is not in u
 
 # At most this many warnings are shown for one zone, which may have thousands of skipped records.
 _TOLD = 20
-# The source of domains whose whole zone comes from a file.
+# The source name that is shown for domains whose whole zone is loaded from a zone file.
 ZONE_FILES = "zone_files"
 
 
@@ -58,10 +58,11 @@ class Domains:
         self._domain_lists = domain_lists
         self._reloads = reloads
         self._publisher = publisher
-        # Set when the feature `primaries` is loaded.
+        # The component that receives zones by transfer; set when the feature `primaries` is loaded.
         self.primaries = primaries
         self._waiting: list[_Request] = []
-        # Cache for `all`: the configuration, the lists, and the result for them.
+        # The cached result of `all`, together with the configuration and the lists that it was
+        # computed from.
         self._all: tuple[ref[Config], Lists, tuple[DomainMap, Lists]] | None = None
 
     def all(self) -> tuple[DomainMap, Lists]:
@@ -106,7 +107,7 @@ class Domains:
         return state if file is None else replace(state, good_at=file.written_at)
 
     async def accept(self, source: str) -> None:
-        """Accept the list of a source that was held back.
+        """Activate a source's new list that was held back because it lost too many domains.
 
         Raises NoListError if no list of this source is held back, or if the reload is refused.
         """

@@ -65,9 +65,10 @@ def resume_features(config: Config) -> tuple[Config, dict[str, Any]]:
 
 
 class FeatureGroup(Component):
-    """The features that start at one point of the server's start order.
+    """A group of features that start together, at one position in the server's start order.
 
-    A feature that a reload adds starts at that time. At shutdown it still stops with its group.
+    A feature that a reload adds starts during that reload, but still stops with its group at
+    shutdown.
     """
 
     def __init__(self) -> None:
@@ -77,7 +78,7 @@ class FeatureGroup(Component):
         self._starting = asyncio.Lock()
 
     def add(self, component: Component) -> None:
-        """Add a component, which `start_waiting` starts."""
+        """Add a component to the group; the next call of `start_waiting` starts it."""
         self.components += (component,)
         self._waiting.append(component)
 
@@ -110,7 +111,7 @@ class RunningFeatures:
         self._context: Context
 
     def begin(self, context: Context) -> None:
-        """Create the features of the first configuration. This blocks, and is called first."""
+        """Create the features that the first configuration uses. Blocks; call this first."""
         self._context = context
         config = context.publisher.config
         for feature in FEATURES:
@@ -148,7 +149,8 @@ class RunningFeatures:
     async def _load(self, features: Iterable[Feature]) -> None:
         for feature in features:
             if feature.package not in self._loaded:
-                # An import takes too long for the event loop.
+                # Import the feature in a thread, because an import would block the event loop for
+                # too long.
                 await run_in_thread(feature.module, feature.entry)
                 self.create(feature.package)
         await self.early.start_waiting()

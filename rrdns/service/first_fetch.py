@@ -14,8 +14,9 @@ from rrdns.service.component import Component
 if TYPE_CHECKING:
     from rrdns.features.domain_sources.polling import ListSource
 
-# The wait has the same time limit as the first round of health checks, which runs concurrently. On
-# a busy machine, the wait lasts at least _LEAST_SECONDS beyond the end of that round.
+# Startup waits for the first domain lists for at most _SECONDS, the same limit as for the first
+# round of health checks, which runs concurrently. On a busy machine, it waits at least
+# _LEAST_SECONDS beyond the end of that round.
 _SECONDS = 5.0
 _LEAST_SECONDS = 1.0
 
@@ -37,7 +38,7 @@ class FirstLists(Component):
         self._had: set[str] = set()
 
     def note(self, source: str) -> None:
-        """Note that a source has a list."""
+        """Record that a source's domain list is available, so that startup need not wait for it."""
         self._had.add(source)
         self._look()
 

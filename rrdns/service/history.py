@@ -16,7 +16,8 @@ from rrdns.store.saver import Saver
 from rrdns.table.table import Table
 from rrdns.web.words import result_text
 
-# After a crash, the history ends at the last write. A change is written at once.
+# The history is also saved at this interval when nothing changes, because after a crash it ends at
+# the last write. A change is saved at once.
 _HEARTBEAT_SECONDS = 15.0
 _WRITE_PAUSE_SECONDS = 0.5
 
@@ -57,7 +58,8 @@ class RecordedHistory(Component):
     def _state_to_save(self) -> tuple[History, float]:
         now = time.time()
         self.recorder.expire(now)
-        # If startup failed before the first publish, nothing was observed.
+        # If startup failed before any answers were published, this run observed nothing, so the
+        # saved history still ends where the previous run stopped.
         return self.recorder.history(), self.recorder.stopped_at or now
 
 

@@ -51,7 +51,7 @@ class _Fitted(NamedTuple):
     """A source's list without the domains that a configuration cannot use.
 
     - `left_out` is the number of unusable domains.
-    - `late` is the complete list, and is set only if the list has to be saved again.
+    - `late` is the complete list if its file has to be rewritten, and None otherwise.
     - `text` is the list as it is saved, including the unusable domains.
     """
 
@@ -86,7 +86,7 @@ class DomainLists(Component):
         self.kept_lists = KeptLists(None)
         self._following: dict[str, ListSource] = {}
         self._held: dict[str, DomainMap] = {}
-        # How many domains of the API's list the configuration leaves out.
+        # The number of domains added through the API that this configuration cannot serve.
         self.left_out = 0
         self.first = FirstLists(self._following)
 
@@ -153,7 +153,7 @@ class DomainLists(Component):
         return {name: state.good_at for name, state in states.items() if state.good_at}
 
     def adopt(self, config: Config) -> None:
-        """Fetch the sources of this configuration, and no others."""
+        """Start fetching the domain sources of this configuration, and stop fetching all others."""
         if not config.sources.others and not self._following:
             return
         from rrdns.features.domain_sources.config import ApiDomains
@@ -188,7 +188,7 @@ class DomainLists(Component):
             found[name] = replace(state, domains=len(domains))
         return found
 
-    # --- the configuration and its files ------------------------------------------------------
+    # --- activating a configuration and its domain files ----------------------------------------
 
     async def take_over(self, loaded: Loaded, *, accept: bool) -> None:
         """Activate a loaded configuration together with the lists of its sources.
@@ -231,7 +231,8 @@ class DomainLists(Component):
             for following in self._following.values():
                 following.look_again()
                 if profiles != config.profiles.keys():
-                    # Names that were rejected for an unknown profile may be valid now.
+                    # The set of profiles has changed, so fetch the list again: domains that were
+                    # rejected for an unknown profile may be valid now.
                     following.refresh()
         await self.kept_lists.keep_files(loaded, self.lists)
 
@@ -252,8 +253,9 @@ class DomainLists(Component):
         is_late = former != source.name
         if former is not None:
             known = self.lists.get(former)
-            # Only the API's list must be read from its file to recover domains that were left out.
-            # The other sources are fetched again after a reload.
+            # Read the saved file if the list is not in memory. Also read it for the API's list if
+            # some domains were unusable before, because only the file still has them. Other sources
+            # get such domains back from the fetch after a reload.
             if known is None or (source.name == API and self.left_out):
                 text = await self.kept_lists.text(former, config)
         if text is not None:
@@ -292,7 +294,7 @@ class DomainLists(Component):
         left_out = orphans + len(domains) - len(usable)
         return _Fitted(usable, left_out, late, text if left_out else None)
 
-    # --- lists that are fetched ---------------------------------------------------------------
+    # --- handling fetched domain lists ----------------------------------------------------------
 
     async def _take(self, source: Source, texts: "Texts") -> SourceState:
         await self.first.may_take.wait()
@@ -340,7 +342,7 @@ class DomainLists(Component):
             return True
 
     async def accept(self, source: str) -> bool:
-        """Use a fetched list that was held back; return whether there was one."""
+        """Activate a fetched list that was held back for losing domains; False if none was."""
         async with self.changing:
             if source not in self._held:
                 return False
@@ -352,7 +354,7 @@ class DomainLists(Component):
             return True
 
     async def accept_all(self) -> None:
-        """Use every fetched list that was held back."""
+        """Activate all fetched lists that were held back for losing too many domains."""
         for source in tuple(self._held):
             await self.accept(source)
 
@@ -365,7 +367,7 @@ class DomainLists(Component):
         await self.kept_lists.keep(source, new, config, changes)
         await self.enter({**self.lists, source: new})
 
-    # --- one change ---------------------------------------------------------------------------
+    # --- publishing a change of the lists -------------------------------------------------------
 
     async def enter(self, lists: Lists) -> None:
         """Activate and publish these lists; the caller must hold the lock `changing`."""

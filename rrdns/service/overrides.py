@@ -76,7 +76,8 @@ class OperatorOverrides(Component):
         self._deadlines: dict[Place, float] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._tasks = Tasks()
-        # An override from a repaired file must not undo a later change.
+        # The nodes and roles whose override has changed since startup. Reading a repaired overrides
+        # file must not undo these newer changes.
         self._changed_places: set[Place] = set()
 
     @property
@@ -84,7 +85,7 @@ class OperatorOverrides(Component):
         """The overrides as last saved to disk, which a restart would restore."""
         return (None if self._saver is None else self._saver.saved) or {}
 
-    # --- from start to stop -------------------------------------------------------------------
+    # --- loading overrides at startup -----------------------------------------------------------
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
         """Load the overrides from the file, and keep the file up to date."""
@@ -146,7 +147,7 @@ class OperatorOverrides(Component):
                 place_text(place),
             )
 
-    # --- changing -----------------------------------------------------------------------------
+    # --- setting, lifting and expiring overrides ------------------------------------------------
 
     async def override(self, request: OverrideRequest) -> OverrideResult:
         """Apply an operator's override request, and wait until the answers reflect it.
@@ -258,7 +259,7 @@ class OperatorOverrides(Component):
             self._saver.note_change()
 
     def _expire(self) -> None:
-        # The loop may call a timer one tick of its clock too early.
+        # Allow a small margin, because the event loop may fire a timer one clock tick early.
         now = asyncio.get_running_loop().time() + 0.001
         gone = {place for place, deadline in self._deadlines.items() if deadline <= now}
         for place in gone:
@@ -271,7 +272,7 @@ class OperatorOverrides(Component):
             # Share the expiry, so that the override does not come back from etcd.
             self._tasks.start(self.share(ended), "share-overrides")
 
-    # --- keeping ------------------------------------------------------------------------------
+    # --- saving overrides to disk ---------------------------------------------------------------
 
     async def _save(self) -> str | None:
         """Save the active overrides; return None on success, else the reason for the failure."""
@@ -286,9 +287,9 @@ class OperatorOverrides(Component):
 
 
 def name_servers(config: Config) -> tuple[str, ...]:
-    """Return the name servers of the zones with hosts, on which an override must be repeated.
+    """Return the name servers of the zones with MX hosts, or () if there is only one.
 
-    The result is empty if there is only one name server.
+    The operator has to repeat an override on each of these servers.
     """
     servers: dict[bytes, None] = {}
     for zone in own_zones(config.zones).values():

@@ -48,7 +48,7 @@ class Outlet(Protocol):
         """Precompute data so that publishing a similar table is fast; called in any thread."""
 
     def publish(self, table: Table) -> None:
-        """Answer from this table from now on."""
+        """Answer all further DNS queries from this table."""
 
 
 @dataclass(frozen=True)
@@ -195,7 +195,7 @@ class Publisher:
         for part in sorted(self._failing):
             yield f"DNS responses reflect health checks, but not {part}, which failed: see the log"
 
-    # --- one publish --------------------------------------------------------------------------
+    # --- building and publishing one table ------------------------------------------------------
 
     def _prepare(
         self, make: Callable[[Config], Config], *, is_quick: bool = False
@@ -300,7 +300,8 @@ class Publisher:
             _log.exception("event=publish_impaired: rebuilding the whole answer table")
             table = self._make(None)
         if table.snapshot.zones is not self.config.zones:
-            # The next snapshot continues from these serials.
+            # Store the zones with their new serials in the configuration, so that the next snapshot
+            # continues from those serials.
             self.config = replace(self.config, zones=table.snapshot.zones)
         if self._outlet is not None:
             self._outlet.publish(table)

@@ -49,7 +49,8 @@ class _Everything:
         return True
 
 
-# Pass this as `accept` to accept every domain file: it contains any name.
+# A container that contains every name. Pass it as `accept` to accept all domain files, even those
+# that lost too many domains.
 EVERYTHING = _Everything()
 
 
@@ -200,8 +201,8 @@ class Reloads(Component):
             config = with_last_good(loaded.config, before, loaded.broken_zones)
             loaded = replace(loaded, config=config)
             if loaded.known.earlier.terms != known.earlier.terms:
-                # The broken files' zones still have the old profiles' records, so rebuild them from
-                # the saved copies.
+                # The profiles have changed, but zones whose file is broken still have the old
+                # profiles' records. Rebuild those zones from the saved copies of their files.
                 loaded = await in_background(partial(with_kept_zones, loaded))
         await self._domain_lists.take_over(loaded, accept=bool(accept))
         self.files = loaded.files
@@ -234,7 +235,7 @@ class Reloads(Component):
             _log.info("event=changed %s", line)
         return lines
 
-    # --- watched files ------------------------------------------------------------------------
+    # --- reloading when watched files change ----------------------------------------------------
 
     async def _reload_watched(self, changed: Sequence[str]) -> bool:
         # Shield the reload: if it turns `watch` off, it cancels the watcher that started it.
@@ -318,7 +319,7 @@ def log_problems(problems: Iterable[Problem]) -> None:
 
 
 def _errors(loaded: Loaded) -> list[str]:
-    """Return the errors in lists of domains: bad lines, and lists that are held back."""
+    """Return the errors about domain lists: invalid lines, and lists that lost too many domains."""
     return [str(problem) for problem in loaded.problems if problem.severity is Severity.ERROR]
 
 

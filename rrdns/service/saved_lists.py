@@ -38,10 +38,12 @@ class KeptLists:
     ) -> None:
         self._files = files
         self._reread = reread
-        # The text of the API's list, while it has domains that the configuration leaves out.
+        # The full text of the API's domain list. It is kept only while the list has domains that
+        # the configuration cannot serve, so that saving the list does not lose them.
         self._api_text: list[bytes] | None = None
         self._write_error: str | None = None
-        # The names of lists that still have to be saved, and the pending save of the domain files.
+        # Writes that are still pending or must be retried: the names of lists, and the function
+        # that saves copies of the domain files.
         self._late: set[str] = set()
         self._late_files: Callable[[], None] | None = None
         self._keeping_files = asyncio.Lock()
@@ -95,7 +97,7 @@ class KeptLists:
         return self._files is not None and self._files.guard(API).is_blocked
 
     def retain_api_text(self, text: bytes | None) -> None:
-        """Keep this text for rewrites of the API's file, as it includes left-out domains."""
+        """Remember the full text of the API's list, so that rewrites keep its unserved domains."""
         self._api_text = None if text is None else [text[: text.rfind(b"\n") + 1]]
 
     def _watch(self, files: ListFiles, source: str) -> None:
@@ -124,7 +126,8 @@ class KeptLists:
             for name, text in texts.items():
                 if files.read(name) != text:
                     files.replace(name, [text])
-            # `known` always includes the API's list, which exists nowhere else.
+            # Delete the saved lists of removed sources. The API's list is never deleted, because it
+            # exists nowhere else.
             files.forget_others(known)
 
         for name in texts:
@@ -218,7 +221,7 @@ class KeptLists:
         return True
 
     def _report(self) -> None:
-        """Report a failed write until all lists are saved."""
+        """Show the write error as a problem of the directory while any list is still unsaved."""
         if self._files is not None:
             directory = guard(self._files.directory)
             is_pending = self._late or self._late_files is not None

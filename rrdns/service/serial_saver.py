@@ -26,9 +26,9 @@ Served: TypeAlias = tuple[Snapshot, Mapping[Name, int], bool]
 class SerialSaves:
     """Writes serials to one file; to be used by one thread at a time.
 
-    - `known` summarizes which domains each profile had before the server started.
-    - `members` is a domain map paired with its summary of the same kind. It is None until
-      `ZoneSerials` has computed the summary.
+    - `known` maps each profile to a fingerprint of its domains before the server started.
+    - `members` pairs the current domains with the same kind of fingerprints. It is None until
+      `ZoneSerials` has computed them.
     """
 
     def __init__(self, file: SerialFile, known: Mapping[str, int] = NOBODY) -> None:
@@ -36,7 +36,7 @@ class SerialSaves:
         self._known = known
         self._file = file
         self._saved: Served | None = None
-        # Maps each zone or profile to its records and their digest.
+        # A cache that maps each zone or profile to its records and their digest.
         self._digests: dict[str, tuple[object, str]] = {}
 
     def save(self, served: Served) -> None:
@@ -80,7 +80,7 @@ class SerialSaves:
         for apex in apexes:
             name = to_text(apex)
             if apex in packed:
-                # Avoid unpacking the zone: there may be 100,000 packed zones.
+                # Avoid decoding a zone that is stored in packed form: there may be 100,000 of them.
                 zones[name] = self._packed_entry(name, packed[apex])
                 continue
             contents = snapshot.zones[apex].contents

@@ -68,11 +68,12 @@ class ZoneSerials(Component):
 
     def __init__(self, publisher: Publisher, known: Serials) -> None:
         self.left_seconds: Callable[[Name], int | None] = lambda _: None
-        # None until a configuration has `transfers`.
+        # The journals of zone changes for IXFR; None until a configuration has `transfers`.
         self._journals: ZoneJournals | None = None
         if publisher.config.transfers is not None:
             self._journals = _open_journals(publisher.config)
-        # Holds the exit stack from `start` until there are journals to start on it.
+        # The exit stack that was passed to `start`. It is kept so that the IXFR journals can be
+        # started later, when a reload enables `transfers`.
         self._journal_stack: AsyncExitStack | None = None
         self._publisher = publisher
         self._file = _file(publisher.config)
@@ -80,15 +81,17 @@ class ZoneSerials(Component):
         self._gone = known.gone
         self._has_begun = False
         self._listing: Listing | None = None
-        # The catalog and removed names of the configuration being prepared; `adopt` activates them.
+        # The catalog zone's content and the removed zones for the configuration that is being
+        # prepared. `adopt` activates them.
         self._next: Listing | None = None
         self._next_gone = self._gone
         # Maps a zone's name to the newest serial that a secondary has, if that is ahead of ours.
         self._held: dict[Name, int] = {}
-        # Maps a profile whose keys or domains have changed to the serial that its next serial must
-        # exceed.
+        # For each profile whose DNSSEC keys or domains have changed: a serial that its next serial
+        # must exceed.
         self._stale: dict[str, int] = {}
-        # The entries of `_held` and `_stale` that the configuration being prepared accounts for.
+        # The minimum serials (of zones and of profiles) that were already applied to the
+        # configuration that is being prepared.
         self._heeded: tuple[dict[Name, int], dict[str, int]] = {}, {}
         # Maps a zone to a serial that ours must exceed, because a secondary got that serial with
         # another server's version of the zone.
@@ -130,14 +133,16 @@ class ZoneSerials(Component):
         now = await in_background(members, domains)
         if self._saves is not None:
             self._saves.members = domains, now
-        # A signed domain's serial was its signing time, so assume the latest possible one.
+        # Domains of a signed profile were served with the signing time as their serial. Assume the
+        # latest possible signing time, which is now.
         last = int(time.time())
         served = {
             name: last if entry.signing else entry.serial for name, entry in known.profiles.items()
         }
         lost = dict(losers(known.members, now, served))
         if ROOT in self._gone:
-            # ROOT stands for removed domains whose profile is unknown.
+            # The entry for the root name holds the last serial of removed domains whose name and
+            # profile are unknown.
             lost[""] = self._gone[ROOT]
         moved = maybe_moved(known.members, now, lost)
         before = newest(lost.values())
@@ -166,14 +171,15 @@ class ZoneSerials(Component):
             config, wanted, known, now, journal=journal, in_doubt=self._known.is_copy
         )
 
-    # --- for the publisher --------------------------------------------------------------------
+    # --- callbacks that the publisher calls to assign serials -----------------------------------
 
     def settled(self, config: Config, served: Snapshot) -> Config:
         """Return the configuration with serials that continue those of the `served` snapshot."""
         now = int(time.time())
         change = membership(served, config, self._gone)
         self._next_gone = change.gone
-        # Use copies: if this configuration is refused, the entries must remain for the next one.
+        # Work on copies of the minimum serials: if this configuration is refused, they are still
+        # needed for the next one.
         held, stale = self._heeded = self._held.copy(), self._stale.copy()
         change = with_held(change, config, held, stale)
         wanted = None if config.transfers is None else config.transfers.catalog
@@ -257,7 +263,7 @@ class ZoneSerials(Component):
         self._held[name] = serial
         return True
 
-    # --- keeping ------------------------------------------------------------------------------
+    # --- saving serials and raising outdated ones -----------------------------------------------
 
     def _on_publish(self, before: Table, now: Table) -> None:
         old, new = before.snapshot, now.snapshot

@@ -85,7 +85,7 @@ async def serve(
         # that hang on a disk or a resolver.
         asyncio.get_running_loop().set_default_executor(threads)
         service = Service(loaded, SystemdNotifier() if notify else None, spawn, end_soon)
-        # Keep no reference here, so that a reload can free the old configuration.
+        # Drop this function's reference to the first configuration, so that a reload can free it.
         del loaded
         async with contextlib.AsyncExitStack() as stack:
             ready_line = await service.start(stack)
@@ -117,7 +117,7 @@ class Service:
         config, feature_states = resume_features(loaded.config)
         config, known_serials = serials.resumed(config)
 
-        # The core.
+        # Create the core components, which every server has.
         self.features = features = RunningFeatures()
         self.publisher = publisher = Publisher(config, adopt=self._adopt)
         zone_serials = ZoneSerials(publisher, known_serials)
@@ -150,7 +150,7 @@ class Service:
             number=zone_serials.numbered,
         )
 
-        # The features of this configuration. A reload may add more.
+        # Create the features that this configuration uses. A reload may add more.
         features.begin(
             Context(
                 publisher=publisher,
@@ -174,7 +174,8 @@ class Service:
             Descriptors(publisher, self._share, self.answers.shed),
             self.answers.binding,
             self.pages,
-            # All ports are bound before this point, and all files are written after it.
+            # Root privileges are dropped here: the components above bind all ports, and only those
+            # below write files.
             Privileges(publisher, self.reloads),
             state_directory,
             self._history,
@@ -236,7 +237,8 @@ class Service:
             try:
                 component.adopt(config)
             except Exception:
-                # The other components, and the answers, still switch to the new configuration.
+                # Log the failure and continue, so that the other components and the DNS answers
+                # still switch to the new configuration.
                 _log.exception("event=adopt_failed part=%s", type(component).__name__)
                 self._unadopted.append(type(component).__name__)
 
@@ -248,7 +250,7 @@ class Service:
         if self._notifier is not None:
             self._notifier.tell(state)
 
-    # --- for the pages ------------------------------------------------------------------------
+    # --- methods that the HTTP endpoints and commands call --------------------------------------
 
     async def reload(self, *, accept: bool = False) -> Reloaded:
         """Load the configuration again; a refused one changes nothing.
@@ -327,7 +329,7 @@ class Service:
         return (*self._state_directory.problems(), *keys)
 
     def view(self) -> View:
-        """Return a view of the present state."""
+        """Return a snapshot of the server's current state."""
         publisher, checks, features = self.publisher, self.checking.checks, self.features.components
         fields: dict[str, Any] = {}
         for feature in features:

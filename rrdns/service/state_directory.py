@@ -28,7 +28,7 @@ class StateDirectory(Component):
         self._identity: tuple[int, int] | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Open the directory."""
+        """Open and lock the state directory."""
         self.directory = open_directory(self._publisher.config.server.state_directory)
         if self.directory is not None:
             stack.callback(release, self.directory)
@@ -45,7 +45,8 @@ class StateDirectory(Component):
             self._write_error = write_error(self.directory)
 
     def _hold(self, directory: Path) -> None:
-        # The open descriptor also keeps a new directory from getting the same inode number.
+        # The lock keeps the directory open, so a directory that replaces it cannot get the same
+        # inode number and be mistaken for it.
         self._lock.close()
         self._identity = _identity(directory)
         self._lock.enter_context(held(directory))

@@ -53,7 +53,8 @@ class StateWatcher(Component):
             try:
                 await each.follow_up()
             except Exception:
-                # The other files must still be watched.
+                # Catch every error, so that one file's failure does not stop the watching of the
+                # others.
                 _log.exception("event=restore_failed file=%s", each.path)
 
     def _inspect_files(self, guards: Iterable[Guard]) -> None:

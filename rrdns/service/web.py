@@ -100,7 +100,8 @@ class Listener:
                 _log.exception("event=not_listening what=%s", self._what)
                 await asyncio.sleep(_RETRY_SECONDS)
             else:
-                # Take the reserve back, so that the freed descriptors do not hide a shortage.
+                # Reserve the descriptors again that were released for the import, so that they do
+                # not hide a shortage of descriptors.
                 self._for_loading.hold()
                 return connections
 
@@ -177,7 +178,7 @@ class Pages(Component):
 
     @property
     def where(self) -> str:
-        """The address that is served, ``off``, or ``unavailable``."""
+        """The HTTP listener's address as text, or ``off`` or ``unavailable``."""
         if self._publisher.config.server.http is None:
             return "off"
         sock = self._listening.socket

@@ -14,7 +14,8 @@ T = TypeVar("T")
 
 # An HTTP request waits at most this long for a stuck main event loop.
 _SECONDS = 10.0
-# Less than one second, which is the shortest timeout that a `/healthz` client is likely to use.
+# How long `/healthz` waits for the main event loop. It is below one second, the shortest timeout
+# that a client is likely to use.
 _HEALTH_SECONDS = 0.8
 
 
@@ -30,7 +31,7 @@ class PageBackend(Backend):
 
     @property
     def ready(self) -> bool:
-        """Whether answers are served."""
+        """Whether the server is ready: it serves DNS, and every domain list is loaded."""
         return self._backend.ready
 
     def state_files(self) -> tuple[StateFileProblem, ...]:

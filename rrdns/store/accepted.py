@@ -50,7 +50,8 @@ def _copy(archive: "zipfile.ZipFile", path: str, name: str) -> float:
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except OSError:
-        # A configuration can be accepted although one of its zone files is unreadable.
+        # Archive a placeholder instead of failing: a configuration can be accepted although one of
+        # its zone files is unreadable.
         archive.writestr(name, _UNREADABLE)
         return 0.0
     try:
@@ -144,7 +145,7 @@ class AcceptedFile:
             json.loads(archive.read(_INDEX))
 
     def counts(self, configuration: str) -> Counts | None:
-        """Return the counts saved for this configuration file, or None if there are none."""
+        """Return the zone and domain counts saved for this configuration file, or None."""
 
         def make(document: dict[str, Any]) -> Counts | None:
             return _counts(document) if document["configuration"] == configuration else None

@@ -22,7 +22,7 @@ def replace_file(
     """
     temporary = path.with_suffix(".tmp")
     try:
-        # An old temporary file may have other permissions.
+        # Remove any leftover temporary file, because it may have other permissions.
         temporary.unlink(missing_ok=True)
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         with os.fdopen(descriptor, "wb") as file:

@@ -61,8 +61,8 @@ class Guard:
         self._at_stake: str | None = None
         # The file's inode, size and ctime when this process last read or wrote it.
         self._stamp: _Stamp | None = None
-        # The file's stamp when it failed to parse, and the error. This avoids parsing the same
-        # damaged file again.
+        # The file's inode, size and ctime when it failed to parse, and the error. This avoids
+        # parsing the same damaged file again.
         self._damage: tuple[_Stamp | None, Exception] | None = None
         self._needs_rewrite = self._needs_reread = False
         self._damaged_copies: dict[Path, str] = {}
@@ -92,8 +92,9 @@ class Guard:
             try:
                 content = self._read_if_present(read)
             except Exception as error:
-                # Damaged data can make a parser raise anything, and nothing may prevent a start.
-                # If the file was intact before, its content is in memory.
+                # Catch everything: damaged data can make a parser raise any exception, and that
+                # must not prevent a start. If the file was read or written successfully before, its
+                # content is still in memory, so nothing is lost.
                 self._at_stake = at_stake if self._stamp is None else None
                 self.note_unreadable(error)
                 return None
@@ -134,7 +135,7 @@ class Guard:
 
     def note_unreadable(self, error: Exception) -> None:
         """Record and log that the file cannot be read."""
-        # An OSError can go away while the file stays the same, so it is not cached.
+        # Cache only parse errors: an OSError can go away although the file stays the same.
         self._damage = None if isinstance(error, OSError) else (_stamp(self.path), error)
         cause = _cause(error)
         if cause != self.read_error:
@@ -253,7 +254,7 @@ def release(path: Path) -> None:
 
 
 def _normalized(path: Path) -> Path:
-    # Path.resolve would access the disk, which may hang.
+    # Avoid Path.resolve: it would access the disk, which may hang.
     return Path(os.path.normpath(path.absolute()))
 
 
@@ -267,5 +268,5 @@ def _stamp(path: Path) -> _Stamp | None:
 
 def _cause(error: Exception) -> str:
     text = getattr(error, "strerror", None) or str(error) or type(error).__name__
-    # A parser may quote the damaged bytes.
+    # Sanitize the error text, because a parser may quote the damaged bytes in it.
     return "".join(char if char.isprintable() else "?" for char in text[:_MAX_CAUSE_CHARACTERS])

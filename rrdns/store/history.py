@@ -21,7 +21,7 @@ class HistoryFile:
         self.path = directory / "history.json"
 
     def save(self, history: History, alive_at: float) -> None:
-        """Replace the file; `alive_at` is the last time that it covers. Raises OSError."""
+        """Write the history, which is complete up to the time `alive_at`. Raises OSError."""
         head = as_text({"alive_at": alive_at, "complete_since": history.complete_since})
         events, first_seen = _array(history.events), _array(history.first_seen.items())
         text = f'{head.removesuffix("}")},\n"first_seen": {first_seen},\n"events": {events}}}\n'
@@ -34,7 +34,8 @@ class HistoryFile:
 
 
 def _array(rows: Iterable[object]) -> str:
-    # One call for the whole array would hold the GIL throughout, and could delay a publish.
+    # Serialize the events in several calls: a single call would hold the GIL throughout, and could
+    # delay new DNS answers.
     return "[\n" + ",\n".join(json.dumps(row) for row in rows) + "]"
 
 
@@ -73,7 +74,7 @@ def _place(row: Sequence[Any]) -> Place:
 
 
 def _seconds(value: Any) -> float:
-    # This comparison is also false for NaN.
+    # The range check also rejects NaN, for which every comparison is false.
     if not 0 <= value < _MAX_SECONDS:
         raise ValueError(f"{value!r} is not a time")
     return float(value)

@@ -22,7 +22,8 @@ from rrdns.store.guard import Guard, guard, release
 _DIRECTORY = "sources"
 _FORMAT = b"#rrdns list 1 "
 _LINE_OCTETS = 1000
-# Earlier releases wrote no such line, and read it as a comment.
+# The second line of a saved list, with the content's length and CRC-32. Earlier releases did not
+# write this line, and read it as a comment.
 _CHECK_LINE = re.compile(rb"#rrdns check (\d{12}) ([0-9a-f]{8})\n")
 
 
@@ -45,7 +46,7 @@ class ListFiles:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory / _DIRECTORY
-        # The files that may be appended to: they have a check line, and their last line is
+        # The files that may be appended to: they have a checksum line, and their last line is
         # complete.
         self._checks: dict[str, _Check] = {}
 
@@ -164,8 +165,9 @@ class ListFiles:
                     write_in_pieces(file, text)
                     file.flush()
                     os.fsync(file.fileno())
-                    # The check line must never be ahead of the content. It needs no sync of its
-                    # own: after a crash, lines beyond the recorded length still count.
+                    # Update the checksum line only after the content is on disk, so that it never
+                    # covers unwritten data. It needs no fsync of its own: after a crash, lines
+                    # beyond the recorded length are still accepted.
                     os.pwrite(file.fileno(), after.line(), offset)
             except PermissionError:
                 # The file is read-only for this user, but its content is known, so the caller can
@@ -225,7 +227,8 @@ def _verify(source: str, first: bytes, check: _Check | None, content: bytes) -> 
             raise ValueError("its checksum is wrong; after an edit, delete the line #rrdns check")
     elif content.startswith(b"#rrdns "):
         raise ValueError("its second line is damaged")
-    # Other lists may be copies of domain files, with any content.
+    # Check the syntax of content that no checksum covers, but only for the API's list. Other lists
+    # may be copies of domain files, which can have invalid lines.
     if source == API and (check is None or check.length < len(content)):
         check_syntax(content)
 

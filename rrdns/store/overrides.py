@@ -80,7 +80,7 @@ def _text(value: Any) -> str:
 def _time(value: Any) -> float:
     if isinstance(value, bool) or not isinstance(value, int | float):
         raise TypeError(f"{value!r} is not a time")
-    # This comparison is also false for NaN.
+    # The range check also rejects NaN, for which every comparison is false.
     if not 0 <= value < _MAX_TIME:
         raise ValueError(f"{value!r} is not a valid time for an override")
     return float(value)

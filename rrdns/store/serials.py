@@ -19,10 +19,10 @@ from rrdns.store.guard import guard
 from rrdns.store.json_files import as_text, restored
 from rrdns.table.serials.numbering import Numbered
 
-# The file is rewritten once the log is larger than both the file and this size.
+# serials.json is rewritten once the log of changes is larger than both that file and this size.
 _SHORT_LOG_BYTES = 1 << 16
-# Writing the file is assumed to take at most this long. If its ctime is later than that, the file
-# was restored from a copy.
+# Writing serials.json is assumed to take at most this long. If its ctime is later than the recorded
+# write time by more than this, the file was restored from a copy.
 _SLOW_SECONDS = 10.0
 
 
@@ -132,7 +132,8 @@ class SerialFile:
 
     def load(self) -> Serials:
         """Return the saved serials with the log applied; empty if the file is missing or broken."""
-        # The log needs its guard even if the file is missing or broken.
+        # Always read the log, so that its errors are tracked even if serials.json is missing or
+        # broken.
         guard(self._log).load(self._read_log)
         return restored(self.path, self._from_document) or Serials()
 
@@ -142,10 +143,10 @@ class SerialFile:
         if version == [document["inode"], document["written"]]:
             for line in lines:
                 _apply_log_line(document, line)
-        # Without the log, later serials than these may have been served.
+        # If the log is unreadable, higher serials than those in serials.json may have been served.
         is_outdated = log.read_error is not None
         catalog = document["catalog"]
-        # Files written by older releases lack these keys.
+        # Files written by older releases lack the keys `floors`, `signing` and `gone`.
         minimums, signing = document.get("floors", ({}, {})), document.get("signing", (None, None))
         gone = document.get("gone", {})
         return Serials(

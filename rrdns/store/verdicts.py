@@ -26,7 +26,7 @@ class VerdictFile:
     def save(
         self, states: Mapping[TargetKey, TargetState], monotonic_now: float, unix_now: float
     ) -> None:
-        """Replace the file. Raises OSError."""
+        """Write the targets' health states to the file. Raises OSError."""
         offset = unix_now - monotonic_now
         targets = [
             _entry(key, state, probed_at, offset)

@@ -1,6 +1,6 @@
 """Notifications by mail, command or webhook (`alerts`).
 
-The component evaluates the alert rules against the server's View every few seconds, and sends a
-message when an alert begins or ends. It changes no answers. In a cluster it shares which alerts it
-has sent.
+This feature evaluates the alert rules against the server's state every few seconds, and sends a
+notification when an alert fires or resolves. It does not affect DNS answers. In a cluster, the
+members tell each other which alerts they have sent.
 """

@@ -13,14 +13,14 @@ import sys
 
 
 class _Warnings(logging.Handler):
-    """Collects Apprise's warnings, its only account of a failure."""
+    """Collects Apprise's log warnings: Apprise reports the cause of a failure only there."""
 
     def __init__(self) -> None:
         super().__init__(logging.WARNING)
         self.texts: list[str] = []
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Keep the record's text, on one line."""
+        """Store the log record's message as a single line."""
         self.texts.append(" ".join(record.getMessage().split()))
 
 
@@ -34,9 +34,10 @@ def send(url: str, subject: str, text: str) -> str | None:
     logging.getLogger("apprise").addHandler(warnings)
     service = apprise.Apprise.instantiate(url)
     if service is None:
-        # Apprise's own message quotes the URL.
+        # Do not pass on Apprise's own error message: it quotes the URL, which is a secret.
         return "Apprise does not accept this URL"
-    # Most services refuse a longer text. A service without titles gets the subject in its body.
+    # Truncate the text to the service's size limit, because most services refuse a longer one. For
+    # a service without titles, leave room for the subject, which then goes into the body.
     room = service.body_maxlen - (0 if service.title_maxlen > 0 else len(subject) + 20)
     if apprise.Apprise(service).notify(
         text[: max(room, 1)], subject, body_format=apprise.NotifyFormat.TEXT

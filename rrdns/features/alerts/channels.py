@@ -42,7 +42,8 @@ _SHOWN_CHARACTERS = 200
 _PLACES = "/usr/sbin:/usr/lib:/usr/local/sbin"
 _PRIVILEGED_HELPERS = ("postdrop", "nullmailer-queue")
 _APPRISE_SENDER = (sys.executable, "-P", "-m", "rrdns.features.alerts.apprise_sender")
-# HTTP statuses that mean "try later", and those that a corrected token or URL would fix.
+# HTTP statuses of a webhook: _TRY_LATER are temporary errors, and _MISCONFIGURED are errors that a
+# corrected token or URL would fix.
 _TRY_LATER = frozenset({408, 425, 429, 502, 503, 504})
 _MISCONFIGURED = frozenset({401, 403, 404, 405, 407, 410})
 
@@ -68,7 +69,7 @@ class PartlyError(HookError):
 
 
 class _NoServerError(UnavailableError):
-    """Nothing listens on port 25."""
+    """No mail server is listening on port 25 of this machine."""
 
 
 class _ExitError(HookError):
@@ -129,7 +130,8 @@ class Mail:
         """Submit a notification to the recipients that have not received it yet."""
         program = shutil.which("sendmail", path=f"{os.environ.get('PATH', os.defpath)}:{_PLACES}")
         pending = message.get(PENDING_RECIPIENTS, ())
-        # A reload may have replaced the pending recipients.
+        # Send to the recipients that are still pending. If a reload has removed all of them from
+        # the configuration, send to all configured recipients.
         recipients = [each for each in self._recipients if each in pending] or self._recipients
         smtp_error = ""
         if program is None or (_gains_privileges(program) and not _may_gain_privileges()):
@@ -177,7 +179,8 @@ def _mail(message: Document, recipients: Sequence[str], sender: str | None = Non
     from email.utils import formatdate, make_msgid
 
     subject, text = mail(message)
-    # An ASCII subject stays in one line, for mail filters; encoded words must be short (RFC 2047).
+    # Do not fold an ASCII subject, so that mail filters can match it. A non-ASCII subject must be
+    # folded, because RFC 2047 limits the length of encoded words.
     width = 900 if subject.isascii() else 76
     email = EmailMessage(
         SMTP.clone(linesep="\n" if sender is None else "\r\n", max_line_length=width)
@@ -240,8 +243,9 @@ def _transaction(
     accepted: list[str] = []
     refused: dict[str, SmtpReply] = {}
     for recipient in recipients:
-        # SMTP has no bare user names (RFC 5321, 4.1.2). Exim and Postfix deliver "localhost"
-        # locally by default; the host name is for servers that demand a fully qualified domain.
+        # SMTP does not allow a recipient without a domain (RFC 5321, 4.1.2). Try USER@localhost
+        # first, which Exim and Postfix deliver locally by default. If the server refuses that, try
+        # the machine's host name, because some servers demand a fully qualified domain.
         address = recipient if "@" in recipient else f"{recipient}@localhost"
         reply = server.rcpt(address)
         if reply[0] >= 500 and "@" not in recipient:
@@ -296,7 +300,7 @@ class Page:
         self._headers_file = headers_file
 
     async def send(self, message: Document) -> None:
-        """Post the message; a redirect is not followed."""
+        """Post the notification to the webhook; HTTP redirects are not followed."""
         import aiohttp
 
         from rrdns.features.domain_sources.fetcher import FetchError
@@ -333,7 +337,8 @@ class Page:
         except aiohttp.ClientConnectorError as error:
             raise UnavailableError(f"cannot be reached{via}: {reason_of(error)}") from None
         except (aiohttp.ClientError, OSError) as error:
-            # Some servers reset the connection when one request is too large.
+            # Do not treat the webhook as unavailable: some servers reset the connection only
+            # because this one request is too large.
             raise HookError(f"cannot be reached{via}: {reason_of(error)}") from None
 
 
@@ -345,7 +350,7 @@ class PrivatePage:
         self._headers_file = headers_file
 
     async def send(self, message: Document) -> None:
-        """Read the URL and post the message."""
+        """Read the webhook's URL from its file, and post the notification there."""
         url, *others = (await _read_urls(self._url_file)).values()
         if others or not url.startswith(("https://", "http://")):
             raise UnavailableError(f"{self._url_file}: must hold one https:// or http:// URL")
@@ -365,7 +370,8 @@ class Apprise:
             sha256(url.encode()).hexdigest()[:16]: (line, url)
             for line, url in (await _read_urls(self._file)).items()
         }
-        # The operator may have corrected the pending URL.
+        # Send to the URLs that are still pending. If none of them is in the file any more, the
+        # operator has probably corrected one, so send to all URLs.
         digests = [each for each in targets if each in message.get(PENDING_RECIPIENTS, ())]
         digests = digests or list(targets)
         results = await asyncio.gather(*(self._send_to(*targets[one], message) for one in digests))
@@ -377,7 +383,10 @@ class Apprise:
             raise PartlyError(f"only some URLs were notified: {text}", list(errors))
 
     async def _send_to(self, line: int, url: str, message: Document) -> str | None:
-        """Return the error or None; an error names the URL by its line, because it is a secret."""
+        """Send a notification to one Apprise URL; return the error, or None on success.
+
+        The error names the URL by its line number in the file, because the URL is a secret.
+        """
         subject, text = map(without_mentions, mail(message))
         request = json.dumps({"url": url, "subject": subject, "text": text})
         try:
@@ -430,7 +439,7 @@ class _Program(asyncio.SubprocessProtocol):
         self._stderr = (self._stderr + data)[-_KEPT_OCTETS:]
 
     def process_exited(self) -> None:
-        """Set the `ended` event."""
+        """Signal that the child process has exited."""
         self.ended.set()
 
     @property

@@ -13,7 +13,8 @@ from rrdns.features.alerts.model import Key, with_instance
 
 # An alert resolves only after its condition has been clear for this long.
 CALM_SECONDS: Final = 60.0
-# A due alert waits up to this long for others that are almost due, to share one notification.
+# An alert that is ready to fire waits up to this long for others that are almost ready, so that
+# they share one notification.
 TOGETHER_SECONDS: Final = 10.0
 _KEPT_PART: Final = 0.8
 
@@ -103,7 +104,7 @@ def renamed(alerts: Mapping[Key, Alert], instance: str) -> dict[Key, Alert]:
 
 
 def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> bool:
-    """Return whether the alerts have drifted far enough from the saved state to save again.
+    """Return whether the alerts' timers differ enough from the saved ones to be saved again.
 
     `kept` is the saved state. A crash may lose up to a fifth of an alert's accumulated time, so
     that an alert with a delay of one day does not cause writes all day long.
@@ -118,7 +119,7 @@ def is_worth_keeping(now: Mapping[Key, Alert], kept: Mapping[Key, Alert]) -> boo
 
 
 def _counted_seconds(alert: Alert) -> float:
-    """Return the running timer: time held for a pending alert, time clear for a firing one."""
+    """Return how long a pending alert's condition has held, or a firing alert's has been clear."""
     return alert.held_seconds if alert.told is None else alert.away_seconds
 
 

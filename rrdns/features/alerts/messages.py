@@ -54,7 +54,7 @@ _CALL: Final = re.compile(r"(?<!\w)@")
 
 
 class Found(NamedTuple):
-    """The conditions that hold, with their values, and the alerts whose state is unknown."""
+    """The result of evaluating the rules: conditions that hold, and alerts in an unknown state."""
 
     values: Mapping[Key, float]
     unsure: Collection[Key]
@@ -67,7 +67,7 @@ class Conditions:
         self._rules = {rule.name: rule for rule in rules}
         self._families = {family.name: family for family in FAMILIES}
         read = {rule.name: Condition(rule.when) for rule in rules}
-        # Only Prometheus knows whether a server can be scraped.
+        # Skip rules that use metrics from outside rrdns, such as `up`: only Prometheus has those.
         self._conditions = {
             name: each
             for name, each in read.items()
@@ -84,16 +84,16 @@ class Conditions:
                 kept[selector] = max(far, kept.get(selector, 0))
         self._history = History(kept)
         self._since: float | None = None
-        # The value of the label `instance` in the history. It stays the same even if a reload
-        # renames the server.
+        # The `instance` label under which past metric samples are stored. It stays the same even if
+        # a reload renames the server.
         self._instance: str | None = None
         self._slow = {
             name
             for name in self._conditions
             if name not in self._unsure or _UNCHECKED not in self._unsure[name].metrics
         }
-        # The alerts whose condition has held since startup. These may resolve even while the
-        # history is still short.
+        # The alerts whose condition this server has seen hold since it started. They may resolve
+        # early, while other alerts must wait until enough metric samples have been collected.
         self._seen: frozenset[Key] = frozenset()
 
     def after_seconds(self, name: str) -> float:
@@ -105,7 +105,11 @@ class Conditions:
         return name in self._rules and self._rules[name].shared
 
     def ask(self, view: View, known: Collection[Key]) -> Found:
-        """Evaluate all rules; `known` are the existing alerts, which may be marked as unsure."""
+        """Evaluate all alert rules against the server's state.
+
+        `known` are the alerts that are already pending or firing. The result says which of them
+        cannot be decided now, so that they do not resolve.
+        """
         self._instance = self._instance or view.name
         if view.name == self._instance:
             return self._evaluate(view, known, view.name)
@@ -152,14 +156,14 @@ class Conditions:
         )
 
     def _is_young(self, name: str, now: float) -> bool:
-        """Return whether the history since startup is too short to resolve a rule's alerts."""
+        """Return whether too few metric samples exist since startup to resolve a rule's alerts."""
         if name not in self._slow:
             return False
         far = max(self._conditions[name].kept_seconds.values(), default=0.0)
         seen = now - (self._since or now)
         return seen < min(max(far, _FIRST_SECONDS), _MOST_UNSURE_SECONDS)
 
-    # --- the message --------------------------------------------------------------------------
+    # --- building the JSON notification ---------------------------------------------------------
 
     def message(
         self, view: View, firing: Sequence[Alert], group: str, resolved: Sequence[Alert] = ()
@@ -167,14 +171,15 @@ class Conditions:
         """Return the notification about a group of alerts that began together.
 
         As in Alertmanager, the group is firing while any of its alerts is. Alerts that have just
-        been `resolved` are the news and come first.
+        been `resolved` are listed first.
         """
         document = status(view)
         flow = headline(document, view.unix_now).flow
         entries: list[Document] = []
         for alerts, over in ((resolved, True), (firing, False)):
             reasons = Reasons(document, over=over)
-            # Even in a truncated notification, a firing group shows a firing alert.
+            # Reserve one entry for a firing alert, so that a truncated notification about a firing
+            # group does not list only resolved alerts.
             capacity = _MOST_ALERTS - len(entries) - (over and bool(firing))
             entries += [
                 self._entry(each, reasons, flow, view.unix_now, over=over)
@@ -266,7 +271,7 @@ def _stamp(at: float) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(at))
 
 
-# --- the mail ---------------------------------------------------------------------------------
+# --- formatting a notification as text for mail and chat ----------------------------------------
 
 
 def mail(message: Mapping[str, Any]) -> tuple[str, str]:
@@ -282,7 +287,7 @@ def mail(message: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def _about_outage(message: Mapping[str, Any]) -> tuple[str, list[str]]:
-    """Return the subject and the lines for a total outage: one list in place of its alerts."""
+    """Return the subject and text lines for a total outage: a list of nodes instead of alerts."""
     alerts, outage = message["alerts"], message["outage"]
     flow = alerts[0]["annotations"]["mail"]
     lines = [f"{flow}.", "", *outage["nodes"]]
@@ -307,7 +312,7 @@ def _about_alerts(message: Mapping[str, Any]) -> tuple[str, list[str]]:
     alerts = message["alerts"]
     first, flow = alerts[0], alerts[0]["annotations"]["mail"]
     over = _is_over(first)
-    # After a partial recovery the subject counts the resolved alerts only.
+    # If only some alerts of the group have resolved, the subject counts just the resolved ones.
     news = [each for each in alerts if _is_over(each) == over]
     count = len(news) + (message["truncatedAlerts"] if len(news) == len(alerts) else 0)
     is_partial = over and message["status"] == "firing"

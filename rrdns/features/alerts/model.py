@@ -1,4 +1,4 @@
-"""The values of alerts: their identity, and the notification settings."""
+"""Value types for alerts: the key that identifies an alert, and the notification settings."""
 
 from dataclasses import dataclass
 from hashlib import sha256
@@ -39,5 +39,5 @@ class AlertSettings:
 
     @property
     def secret_files(self) -> list[str]:
-        """The files that are read for each notification."""
+        """The configured files, such as those with secret URLs, that are read on every send."""
         return [file for file in (self.headers_file, self.url_file, self.apprise_file) if file]

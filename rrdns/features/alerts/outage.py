@@ -1,11 +1,14 @@
-"""Summarizes a total outage, which raises an alert for every address and two for every host."""
+"""Summarizes an outage of all nodes, so that its notification need not list every alert.
+
+Such an outage raises one alert for every address, and two for every host.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from rrdns.web.words import result_text
 
-# The alerts that the summary replaces in the text of a notification.
+# The names of the alerts that a notification about a total outage replaces with one summary.
 OUTAGE_RULES: Final = frozenset({
     "RrdnsFailOpen", "RrdnsHostDegraded", "RrdnsNodeCheckFailed", "RrdnsNodeDown",
     "RrdnsNodeNotFiltering", "RrdnsNodeRefusesMail", "RrdnsNodeStalls",

@@ -62,7 +62,7 @@ class Moment(NamedTuple):
     history: "History"
 
     def vector(self, selector: Selector) -> Vector:
-        """Return the present samples that a selector selects."""
+        """Return the current samples that match a PromQL selector."""
         return {
             frozenset(labels.items()): float(value)
             for labels, value in self.samples(selector.metric)
@@ -81,7 +81,7 @@ class History:
         self._series: dict[Selector, dict[Labels, deque[tuple[float, float]]]] = {}
 
     def note(self, now: float, samples: Samples) -> None:
-        """Add the samples of this moment."""
+        """Record the current samples, for later use by range selectors."""
         moment = Moment(now, samples, self)
         for selector, seconds in self._kept_seconds.items():
             before = self._series.get(selector, {})
@@ -119,7 +119,7 @@ class Condition:
         assert isinstance(vector, Mapping)  # noqa: S101 - a condition is about series
         return vector
 
-    # --- parsing ------------------------------------------------------------------------------
+    # --- parsing PromQL expressions -------------------------------------------------------------
 
     def _next(self, *signs: str) -> str | None:
         """Consume and return the next token if it is in `signs` (any, if empty); else None."""
@@ -218,7 +218,7 @@ def _words(text: str) -> Iterable[tuple[str, str]]:
         at = token.end()
 
 
-# --- evaluation -------------------------------------------------------------------------------
+# --- evaluating parsed expressions --------------------------------------------------------------
 
 
 def _increase(values: list[float], _: float) -> float:
@@ -252,8 +252,8 @@ def _joined(sign: str, on: tuple[str, ...] | None, left: Term, right: Term) -> T
     def join(moment: Moment) -> Value:
         one = left(moment)
         if one == {} and sign != "or":
-            # An empty left side is the usual case. Skip the right side, which may have thousands of
-            # series.
+            # If the operator's left operand is empty, which is the usual case, do not evaluate the
+            # right operand: it may have thousands of series.
             return one
         other = right(moment)
         if not isinstance(other, Mapping):

@@ -37,7 +37,11 @@ Message = dict[str, Any]
 
 
 class _Entry:
-    """A queued notification; `failures` counts only after a later one was delivered."""
+    """A queued notification.
+
+    `failures` counts its failed attempts, but only from the time when a later notification was
+    delivered. Until then the fault may lie with the channel.
+    """
 
     def __init__(self, message: Message) -> None:
         self.message = message
@@ -51,7 +55,7 @@ def _is_partly_delivered(entry: _Entry) -> bool:
 
 
 class AlertQueue:
-    """Delivers notifications through one hook; `idle` is set while no attempt is under way."""
+    """Delivers notifications through one channel; `idle` is set while nothing is being sent."""
 
     def __init__(self, name: str, hook: Hook, waiting: Iterable[Message]) -> None:
         self._name = name
@@ -72,7 +76,7 @@ class AlertQueue:
 
     @property
     def state(self) -> HookState:
-        """The channel's state for the status page; a dropped notification shows for a day."""
+        """The channel's state for the status page; a dropped notification is shown for a day."""
         count = len(self._entries)
         if self._error is None and time.time() - self._loss_at < _SHOW_LOSS_SECONDS:
             return HookState(self._name, count, self._loss, self._loss_at)
@@ -90,7 +94,8 @@ class AlertQueue:
         error = await self._attempt(message)
         if error is not None:
             return str(error)
-        # The operator has seen the hook work, which acknowledges earlier errors.
+        # The test notification has shown the operator that the channel works, so clear earlier
+        # errors.
         self._loss = None
         if not self._entries:
             self._error = None
@@ -102,7 +107,8 @@ class AlertQueue:
         pause = FIRST_PAUSE_SECONDS
         while True:
             self._added.clear()
-            # Retries for a failing recipient must not delay the news for the working ones.
+            # Send partly delivered notifications last, so that retries for a failing recipient do
+            # not delay new notifications to the other recipients.
             for entry in sorted(self._entries, key=_is_partly_delivered):
                 if _is_partly_delivered(entry) and self._added.is_set():
                     break
@@ -123,13 +129,15 @@ class AlertQueue:
         self.idle.clear()
         message = entry.message
         error = await self._attempt(message)
-        # Size is the usual cause of a refusal, and part of the news is better than none.
+        # If the receiver refuses the notification, retry with fewer alerts: its size is the usual
+        # cause, and a shortened notification is better than none.
         while isinstance(error, RefusedError) and len(message["alerts"]) > 1:
             _log.warning("event=alert_not_told hook=%s: shortening it: %s", self._name, error)
             message = shortened(message)
             error = await self._attempt(message)
         self.idle.set()
-        if entry not in self._entries:  # pushed out of a full queue meanwhile
+        # The queue may have overflowed and dropped this notification while it was being sent.
+        if entry not in self._entries:
             return error
         if error is None or (isinstance(error, PartlyError) and not error.deferred):
             self._remove_delivered(entry)
@@ -163,7 +171,8 @@ class AlertQueue:
     def _remove_delivered(self, delivered: _Entry) -> None:
         for earlier in self._entries[: self._entries.index(delivered)]:
             earlier.is_overtaken = True
-            # Sent late, it would reopen an incident that the later notification has closed.
+            # Drop an older notification about the same group of alerts. If it were sent now, it
+            # would reopen an incident that the newer notification has closed.
             if earlier.message["groupKey"] == delivered.message["groupKey"]:
                 self._entries.remove(earlier)
                 _log.error(
@@ -180,7 +189,7 @@ class AlertQueue:
         _log.error("event=alert_not_told hook=%s: %s", self._name, self._loss)
 
     def _show_error(self, latest: str | None) -> None:
-        """Put the latest error into the status, or else that of a notification that still waits."""
+        """Set the channel's error to `latest` or, if that is None, to a queued notification's."""
         error = latest or next((entry.error for entry in self._entries if entry.error), None)
         if self._error is None:
             self._error_since = time.time()

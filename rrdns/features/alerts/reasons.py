@@ -12,9 +12,10 @@ _OF_CHECKS: Final = ("RrdnsBlind", "RrdnsCheckerStale", "RrdnsChecksVoid")
 
 
 class Reasons:
-    """Looks up the errors of nodes, domain sources, peers and this server in a status document.
+    """Looks up the cause of an alert in a status document.
 
-    A passing health check is given as the reason only for resolved alerts (`over`).
+    It finds the errors of nodes, domain sources, peers and this server. The result of a passing
+    health check is returned only if `over` is set, which means that the alerts have resolved.
     """
 
     def __init__(self, status: Document, *, over: bool = False) -> None:
@@ -67,6 +68,6 @@ def _other(server: Document, about: str) -> str:
 
 
 def _subjects(one: Document) -> Collection[str]:
-    """Return the values of the metric label `about` that can refer to this difference."""
+    """Return the values that an alert's label `about` can have for a difference from a peer."""
     kind = one["kind"]
     return [f"{kind}s", f"{kind} of {one['name']}", *f"{one['here']}, {one['there']}".split(", ")]

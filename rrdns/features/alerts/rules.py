@@ -426,7 +426,7 @@ RULES: Final = (
     ),
 )  # fmt: skip
 
-# What `rrdns alerts --test` sends.
+# The rule of the test notification that `rrdns alerts --test` sends.
 TEST: Final = Rule(
     "RrdnsTest", "ticket", "0s", "up",
     "This is a test: {{ $labels.instance }} can send you notifications",

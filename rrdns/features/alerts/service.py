@@ -38,7 +38,7 @@ Message = dict[str, Any]
 
 
 def create(context: Context) -> "Alerts":
-    """Return the feature's component."""
+    """Create the component that evaluates alerts and sends notifications."""
 
     def share(alerts: frozenset[str]) -> None:
         if (cluster := context.features.get("cluster")) is not None:
@@ -94,7 +94,8 @@ class Alerts(Component):
 
     def adopt(self, config: Config) -> None:
         """Switch to the notification channels of a new configuration."""
-        # A domain list can be adopted before this component has started and opened its file.
+        # This method can be called before `start` has opened the state file, because a new domain
+        # list also brings a new configuration. Do nothing in that case.
         if not self._has_started or config.alerts == self._settings:
             return
         self._settings = config.alerts
@@ -149,7 +150,7 @@ class Alerts(Component):
         if settings == AlertSettings():
             return {}
 
-        # A server that is starting has no queues yet.
+        # During startup the delivery queues do not exist yet, so use temporary ones.
         queues = self._queues or {
             name: AlertQueue(name, hook, ()) for name, hook in channels.hooks(settings)
         }
@@ -159,7 +160,7 @@ class Alerts(Component):
         results = await asyncio.gather(*(queue.test(message) for queue in queues.values()))
         return dict(zip(queues, results, strict=True))
 
-    # --- evaluation -------------------------------------------------------------------------------
+    # --- evaluating the alert rules -------------------------------------------------------------
 
     async def _keep_looking(self, conditions: Conditions) -> None:
         looked_at, stood_still = time.monotonic(), False
@@ -200,10 +201,10 @@ class Alerts(Component):
         if messages or is_worth_keeping(self._alerts, {} if saved is None else saved.alerts):
             self._note_change()
 
-    # --- saving -----------------------------------------------------------------------------------
+    # --- saving the alert state -----------------------------------------------------------------
 
     def _note_change(self) -> None:
-        # Do not wait for the write: the alert may be about a hanging disk.
+        # Do not wait until the alert state is saved: the alert may be about a hung disk.
         if self._saver is not None:
             self._saver.note_change()
 
@@ -241,7 +242,8 @@ def _judge(
     group = f"{view.unix_now:.3f}"
     if begun := ours(change.begun):
         messages.append(conditions.message(view, begun, group))
-    # An alert that a peer sends belongs to no notification group here, so its group is "".
+    # Mark the new alerts as sent. An alert that another cluster member sends gets the empty string
+    # as its notification group.
     told = {
         each.key: replace(each, told=group if sharing.is_ours(each.key) else "", told_as=view.name)
         for each in change.begun

@@ -36,7 +36,8 @@ class Sharing:
             return
         settings = view.config.cluster
         self._lease_seconds = 0.0 if settings is None else settings.lease_seconds
-        # None while connected; otherwise whether it has been cut off for a lease period.
+        # None while this server is connected to the cluster. Otherwise, whether it has been cut off
+        # from etcd for a whole lease period.
         self._stays_alone = (
             None
             if cluster.alone_since is None
@@ -64,8 +65,8 @@ class Sharing:
 
         def knows(name: str) -> bool:
             checked = self._checked.get(name, set())
-            # For alerts without an address, skip members with no target in common: they may belong
-            # to another cluster.
+            # If the alert is not about one address, exclude members that check none of this
+            # server's addresses: they may belong to another cluster that uses the same etcd prefix.
             return address in checked if address else not (own and own.isdisjoint(checked))
 
         able = [name for name in cluster.tellers if knows(name)] or cluster.tellers

@@ -26,7 +26,7 @@ class AlertFile:
         self.path = directory / "alerts.json"
 
     def save(self, kept: KeptAlerts) -> None:
-        """Replace the file. Raises OSError."""
+        """Write the alert state and the queued notifications to the file. Raises OSError."""
         alerts = [
             {
                 "rule": rule,
@@ -61,9 +61,10 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         float(entry["value"]),
         float(entry["began"]),
         float(entry["held_seconds"]),
-        # Files from older releases lack this field.
+        # Files from older releases have no `away_seconds`.
         float(entry.get("away_seconds", 0.0)),
         told=None if group is None else str(group),
-        # Files from older releases have the name only as a label.
+        # Files from older releases have no `told_as`: take the server's name from the label
+        # `instance`.
         told_as=str(entry.get("told_as", dict(labels).get("instance", ""))),
     )

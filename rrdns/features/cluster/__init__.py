@@ -1,6 +1,7 @@
 """Servers that vote on health and share overrides through etcd (`cluster`).
 
-The component replaces the publisher's inputs `healths` and `conditions` with the pooled verdicts,
-follows the local health checks, and sets `OperatorOverrides.share`. Without etcd a server falls
-back on its own checks.
+Each server publishes the results of its own health checks as votes, and builds its DNS answers from
+the votes of all members. For that, the component replaces the publisher's inputs `healths` and
+`conditions`. It shares overrides by setting `OperatorOverrides.share`. Without etcd, a server falls
+back on its own health checks.
 """

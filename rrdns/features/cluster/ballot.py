@@ -30,7 +30,7 @@ class Ballot:
         self._written_notes: Mapping[str, bytes] = {}
 
     def begin_anew(self, known: Iterable[TargetKey] = ()) -> None:
-        """Force a full rewrite; `known` are the targets that have a stale vote in etcd."""
+        """Have the next write send all keys; `known` are targets with an outdated vote in etcd."""
         self._written = dict.fromkeys(known, Verdict.UNKNOWN)
         self._written_notes = {}
 

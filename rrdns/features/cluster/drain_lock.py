@@ -50,7 +50,8 @@ async def _acquire(etcd: Etcd, membership: Membership, stack: AsyncExitStack) ->
                 if holder is not None and holder.value == token:
                     break
                 await asyncio.sleep(_RETRY_SECONDS)
-            # The previous holder's override may still be on its way through our watch.
+            # Wait for the override that the previous lock holder set: the etcd watch may not have
+            # delivered it to this server yet.
             while True:
                 _revision, items = await etcd.read(keys.override(""))
                 newest = max((item.revision for item in items.values()), default=0)

@@ -19,8 +19,8 @@ from aetcd.rpc import rpc_pb2_grpc
 from rrdns.model.settings import EtcdSettings
 from rrdns.model.texts import in_utf_8
 
-# Long enough for an etcd with a slow disk, and short enough to change to another endpoint before
-# the default lease ends.
+# The timeout of an etcd request: long enough for an etcd with a slow disk, and short enough to
+# switch to another endpoint before the default lease expires.
 DEADLINE_SECONDS = 4.0
 # etcd refuses a transaction of more than 128 operations.
 _MOST_OPERATIONS = 100
@@ -30,7 +30,8 @@ _OPTIONS = (
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1_000),
     ("grpc.enable_http_proxy", 0),
-    # All keys below the prefix arrive in one message, including any written by other programs.
+    # Allow large gRPC messages: all keys below the prefix arrive in one message, including any that
+    # other programs wrote.
     ("grpc.max_receive_message_length", 256 << 20),
 )
 
@@ -105,7 +106,7 @@ class Etcd:
             await self.authenticate()
             return await method(request, timeout=DEADLINE_SECONDS, metadata=self._metadata)
 
-    # --- leases -------------------------------------------------------------------------------
+    # --- requests for etcd leases ---------------------------------------------------------------
 
     async def grant(self, seconds: int) -> int:
         """Return a new lease: keys that are written with it live as long as it is renewed."""
@@ -131,7 +132,7 @@ class Etcd:
         """End a lease, and delete its keys."""
         await self._call(self._leases.LeaseRevoke, rpc.LeaseRevokeRequest(ID=lease))
 
-    # --- keys ---------------------------------------------------------------------------------
+    # --- reading and writing keys ---------------------------------------------------------------
 
     async def read(self, prefix: str) -> tuple[int, dict[str, Item]]:
         """Return the present revision, and all keys that begin with a prefix."""
@@ -142,7 +143,7 @@ class Etcd:
         return int(reply.header.revision), items
 
     async def write(self, values: Mapping[str, bytes | None], lease: int) -> None:
-        """Write keys with a lease; None deletes one."""
+        """Write keys that are attached to a lease; a value of None deletes its key."""
         operations = [
             rpc.RequestOp(request_delete_range=rpc.DeleteRangeRequest(key=key.encode()))
             if value is None
@@ -184,7 +185,7 @@ class Etcd:
         current = reply.responses[0].response_range.kvs
         return _item(current[0]) if current else None
 
-    # --- watching -----------------------------------------------------------------------------
+    # --- watching keys for changes --------------------------------------------------------------
 
     async def watch(
         self, prefix: str, revision: int, silence_seconds: float

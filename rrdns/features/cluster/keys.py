@@ -52,7 +52,7 @@ class Keys(NamedTuple):
         return f"{self.root}votes/{name}/{target_text(target)}"
 
     def wake(self, target: TargetKey) -> str:
-        """Return the key that makes members check a target at once."""
+        """Return the etcd key that asks all members to run a health check on a target at once."""
         return f"{self.root}wakes/{target_text(target)}"
 
     def seen(self, name: str) -> str:
@@ -64,7 +64,7 @@ class Keys(NamedTuple):
         return f"{self.root}told/{name}"
 
     def damped(self, name: str) -> str:
-        """Return the key that lists the targets that a member's flap damping holds out."""
+        """Return the key that lists the targets that a member's flap damping keeps out of DNS."""
         return f"{self.root}damped/{name}"
 
     def override(self, place: str) -> str:
@@ -78,7 +78,7 @@ class Keys(NamedTuple):
 
 
 def target_text(target: TargetKey) -> str:
-    """Return a target as keys name it: ``ADDRESS,PORT,CHECK``."""
+    """Format a health check target for use in an etcd key: ``ADDRESS,PORT,CHECK``."""
     return f"{target.address},{target.port},{target.check}"
 
 
@@ -119,7 +119,7 @@ def read_member(value: bytes) -> Member | None:
             return None
         if not all(isinstance(each, str) for each in (fields["id"], version)):
             return None
-        # Older releases do not write this field, and send no alerts.
+        # Members that run an older release do not write the field `alerts`, and send no alerts.
         tells = fields.get("alerts") is True
         return Member(fields["id"], float(since), version, quorum, tells)
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError):

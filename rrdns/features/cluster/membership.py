@@ -1,4 +1,4 @@
-"""Cluster membership: publishes this server's votes and overrides, and follows the peers'.
+"""Cluster membership: exchanges votes and overrides with the other members through etcd.
 
 One task talks to etcd and reconnects after any error. Readers never wait for that task: its state
 is in plain attributes.
@@ -106,7 +106,7 @@ class Membership:
         """The targets that each member's flap damping would keep out of DNS."""
         return {**self.pool.damped, self.name: self._ballot.damped}
 
-    # --- publishing this server's state -------------------------------------------------------
+    # --- publishing this server's state ---------------------------------------------------------
 
     def cast(self, votes: Votes) -> None:
         """Replace this member's votes; it abstains on targets that are not listed."""
@@ -163,7 +163,7 @@ class Membership:
         self.overrides.refresh(overrides)
         self._to_write.set()
 
-    # --- the etcd session ---------------------------------------------------------------------
+    # --- maintaining the connection to etcd -----------------------------------------------------
 
     async def run(self) -> None:
         """Stay a member until cancelled; cancelling withdraws the votes immediately."""
@@ -234,7 +234,7 @@ class Membership:
 
     @property
     def name_taken(self) -> bool:
-        """Whether another server has the same name."""
+        """Whether another server of the cluster uses this server's name."""
         return time.monotonic() - self._namesake_at < _NAMESAKE_LEASES * self.settings.lease_seconds
 
     def _disconnect(self) -> None:
@@ -269,7 +269,7 @@ class Membership:
                     _log.info("event=cluster_rejoined")
                 self._listener.on_votes()
 
-    # --- writing ------------------------------------------------------------------------------
+    # --- writing votes and overrides to etcd ----------------------------------------------------
 
     async def _keep_writing(self, etcd: Etcd, lease: int) -> None:
         while True:
@@ -283,8 +283,9 @@ class Membership:
                 if not error.full:
                     raise
                 self._refusal = str(error)
-                # A full etcd still renews leases, so peers keep counting our outdated votes. Record
-                # since when, so that this member can declare itself cut off.
+                # An etcd whose database is full rejects writes but still renews leases, so peers
+                # keep counting our outdated votes. Record when writes began to fail, so that this
+                # member can declare itself cut off.
                 if self._unwritten_since is None:
                     self._unwritten_since = time.monotonic()
                     # Log only a full database. etcd uses the same status for "too many requests",
@@ -295,13 +296,13 @@ class Membership:
                 await asyncio.sleep(_RETRY_SECONDS)
 
     async def _write_overrides(self, etcd: Etcd) -> None:
-        """Write the overrides missing from etcd; on a conflict, ours is retried and wins."""
+        """Write the overrides that etcd lacks; after a write conflict, retry so that ours wins."""
         for place, record, revision in self.overrides.unshared():
             key = self._keys.override(place_text(place))
             self.overrides.note(place, await etcd.replace(key, encode(record), revision))
         self._all_shared.set()
 
-    # --- reading ------------------------------------------------------------------------------
+    # --- reading the cluster's state from etcd --------------------------------------------------
 
     async def _catch_up(self, etcd: Etcd) -> int:
         """Read all keys, reconcile local and stored overrides, and return the revision."""
@@ -339,7 +340,8 @@ class Membership:
                 self._listener.on_override(*new)
             if event.item is not None:
                 self._ballot.seen = event.item.revision
-            # Wake the writer: it publishes `seen`, and restores an override that was deleted.
+            # Wake the task that writes to etcd. It publishes the revision up to which this member
+            # has applied overrides, and restores an override whose key was deleted.
             self._to_write.set()
         elif kind == "wakes":
             target = read_target(rest)

@@ -35,7 +35,7 @@ class Record:
     left_seconds: float | None = None
 
     def is_same(self, other: "Record | None") -> bool:
-        """Return whether another record is the same override, whenever it was written."""
+        """Return whether two records describe the same override, ignoring age and time left."""
         return other is not None and (self.stamp, self.member, self.state) == (
             other.stamp,
             other.member,
@@ -69,7 +69,7 @@ def record(override: Override | None, member: str, unix_now: float) -> Record:
 
 
 def refreshed(record: Record, since: float, left_seconds: float | None, unix_now: float) -> Record:
-    """Return the record with its age and remaining time updated, for later readers."""
+    """Return a copy of the record with its age and remaining time brought up to date."""
     return replace(record, age_seconds=max(unix_now - since, 0.0), left_seconds=left_seconds)
 
 
@@ -120,7 +120,7 @@ def implied(records: Records, overrides: Overrides, member: str, unix_now: float
     return reconciled
 
 
-# --- as text ------------------------------------------------------------------------------------
+# --- converting records to and from text --------------------------------------------------------
 
 
 def place_of(text: str) -> Place | None:

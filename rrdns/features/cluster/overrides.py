@@ -23,7 +23,7 @@ class SharedOverrides:
         self._sent: dict[Place, Record] = {}
 
     def are_shared(self, records: Records) -> bool:
-        """Return whether etcd has these overrides."""
+        """Return whether these overrides have been written to etcd."""
         return all(record.is_same(self.synced.get(place)) for place, record in records.items())
 
     def unshared(self) -> Iterator[tuple[Place, Record, int]]:
@@ -59,7 +59,8 @@ class SharedOverrides:
         """Apply a watch event for an override key; return the override if it is new here."""
         place = place_of(text)
         if place is None or (item and item.revision <= self.revisions.get(place, 0)):
-            # An invalid key, or a stale event: this server already knows that revision.
+            # Ignore the event if its key is invalid, or if this server has already seen its
+            # revision.
             return None
         record = self.note(place, item)
         own_records = self.known.get(place), self._sent.get(place)

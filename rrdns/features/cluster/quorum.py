@@ -27,7 +27,7 @@ def decide(votes: Iterable[Verdict], quorum: Quorum) -> Verdict:
     elif isinstance(quorum, int):
         needed = min(quorum, len(cast))
     else:
-        # A strict majority: on a tie the address stays in DNS.
+        # "Majority" means more than half of the votes, so on a tie the address stays in DNS.
         needed = len(cast) // 2 + 1
     return _DOWN if down >= needed else Verdict.UP
 

@@ -47,7 +47,7 @@ _MISSED_SECONDS = 86400.0
 
 
 def create(context: Context) -> "ClusterMember":
-    """Return the feature's component, and have the publisher use the cluster's verdicts."""
+    """Create the cluster component, and make DNS answers depend on the cluster's votes."""
     member = ClusterMember(
         context.publisher,
         context.checking,
@@ -107,7 +107,8 @@ class ClusterMember(Component):
 
     def adopt(self, config: Config) -> None:
         """If the cluster settings have changed, leave the old cluster and join the new one."""
-        # A domain list can be adopted before all components have started.
+        # This method can be called before `start`, because a new domain list also brings a new
+        # configuration. Do not join a cluster that early.
         if self._has_started and config.cluster != self._settings:
             self._quit()
             self._join(config.cluster)
@@ -130,8 +131,8 @@ class ClusterMember(Component):
         self._membership = membership = Membership(settings, name, __version__, self)
         kept = NOTHING if self._file is None else self._file.load()
         if self._operator_overrides.is_incomplete:
-            # Some local overrides could not be loaded. Use those in etcd, or the missing ones would
-            # be treated as ended on all servers.
+            # Some local overrides could not be loaded from disk. Use the overrides in etcd;
+            # otherwise this server would end the missing ones on all servers.
             kept = NOTHING
         overrides = self._operator_overrides.current
         membership.overrides.known.update(implied(kept.known, overrides, name, time.time()))
@@ -141,7 +142,7 @@ class ClusterMember(Component):
         self._operator_overrides.share = self._share
         self._cast()
         self._cast_damping()
-        # The tasks of a previous cluster are already shutting down.
+        # Keep the cancelled tasks of a previous cluster in the list until they have finished.
         self._tasks = [
             *(task for task in self._tasks if not task.done()),
             asyncio.create_task(membership.run(), name="cluster"),
@@ -157,7 +158,7 @@ class ClusterMember(Component):
         self._quit()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    # --- verdicts -----------------------------------------------------------------------------
+    # --- voting on health states ----------------------------------------------------------------
 
     def healths(self) -> Mapping[TargetKey, Health]:
         """Return the cluster's combined health states; without a cluster, this server's own."""
@@ -169,7 +170,7 @@ class ClusterMember(Component):
         return pooled(own, membership.votes.values(), membership.settings.quorum)
 
     def conditions(self) -> Conditions:
-        """Return this server's conditions of the targets; a cluster votes on flap damping."""
+        """Return each target's condition, with flap damping decided by the cluster's vote."""
         own, membership = self._tracker.conditions, self._membership
         if membership is None or membership.alone:
             return own
@@ -190,7 +191,8 @@ class ClusterMember(Component):
                 self._doubted.discard(key)
             elif key not in self._doubted:
                 self._doubted.add(key)
-                # If a peer reported this failure first, the other peers have been woken already.
+                # Do not ask the peers to check a target if a peer reported its failure first: that
+                # peer has already asked all members.
                 if key not in self._woken:
                     membership.wake(key)
             self._woken.discard(key)
@@ -204,9 +206,10 @@ class ClusterMember(Component):
             self._sight = Sight(Light.DARK, time.monotonic())
 
     def _sees(self, own: Mapping[TargetKey, Health]) -> bool:
-        """Return whether this server's own health checks are usable; if not, the last votes apply.
+        """Return whether this server's own health checks are usable while it is cut off.
 
-        `own` may be newer than the stored states, if the event loop has not processed a report yet.
+        If they are not, the cluster's last votes stay in effect. `own` may be newer than the stored
+        states, if the event loop has not yet processed the latest results.
         """
         checked = (key for key, state in self._checks.states.items() if state.last is not None)
         return self._sight.light is Light.DAY or all(own[key] is Health.DOWN for key in checked)
@@ -256,7 +259,7 @@ class ClusterMember(Component):
             self._woken.add(target)
             self._checks.hurry(target)
 
-    # --- overrides ----------------------------------------------------------------------------
+    # --- sharing overrides ----------------------------------------------------------------------
 
     async def _share(self, changes: Sequence[Change]) -> str | None:
         """Write overrides to etcd; return None on success, or else the error."""
@@ -317,7 +320,7 @@ class ClusterMember(Component):
         }
 
     def on_override(self, place: Place, shared: Record) -> None:
-        """Follow an override that was set at another server."""
+        """Apply an override that was set on another server."""
         self._operator_overrides.follow(place, shared.override(time.time()), shared.member)
         # Save overrides from peers too, so that they survive a restart.
         self._note_change()
@@ -355,7 +358,7 @@ class ClusterMember(Component):
             dict(overrides.known), dict(overrides.synced), dict(overrides.revisions)
         )
 
-    # --- HTTP view --------------------------------------------------------------------------------
+    # --- the cluster state for the HTTP endpoints -----------------------------------------------
 
     @property
     def cluster(self) -> Cluster | None:

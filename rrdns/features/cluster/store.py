@@ -32,7 +32,7 @@ class SharedOverridesFile:
         self.path = directory / "orders.json"
 
     def save(self, kept: KeptOverrides) -> None:
-        """Replace the file. Raises OSError."""
+        """Write the state of the shared overrides to the file. Raises OSError."""
         document = {
             "known": encode_all(kept.known),
             "synced": encode_all(kept.synced),

@@ -8,7 +8,7 @@ from rrdns.features.dane.schema import EXPECTED_FORM, CertificateFile, KeyDigest
 
 # Removes the punctuation that tools put into a record: parentheses, and colons between bytes.
 _LEFT_OUT = {ord("("): " ", ord(")"): " ", ord(":"): None}
-# RFC 7218.
+# The mnemonics that RFC 7218 defines for the fields of a TLSA record.
 _ACRONYMS = (
     {"PKIX-TA": "0", "PKIX-EE": "1", "DANE-TA": "2", "DANE-EE": "3"},
     {"CERT": "0", "SPKI": "1"},
@@ -18,7 +18,7 @@ _DIGEST_OCTETS = {1: 32, 2: 64}
 
 
 class TlsaReader:
-    """Makes the RDATA of TLSA records; `files` has the PEM files by their names."""
+    """Builds the RDATA of TLSA records; `files` maps file names to the PEM files."""
 
     def __init__(
         self, report: Report, files: Mapping[str, SourceFile], key_digest: KeyDigest
@@ -42,7 +42,8 @@ class TlsaReader:
             if rdata not in rdatas:
                 rdatas.append(rdata)
             elif isinstance(each, str):
-                # Duplicates from files are no error: a renewed certificate may keep its key.
+                # Only a duplicate that is written as text is an error. Two certificate files may
+                # give the same record, because a renewed certificate may keep its key.
                 self._report.error(place, "duplicate record: remove one")
         return tuple(rdatas)
 

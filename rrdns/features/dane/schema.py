@@ -9,13 +9,14 @@ from rrdns.config.scalars import text as read_text
 
 # Returns the SHA-256 digest of the public key in a PEM file's first certificate.
 KeyDigest = Callable[[bytes], bytes]
-# The labels before a host's name in the owner of its TLSA records: SMTP uses TCP port 25.
+# `_25._tcp` in wire format: prefixed to a host's name, it gives the owner name of the TLSA records
+# for SMTP.
 PREFIX = b"\x03_25\x04_tcp"
 EXPECTED_FORM = 'must be a record such as "3 1 1 8CE1..." or {certificate: FILE}'
 
 
 class CertificateFile(NamedTuple):
-    """A PEM file, as the configuration names it."""
+    """A certificate given by the name of its PEM file, as written in the configuration."""
 
     name: str
 

@@ -17,7 +17,7 @@ from rrdns.store.saver import Saver
 
 
 def create(context: Context) -> "TlsaAges":
-    """Return the feature's component."""
+    """Create the component that tracks the publication times of TLSA records."""
     return TlsaAges(context.publisher, context.state_directory)
 
 

@@ -21,7 +21,7 @@ class TlsaFile:
         return restored(self.path, _times)
 
     def save(self, times: Times) -> None:
-        """Replace the file. Raises OSError."""
+        """Write the publication times of the TLSA records to the file. Raises OSError."""
         records = sorted((to_text(host), record.hex(), at) for (host, record), at in times.items())
         write_json(self.path, {"records": records})
 

@@ -29,9 +29,9 @@ class TlsaState(StrEnum):
 
 
 def _compared(view: View, host: Host) -> Iterator[tuple[Member, tuple[bytes, ...] | None]]:
-    """Yield each member checked for DANE, with the host's TLSA records that match its certificate.
+    """Yield each of a host's addresses that is checked for DANE, with its matching TLSA records.
 
-    None in place of the records means that there is no certificate.
+    The records are None if the last health check got no certificate.
     """
     name = to_text(host.name).removesuffix(".")
     for member in host.members if host.tlsa else ():
@@ -45,7 +45,7 @@ def _compared(view: View, host: Host) -> Iterator[tuple[Member, tuple[bytes, ...
 def _state(view: View, host: Host, fitting: tuple[bytes, ...] | None) -> TlsaState:
     if fitting is None:
         return TlsaState.NONE
-    # Until the next health check, the matches may include records that a reload removed.
+    # Ignore matches with TLSA records that a reload has removed since the last health check.
     present = [record for record in fitting if record in host.tlsa]
     if not present:
         return TlsaState.MISMATCH
@@ -71,7 +71,7 @@ def table(view: View) -> Iterator[str]:
     ]
     if not rows:
         return
-    # List problems first.
+    # Sort the rows of the TLSA table so that problems come first.
     rows.sort(key=lambda row: row[2] is TlsaState.MATCH)
     cells = (
         (

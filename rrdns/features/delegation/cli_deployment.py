@@ -78,7 +78,7 @@ def _differing_peers(path: str) -> set[str]:
     try:
         status = client.fetch_status(client.find_server(path, warn=False))
     except RrdnsError:
-        # The command also runs on machines without a server.
+        # No running server is not an error: `rrdns doctor` may be run on any machine.
         return set()
     return {each["address"] for each in status["other_servers"] if each["state"] == "differs"}
 

@@ -14,8 +14,8 @@ from rrdns.model.zones import Contents, Zone
 class ExpectedZone(NamedTuple):
     """A zone that mail depends on.
 
-    `nameservers` maps each NS name to its configured addresses; there are none if the name is in
-    somebody else's zone.
+    `nameservers` maps each NS name to its configured addresses; a name in a zone that rrdns does
+    not serve has none.
     """
 
     apex: Name
@@ -40,13 +40,15 @@ class Expected(NamedTuple):
 
 
 def expected(config: Config) -> Expected:
-    """Return the zones with a host, an MX name or a name server's name, and all MX names.
+    """Return the zones and MX names that the public DNS must have for mail to arrive.
 
-    Filtered domains are left to the audit.
+    A zone is included if it contains an MX host, an MX name or the name of a name server. Customer
+    domains are not included, because the audit checks them.
     """
     zones = {apex: zone for apex, zone in own_zones(config.zones).items() if zone.whole is None}
     hosts = tuple(config.hosts())
-    # Any host's address is accepted, because a host may return those of its fallback.
+    # An MX host may resolve to an address of any host, because it may return the addresses of its
+    # fallback host.
     addresses = frozenset(member.target.address for host in hosts for member in host.members)
     profiles = [profile.contents for profile in config.profiles.values()]
     exchanges = (rdata[2:] for contents in profiles for rdata in _at_apex(contents, MX))

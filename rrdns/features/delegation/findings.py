@@ -1,4 +1,4 @@
-"""Compares the expected delegation with the observed one, and words each finding and remedy."""
+"""Compares the expected delegation with the observed one; has the texts of all findings."""
 
 from collections.abc import Iterable, Iterator
 
@@ -113,7 +113,8 @@ def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
     label = f"{shown(server.name)} ({server.address})"
     if not server.has_route:
         return Unchecked(subject, f"this machine has no route to {label}")
-    # Resolvers try the next server, so one working address keeps the mail flowing.
+    # An unusable name server address is less serious while another one works, because resolvers try
+    # the next server.
     has_spare = any(each.has_route and not (each.silent or each.lame) for each in observed.servers)
     severity = Severity.WARNING if has_spare else Severity.ERROR
     if server.lame:
@@ -133,7 +134,7 @@ def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
 
 
 def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
-    """Return the result for the resolver's view of an MX name."""
+    """Check the addresses that the resolver returned for an MX name."""
     subject = shown(mx.name)
     if not resolution.is_certain:
         text = f"the resolver fails for other names too ({resolution.failure})"

@@ -9,7 +9,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class MonitorSettings:
-    """The key `monitor_delegation`; without `resolver`, the audit's or the machine's is used."""
+    """The settings of `monitor_delegation`.
+
+    If `resolver` is not set, the resolver of the `audit` section or of this machine is used.
+    """
 
     resolver: "Endpoint | None" = None
     interval_seconds: float = 300.0

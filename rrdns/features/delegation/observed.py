@@ -8,11 +8,12 @@ from rrdns.model.names import Name
 
 
 class Referral(NamedTuple):
-    """One parent server's reply about a zone.
+    """The reply of one of the parent zone's name servers to a query about a child zone.
 
-    `cut` is the name that it delegates to `nameservers`; there are none if the zone is not
-    delegated. `glue` is None if the reply cannot show it: it came from a resolver, or from a server
-    that also has the child zone.
+    - `cut` is the name that the parent delegates.
+    - `nameservers` are its NS names, and are empty if the zone is not delegated.
+    - `glue` is None if the reply cannot show the parent's glue records. That is the case if it came
+      from a resolver, or from a server that also serves the child zone.
     """
 
     cut: Name
@@ -21,11 +22,12 @@ class Referral(NamedTuple):
 
 
 class Parent(NamedTuple):
-    """The parent's side of a zone cut.
+    """The delegation of a zone, as its parent zone publishes it.
 
-    `referrals` has the distinct replies of the parent's servers, and is empty if nothing is known.
-    Without `is_direct`, none of them replied and the data are the resolver's. `ds` is None if the
-    query failed.
+    - `referrals` has the distinct replies of the parent's servers, and is empty if nothing is
+      known.
+    - `ds` has the DS records, or is None if the query for them failed.
+    - `is_direct` is false if no parent server replied, so that the data came from the resolver.
     """
 
     referrals: tuple[Referral, ...]
@@ -60,7 +62,7 @@ class ObservedZone(NamedTuple):
 class Resolution(NamedTuple):
     """The addresses that the resolver returns for a name, or the `failure`, such as NXDOMAIN.
 
-    Without `is_certain`, the failure may be the resolver's own.
+    If `is_certain` is false, the fault may lie with the resolver rather than with the name.
     """
 
     addresses: frozenset[str] = frozenset()

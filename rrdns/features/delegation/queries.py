@@ -21,12 +21,15 @@ from rrdns.model.settings import Config, Endpoint
 _PORT = 53
 _QUERIES_PER_SECOND = 100
 _PARENT_SERVERS = 4
-# Bounds the open sockets of a configuration with many zones.
+# Limits the number of sockets that are open at once when many zones are checked.
 _ZONES_AT_ONCE = 8
 
 
 def resolvers_of(config: Config) -> tuple[Endpoint, ...]:
-    """Return the monitor's resolver, else the audit's, else the machine's; this reads a file."""
+    """Return the resolver of `monitor_delegation`, else of `audit`, else of this machine.
+
+    The last case reads a file, so this function may block.
+    """
     monitor = config.monitor_delegation
     configured = (monitor.resolver if monitor else None) or config.audit.resolver
     return system_resolvers() if configured is None else (configured,)
@@ -81,7 +84,7 @@ class _Observer:
         servers = await asyncio.gather(*(_query_server(zone, *each, parent) for each in queries))
         return ObservedZone(parent, tuple(servers), without_address)
 
-    # --- through the resolver -------------------------------------------------------------------
+    # --- queries to the resolver ----------------------------------------------------------------
 
     async def _resolve(self, name: Name, rrtypes: Iterable[int], *, validated: bool) -> Resolution:
         replies = [await self._asker.ask(name, each, validated=validated) for each in rrtypes]
@@ -128,14 +131,19 @@ class _Observer:
                 return Referral(candidate, nameservers)
         return Referral(ROOT)
 
-    # --- the parent -----------------------------------------------------------------------------
+    # --- queries to the parent zone's name servers ----------------------------------------------
 
     async def _parent(self, zone: ExpectedZone) -> Parent:
-        """Query the parent's servers, because a resolver caches and prefers the child's records."""
+        """Get a zone's delegation directly from the name servers of its parent zone.
+
+        A resolver cannot show the delegation reliably: it caches, and prefers the child zone's
+        records.
+        """
         start = await self._enclosing_zones.get(next(iter(_ancestors(zone.apex)), ROOT))
         last, replies = await self._descend(start, zone.apex)
         if last.nameservers & zone.nameservers.keys() and await self._is_unserved(last):
-            # A name above the zone is delegated to our servers, which have no such zone.
+            # The delegation is lame: an ancestor of the zone is delegated to our name servers, but
+            # they do not serve that ancestor.
             return Parent((last,))
         if not replies:
             return await self._parent_by_resolver(zone.apex)
@@ -150,7 +158,7 @@ class _Observer:
         return Parent(tuple(referrals), _ds_records(reply, zone.apex))
 
     async def _descend(self, start: Referral, name: Name) -> tuple[Referral, dict[str, Referral]]:
-        """Follow referrals towards a name; return the last zone, and its replies by address."""
+        """Follow referrals towards a name; return the last zone and its servers' replies."""
         current = start
         while True:
             addresses = await self._server_addresses(current)

@@ -8,7 +8,7 @@ from rrdns.model.errors import Severity
 
 
 class Code(StrEnum):
-    """The kinds of findings, causes before their symptoms; the values are in JSON and metrics."""
+    """The kinds of findings, with causes listed before symptoms; used in JSON and metrics."""
 
     NOT_DELEGATED = "not-delegated"
     WRONG_CUT = "wrong-cut"
@@ -44,9 +44,10 @@ class Finding(NamedTuple):
 
 
 class Unchecked(NamedTuple):
-    """A check that could not run; `hides` has the codes that it might have found.
+    """A check that could not run.
 
-    An empty `subject` stands for all subjects.
+    `hides` has the codes of the findings that the check might have produced. An empty `subject`
+    means that all zones and names are affected.
     """
 
     subject: str
@@ -91,10 +92,11 @@ def report_of(results: Iterable[Result]) -> Report:
 
 
 def confirmed(active: Collection[Finding], previous: Report, latest: Report) -> tuple[Finding, ...]:
-    """Return the findings that count after the round `latest`; `active` counted before it.
+    """Return the confirmed findings after the latest round of checks.
 
-    A new finding needs two rounds in a row, so that a lost packet or a restart raises no alert. An
-    active finding stays while its check cannot run.
+    `active` are the findings that were confirmed before. A new finding must appear in two rounds in
+    a row, so that a lost packet or a restart raises no alert. An active finding stays while its
+    check cannot run.
     """
     seen_before = {finding.key for finding in (*active, *previous.findings)}
     repeated = [finding for finding in latest.findings if finding.key in seen_before]

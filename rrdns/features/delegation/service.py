@@ -32,19 +32,20 @@ from rrdns.web.metric_family import Family
 
 _log = logging.getLogger("rrdns.delegation")
 
-# The pause before the round that confirms a new finding, and between rounds while one is active.
+# Shorter pauses between rounds of checks: before the round that confirms a new finding, and while a
+# finding is active.
 _CONFIRM_SECONDS = 10.0
 _BROKEN_SECONDS = 60.0
 _SHOWN_FINDINGS = 4
 
 
 def create(context: Context) -> "DelegationMonitor":
-    """Return the feature's component."""
+    """Create the component that monitors the delegation."""
     return DelegationMonitor(context.publisher)
 
 
 class DelegationMonitor(Component):
-    """Owns the confirmed findings about the delegation."""
+    """Checks the delegation periodically, and keeps the confirmed findings."""
 
     def __init__(self, publisher: Publisher) -> None:
         self._publisher = publisher
@@ -57,13 +58,13 @@ class DelegationMonitor(Component):
         self._checked_at: float | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Begin the first round."""
+        """Start the first round of delegation checks."""
         self._has_started = True
         stack.callback(self._stop)
         self.adopt(self._publisher.config)
 
     def adopt(self, config: Config) -> None:
-        """Begin a new round if the configuration file has changed; go idle without the key."""
+        """Check again if the configuration has changed; stop if `monitor_delegation` is off."""
         if not self._has_started or config.sha256 == self._sha256:
             return
         self._sha256 = config.sha256
@@ -120,7 +121,7 @@ class DelegationMonitor(Component):
         return any(finding.key not in keys for finding in self._latest.findings)
 
     def _is_conclusive(self) -> bool:
-        """Return whether the active findings are known to be all that there are."""
+        """Return whether all checks could run, and no finding still awaits confirmation."""
         is_incomplete = any(each.hides for each in self._latest.unchecked)
         return self._checked_at is not None and not is_incomplete and not self._has_unconfirmed()
 
@@ -132,7 +133,7 @@ class DelegationMonitor(Component):
         return "ok" if self._is_conclusive() else "unchecked"
 
     def status(self) -> Mapping[str, Any]:
-        """Return the key `delegation`, unless the monitor is off."""
+        """Return the status JSON's key `delegation`, or nothing if monitoring is off."""
         if self._task is None:
             return {}
         unresolved = [each.subject for each in self._active if each.code is Code.MX_UNRESOLVED]
@@ -148,7 +149,7 @@ class DelegationMonitor(Component):
         }
 
     def concerns(self) -> Iterator[Concern]:
-        """Yield the worst findings. A check that could not run is a note, never a warning."""
+        """Yield status lines for the most serious findings, and notes for skipped checks."""
         findings = sorted(self._active, key=lambda each: each.severity is not Severity.ERROR)
         for finding in findings[:_SHOWN_FINDINGS]:
             level = Level.CRITICAL if finding.severity is Severity.ERROR else Level.WARNING

@@ -25,7 +25,7 @@ def families(
 
 
 def broken_flow(status: Mapping[str, Any]) -> str | None:
-    """Return the line that replaces "Mail flows" if the delegation has an error, else None."""
+    """Return the headline of the status if the delegation has an error, else None."""
     delegation = status.get("delegation")
     if delegation is None or all(each["severity"] != "error" for each in delegation["findings"]):
         return None
