@@ -122,6 +122,8 @@ class Checker:
         voided = scheduler.voided - self._voided
         self.channel.send(Report(states, failures, voided, tuple(scheduler.troubles()), lines))
         reported |= states
+        # `_take_failures` only adds and updates counters. Replace them all with the scheduler's, to
+        # drop the counters of removed targets.
         self._counted = dict(scheduler.failures)
         self._voided = scheduler.voided
 
