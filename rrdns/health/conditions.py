@@ -50,9 +50,17 @@ class ConditionTracker:
         for key, state in states.items():
             is_tracked = key in self.flaps or key in self._loads or key in self.conditions
             if key in settings and (is_tracked or key in failed or not _is_fine(state)):
-                flaps[key] = self._flaps(key, state, settings[key], now, has_failed=key in failed)
+                condition = self._condition(key, state, now)
+                if condition.is_draining:
+                    # Reboots during maintenance do not count as flapping.
+                    flaps[key] = STEADY
+                else:
+                    is_down = state.verdict is Verdict.DOWN
+                    seen = Observation(is_down, key in failed, state.failures > 0)
+                    before = self.flaps.get(key, STEADY)
+                    flaps[key] = damping.observe(before, seen, now, settings[key])
                 is_damped = settings[key].damping and flaps[key].held_until is not None
-                conditions[key] = self._condition(key, state, now)._replace(is_damped=is_damped)
+                conditions[key] = condition._replace(is_damped=is_damped)
         self.flaps = _updated(self.flaps, flaps, STEADY)
         self.conditions = _updated(self.conditions, conditions, ORDINARY)
 
@@ -71,21 +79,6 @@ class ConditionTracker:
         self.flaps = {key: each for key, each in self.flaps.items() if key in keys}
         self.conditions = {key: each for key, each in self.conditions.items() if key in keys}
         self._loads = {key: each for key, each in self._loads.items() if key in keys}
-
-    def _flaps(
-        self,
-        key: TargetKey,
-        state: TargetState,
-        settings: ProbeSettings,
-        now: float,
-        *,
-        has_failed: bool,
-    ) -> Flaps:
-        if any(map(_is_drain, combined.failures(state))):
-            # Reboots during maintenance do not count as flapping.
-            return STEADY
-        seen = Observation(state.verdict is Verdict.DOWN, has_failed, state.failures > 0)
-        return damping.observe(self.flaps.get(key, STEADY), seen, now, settings)
 
     def _condition(self, key: TargetKey, state: TargetState, now: float) -> Condition:
         signs = self._loads.pop(key, IDLE)
