@@ -1,6 +1,6 @@
 # Everything happens in .venv; a fresh Debian needs python3, python3-venv and make.
 #
-# requirements/ names what is installed, and the hash of each file: the same today and in a year.
+# requirements/ pins the version and hash of each library, so that installs are reproducible.
 # `make lock` writes it. pyproject.toml says which versions rrdns can work with.
 
 PYTHON ?= python3
@@ -12,9 +12,9 @@ STAMP := .venv/.installed
 LOCKED := install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes
 BUILT := --quiet --disable-pip-version-check --no-build-isolation --no-deps --no-index
 
-# `make test ARGS=tests/e2e` runs a part of the tests, and then no coverage is asked for.
+# `make test ARGS=tests/e2e` runs only those tests, without the coverage requirement.
 ARGS ?=
-# The number of tests that run at the same time: many wait for servers, and need no core.
+# The number of parallel tests. It exceeds the number of cores, because many tests wait for servers.
 JOBS ?= $(shell expr 3 \* $$(nproc))
 BENCH_ARGS ?=
 # `make lock UPGRADE=1` raises all versions.
@@ -29,7 +29,7 @@ WHEEL ?=
 # The extras of pyproject.toml that are installed too.
 EXTRAS ?=
 ALL_EXTRAS := $(patsubst requirements/run-%.txt,%,$(wildcard requirements/run-*.txt))
-# Where rrdns is found on the PATH, its man pages and its completions; and where its units are.
+# LOCAL is the prefix for the rrdns command, man pages and completions; UNITS is for systemd units.
 LOCAL ?= /usr/local
 UNITS ?= /etc/systemd/system
 ZSH ?= site-functions
@@ -53,7 +53,7 @@ $(RUNS): requirements/run.txt requirements/build.txt pyproject.toml setup.py $(N
 	@$(PYTHON) -m venv .venv
 	@echo "- the libraries that rrdns uses"
 	@$(BIN)/pip $(LOCKED) -r requirements/run.txt -r requirements/build.txt
-	@echo "- rrdns itself, with its compiled executor where there is a C compiler"
+	@echo "- rrdns itself, with its C extensions if there is a C compiler"
 	@$(BIN)/pip install $(BUILT) --editable .
 	@$(BIN)/rrdns --version
 	@touch $@

@@ -1,8 +1,8 @@
-"""What `pyproject.toml` has no words for: the compiled extensions, and the version with its commit.
+"""Builds the C extensions, and adds the commit to the version; `pyproject.toml` can do neither.
 
-The extensions are optional: where no compiler or no Python headers are, pure Python serves. The
-environment variable RRDNS_NATIVE says otherwise: `require` makes a failure of the build an error,
-`skip` builds nothing.
+The extensions are optional: without a compiler or the Python headers, rrdns runs in pure Python.
+The environment variable RRDNS_NATIVE changes that: `require` makes a failed build an error, and
+`skip` builds no extensions.
 """
 
 import os
@@ -19,12 +19,12 @@ from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
 
 ROOT = Path(__file__).resolve().parent
-# A build from outside does not have the source on its path.
+# An isolated build (pip, build) does not have the source tree on sys.path.
 sys.path.insert(0, str(ROOT))
 
 from rrdns.process.version import version  # noqa: E402
 
-# Portable code: a wheel runs on any machine of its architecture.
+# No CPU-specific compiler flags, so that a wheel runs on any machine of its architecture.
 _FLAGS = ["-O3", "-Wno-unused-function"]
 _SOURCES = {
     "rrdns.model._domain_loops": "rrdns/model/_domain_loops.pyx",
@@ -39,7 +39,7 @@ _SOURCES = {
 class CythonExtension(Extension):
     """An extension with its settings for Cython, which translates it when it is compiled."""
 
-    # Numbers are C's; lists and what else belongs to Python is checked as it is there.
+    # Use C semantics for division. Cython's other run-time checks, such as on list bounds, stay on.
     cython_directives: ClassVar = {"language_level": 3, "cdivision": True}
     cython_c_in_temp = True
 
@@ -52,17 +52,18 @@ def can_compile(environment: Mapping[str, str]) -> bool:
 
 
 def extensions(environment: Mapping[str, str]) -> list[Extension]:
-    """Return what is to be built; ValueError if RRDNS_NATIVE is a word that we do not know."""
+    """Return the extensions to build; raises ValueError if RRDNS_NATIVE has an unknown value."""
     wanted = environment.get("RRDNS_NATIVE") or "auto"
     if wanted not in ("auto", "require", "skip"):
-        raise ValueError(f"RRDNS_NATIVE is {wanted!r}, and neither auto, require nor skip")
+        raise ValueError(f"RRDNS_NATIVE is {wanted!r}: use auto, require or skip")
     if wanted == "skip":
         return []
     if wanted == "auto" and not can_compile(environment):
-        # Translating them to C would take half a minute, for nothing.
-        print("no C compiler, or no Python.h: pure Python will answer")
+        # Skip Cython too: it would spend half a minute generating C that cannot be compiled.
+        print("no C compiler or no Python.h: rrdns will run in pure Python")
         return []
-    # What RRDNS_NATIVE_FLAGS names comes last, so that it wins: `make fuzz-native` uses it.
+    # RRDNS_NATIVE_FLAGS come last, so that they override the default compiler flags. `make
+    # fuzz-native` relies on that.
     more = environment.get("RRDNS_NATIVE_FLAGS", "").split()
     return [
         CythonExtension(
@@ -80,26 +81,26 @@ def stamp(directory: str) -> None:
     """Write the version of this build into a copy of the package."""
     path = Path(directory, "rrdns", "__init__.py")
     text = re.sub(r'(?m)^__version__ = ".*"$', f'__version__ = "{version(ROOT)}"', path.read_text())
-    # A copy may be a hard link to the source.
+    # Unlink before writing, because the copied file may be a hard link to the source file.
     path.unlink()
     path.write_text(text)
 
 
 class StampedBuild(build_py):
-    """Copies the modules for a wheel; an editable install has no copy."""
+    """Builds the modules for a wheel, with the full version; editable installs are not stamped."""
 
     def run(self) -> None:
-        """Copy, and write the version."""
+        """Copy the modules, then write the version into the copy."""
         super().run()
         if not self.editable_mode:
             stamp(self.build_lib)
 
 
 class StampedSource(sdist):
-    """Makes an sdist, which knows its commit without git."""
+    """Builds an sdist with the commit in its version, since the sdist has no git history."""
 
     def make_release_tree(self, base_dir: str, files: list[str]) -> None:
-        """Copy, and write the version."""
+        """Copy the source tree, then write the version into the copy."""
         super().make_release_tree(base_dir, files)
         stamp(base_dir)
 

@@ -1,4 +1,4 @@
-"""Fixtures for all tests; what they are made of lives in `support`."""
+"""Fixtures and hooks for all tests; their helpers are in the `support` package."""
 
 import gc
 import os
@@ -13,25 +13,28 @@ from support.machines.ports import free_port
 from support.machines.programs import require_program
 from support.stages.executors import MAKERS, Maker
 
-# What the collection of tests loads and makes stays until the end: to look for garbage there, now
-# and in each test that does so, takes long.
+# Disable garbage collection while pytest collects the tests. Objects created then live until the
+# end, and scanning them, now and in every test that calls gc.collect(), is slow.
 gc.disable()
 
-# The same examples every time: a change that fails, fails on every machine. `make fuzz` looks for
-# others. Here is no deadline, because other tests run beside.
+# Hypothesis uses the same examples in every run, so a failure reproduces on every machine; `make
+# fuzz` tries others. There is no deadline, because tests run in parallel.
 settings.register_profile("seeded", derandomize=True, deadline=None, max_examples=25)
 settings.load_profile("seeded")
 
-# What a shell starts in the background ignores Ctrl-C, and so would all programs of the tests.
+# Restore the SIGINT handler: a shell's background jobs ignore SIGINT, and every program that the
+# tests start would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# Each of the many servers that start here would compile all modules again.
+# Allow bytecode caching, or each server that a test starts would compile all modules again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
-# `require_program` looks there too, and some tests then start the program by its bare name.
+# Add the sbin directories to PATH: `require_program` searches them, and some tests then start the
+# program by its bare name.
 os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 
-# These files take longest, and nothing should wait for them at the end.
+# The slowest test files. They start first, so that a parallel run does not wait for them at the
+# end.
 LONGEST = (
     "test_packaging.py",
     "test_databases.py",
@@ -62,7 +65,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Let the longest files begin."""
+    """Sort the slowest test files first."""
     items.sort(
         key=lambda item: (
             LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST)
@@ -72,7 +75,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtestloop() -> None:
-    """Collect the garbage of the tests alone."""
+    """Re-enable garbage collection, but only for objects that are created from now on."""
     gc.freeze()
     gc.enable()
 
@@ -85,7 +88,7 @@ def require_program_fixture() -> Callable[[str], str]:
 
 @pytest.fixture(scope="session", autouse=True)
 def anyio_backend() -> str:
-    """The event loop of async tests and fixtures; a test that is not async may use the latter."""
+    """Run async tests and fixtures on asyncio; synchronous tests may use async fixtures too."""
     return "asyncio"
 
 
@@ -97,14 +100,14 @@ def port() -> int:
 
 @pytest.fixture(scope="session", params=MAKERS)
 def make_executor(request: pytest.FixtureRequest) -> Maker:
-    """What makes an executor of a table; a test that asks for it runs once for each kind."""
+    """A factory of executors (table lookup engines); the test runs once per implementation."""
     maker: Maker = MAKERS[request.param]
     return maker
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
-    """Count no lines while a test runs that is marked `untraced`."""
+    """Suspend coverage tracing during tests that are marked `untraced`."""
     tracer = sys.gettrace()
     if item.get_closest_marker("untraced") is None or tracer is None:
         return (yield)

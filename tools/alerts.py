@@ -13,14 +13,14 @@ FILE = ROOT / "deploy" / "prometheus" / "rules.yml"
 PAGE = ROOT / "docs" / "metrics.md"
 _WIDTH = 100
 _HEAD = """\
-# Alerts for rrdns. Name this file under rule_files in prometheus.yml, and the scrape job rrdns.
-# `make docs` writes it from rrdns/features/alerts/rules.py.
+# Alerts for rrdns. List this file under rule_files in prometheus.yml; name the scrape job rrdns.
+# `make docs` generates this file from rrdns/features/alerts/rules.py.
 #
 #   promtool check rules rules.yml
 #   promtool test rules *_test.yml
 #
-# severity page: mail is or may soon be lost, somebody should look now. ticket: in working hours.
-# runbook: a page of the documentation, which stands beside this directory.
+# Severity `page`: mail is or may soon be lost; act now. `ticket`: can wait for working hours.
+# `runbook` is the path of a page in the rrdns manual.
 
 groups:
   - name: rrdns

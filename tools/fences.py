@@ -19,7 +19,7 @@ _FENCE = re.compile(r"^( *)```(\S+)(?: ([^\n]*))?\n(.*?)^\1```$", re.MULTILINE |
 
 
 class Fence(NamedTuple):
-    """A block, with its page and the line of its fence."""
+    """A fenced code block, with its Markdown page and the line number of its opening fence."""
 
     page: Path
     line: int

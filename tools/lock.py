@@ -3,7 +3,7 @@
     python -m tools.lock [--upgrade]
 
 `everything.txt` is resolved first, for all supported versions of Python at once. Each other file
-is a part of it, so that any of them can be installed together. A version that still fits stays as
+is a subset of it, so that any of them can be installed together. A version that still fits stays as
 it is; `--upgrade` takes the newest of each.
 """
 
@@ -69,7 +69,7 @@ def without_wheels() -> list[str]:
 
 
 def main() -> None:
-    """Write all files, and remove those of extras that are gone."""
+    """Write all files in requirements/, and delete those of extras that no longer exist."""
     LOCKS.mkdir(exist_ok=True)
     files = plan(tomllib.loads(PROJECT.read_text()))
     for name, words in files.items():

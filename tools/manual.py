@@ -110,7 +110,7 @@ def _released() -> str:
     return str(day)
 
 
-# --- text from the commands' help ---------------------------------------------------------------
+# --- man page text generated from the commands' help ----------------------------------------------
 
 
 def _command(command: click.Command, context: click.Context) -> list[str]:

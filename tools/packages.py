@@ -14,7 +14,8 @@ ROOT = Path(__file__).parents[1]
 PACKAGE = ROOT / "rrdns"
 PAGE = ROOT / "docs" / "architecture.md"
 HIGHEST_PURE_LAYER = 3
-# The modules of a feature that hold only values and the definition of its keys.
+# Names of the modules in a feature package that hold only data classes and its configuration
+# schema.
 VALUE_ROLES = ("model", "schema")
 _PURE_ROLES = (*VALUE_ROLES, "config")
 
@@ -28,7 +29,7 @@ class CorePackage(NamedTuple):
 
 
 class Feature(NamedTuple):
-    """A package in `rrdns/features/`; `pure` names the modules that are pure besides the usual."""
+    """A package in `rrdns/features/`; `pure` names its additional modules that must do no I/O."""
 
     name: str
     purpose: str
@@ -80,12 +81,12 @@ def modules() -> dict[str, Path]:
 
 
 def pure_files() -> list[str]:
-    """Return the paths of the pure modules, relative to the repository."""
+    """Return the repository paths of the pure modules (those that do no I/O)."""
     return [str(path.relative_to(ROOT)) for name, path in modules().items() if is_pure(name)]
 
 
 def pure_tests() -> list[str]:
-    """Return the paths of the unit tests that must cover the pure modules."""
+    """Return the paths of the unit tests that must cover the pure (I/O-free) modules."""
     unit, names = ROOT / "tests" / "unit", modules()
     paths = []
     for path in sorted(unit.glob("*/**/test_*.py")):
@@ -95,7 +96,8 @@ def pure_tests() -> list[str]:
         module = max(
             (name for name in names if subject.startswith(f"{name}_")), key=len, default=""
         )
-        # A feature's test that is named after no module may cover any of them.
+        # A feature's test file that is not named after a module may cover any module of that
+        # feature.
         if is_pure(module or package) or (not module and feature_role(package)):
             paths.append(str(path.relative_to(ROOT)))
     return paths

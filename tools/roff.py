@@ -16,7 +16,7 @@ _LITERAL = {**_ESCAPES, "-": r"\-", "'": r"\(aq", '"': r"\(dq"}
 
 
 def plain(text: str) -> str:
-    """Return text without any marks as roff."""
+    """Escape plain text, which has no Markdown markup, for roff."""
     return _escaped(text, _ESCAPES)
 
 
@@ -56,13 +56,13 @@ def line(text: str) -> str:
 
 
 def fill(text: str) -> list[str]:
-    """Return roff text as short lines, which are filled when they are shown."""
+    """Wrap roff text into short source lines; man reflows them for display."""
     lines = textwrap.wrap(text, WIDTH, break_long_words=False, break_on_hyphens=False)
     return [line(one) for one in lines]
 
 
 def code(lines: Sequence[str]) -> list[str]:
-    """Return a block of code, as it stands."""
+    """Return a code block as roff, with its line breaks preserved."""
     return [".PP", ".in +4n", ".EX", *(line(literal(one)) for one in lines), ".EE", ".in"]
 
 
@@ -91,7 +91,7 @@ def tidy(lines: Sequence[str]) -> list[str]:
     ]
 
 
-# --- blocks -----------------------------------------------------------------------------------
+# --- Markdown blocks: headings, lists, tables, code -----------------------------------------------
 
 Block = tuple[str, list[str]]
 
@@ -133,7 +133,7 @@ def _kind(first: str) -> str:
 def _heading(lines: list[str]) -> list[str]:
     marks, _, title = lines[0].partition(" ")
     bare = title.replace("`", "")
-    # The page's own title is in the header.
+    # Omit the Markdown page's title, because the man page header already has it.
     if marks == "#":
         return []
     return [f".SH {plain(bare.upper())}" if marks == "##" else f".SS {plain(bare)}"]

@@ -15,7 +15,7 @@ from xml.etree import ElementTree
 from tools import packages
 
 INSTALL_COMMAND = "tools/install_test_programs"
-# In this order, the longest files do not come last.
+# Keep the collection order, which starts the slowest test files first.
 _PARALLEL = ("--dist=loadfile", "--no-loadscope-reorder", "--durations=25")
 
 
@@ -41,7 +41,8 @@ def run_all(jobs: str) -> Result:
     """Run all tests, and require complete branch coverage of the pure modules."""
     pure_tests = packages.pure_tests()
     _run_module("coverage", "erase")
-    # Only these tests measure coverage, which makes them three times as slow.
+    # Only the unit tests of the pure (I/O-free) modules run with coverage, because it makes tests
+    # three times slower.
     coverage = ("--cov=rrdns", "--cov-branch", "--cov-report=")
     cores = len(os.sched_getaffinity(0))
     pure = run_pytest(*_PARALLEL, f"--numprocesses={cores}", *coverage, *pure_tests)

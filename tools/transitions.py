@@ -1,4 +1,4 @@
-"""Generates the table of a target's state transitions by running the state machine.
+"""Generates the table of health state transitions by running the state machine.
 
 ``python -m tools.transitions`` writes it into docs/health.md (`make docs`).
 """
@@ -84,7 +84,7 @@ def _name(state: TargetState) -> str:
 
 
 def page(text: str) -> str:
-    """Return the page with the table in its place."""
+    """Return docs/health.md with a current table of state transitions."""
     before, rest = text.split(BEGIN)
     return before + BEGIN + table() + END + rest.split(END)[1]
 

@@ -1,11 +1,11 @@
-# Whom Alertmanager tells, for compose.yaml: put your mail server and address here.
+# Alertmanager's recipients for compose.yaml: put your mail server and address here.
 
 global: {smtp_smarthost: "mail.example.com:25", smtp_from: alerts@example.com}  # CHANGE
 
 route:
   receiver: ops
   group_by: [alertname]
-  # What can wait until morning is repeated once a day.
+  # Alerts of severity "ticket" are not urgent, so they are repeated only once a day.
   routes: [{matchers: [severity="ticket"], receiver: ops, repeat_interval: 24h}]
 
 receivers:

@@ -1,4 +1,4 @@
-# Scrapes the rrdns of compose.yaml. On machines of your own, name theirs under targets.
+# Scrapes the rrdns container of compose.yaml. For your own servers, list them under `targets`.
 
 global:
   scrape_interval: 15s
@@ -12,7 +12,7 @@ alerting:
 
 scrape_configs:
   - job_name: rrdns
-    # Keeps the labels node and role of rrdns where the target has labels of those names.
+    # Keep rrdns's `node` and `role` labels even if the scrape target has labels of the same names.
     honor_labels: true
     static_configs:
       - targets: ["rrdns:9353"]

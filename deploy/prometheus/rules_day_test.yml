@@ -1,4 +1,5 @@
-# As rules_test.yml, for what takes a day. Evaluated each minute, that would take long.
+# Tests of the alerts that take a day to fire. They are separate from rules_test.yml, whose
+# one-minute evaluation interval would make them slow.
 
 rule_files: [rules.yml]
 evaluation_interval: 30m

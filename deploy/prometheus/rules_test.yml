@@ -1,4 +1,4 @@
-# promtool test rules *_test.yml: each alert, when it has to come and when it must not.
+# Tests that each alert fires when it should, and only then. Run: promtool test rules *_test.yml
 
 rule_files: [rules.yml]
 evaluation_interval: 1m
@@ -84,7 +84,7 @@ tests:
               summary: "ns1:9353 cannot check any node"
               description: "The cause is local to that server: its firewall, routes or limit of open files. `rrdns status` there shows the error. A node that fails now stays in its DNS answers."
               runbook: docs/operations.md#the-checks-do-not-work
-      # One alert says it.
+      # The same problem must not raise a second alert.
       - {eval_time: 11m, alertname: RrdnsChecksLocalTrouble, exp_alerts: []}
 
   - name: a checker that stands still
@@ -335,7 +335,7 @@ tests:
         values: 0+60x10 600x40
       - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns2:9353"}
         values: 0+60x50
-      # Nobody ever asked the third one, and peers alone ask the fourth.
+      # ns3 has never been queried, and ns4 is queried only by its peers.
       - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns3:9353"}
         values: 0x20
       - series: rrdns_dns_outside_responses_total{job="rrdns", instance="ns4:9353"}

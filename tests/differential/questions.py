@@ -1,6 +1,6 @@
-"""Which questions are asked: every name of the zones and what is near it, in many manners.
+"""Generates the queries: every name in the zones and names near it, with many EDNS variants.
 
-Deterministic: a seeded generator chooses, so that a difference can be asked for again.
+The random choices are seeded, so that a difference between servers can be reproduced.
 """
 
 import random
@@ -20,7 +20,7 @@ SEED = 20240229
 TYPES = (
     "A", "AAAA", "MX", "NS", "SOA", "TXT", "CNAME", "DS", "SRV", "ANY", "TYPE65280", "TYPE65282",
 )  # fmt: skip
-# Each manner of EDNS, as the OPT record of the query.
+# The EDNS variants, each as the OPT record of the query.
 MANNERS = {
     "plain": b"",
     "512": opt(512),
@@ -33,9 +33,10 @@ MANNERS = {
     "unknown flags": opt(1232, flags=0x7FFF),
     "client subnet": opt(1232, options=[(8, bytes.fromhex("000118000c0000"))]),
 }
-# Mostly what clients send; but an unknown version says nothing of the name.
+# The weights of the EDNS variants favour those that real clients send. An unknown EDNS version has
+# weight 0, because its reply does not depend on the queried name.
 _WEIGHTS = (6, 1, 6, 3, 1, 4, 0, 1, 1, 1)
-# A name of every kind of answer.
+# One name for each kind of answer; these names are queried with every EDNS variant.
 _EVERY_MANNER = (
     "www", "nothere", "between", "x.wild", "sub", "medium", "large", "chain1", "bigglue",
     "leaf.renamed", f"{'x' * 63}.{'x' * 63}.long",
@@ -86,7 +87,7 @@ def _owners() -> dict[dns.name.Name, set[str]]:
 
 
 def _near(owner: dns.name.Name, chance: random.Random) -> Iterator[dns.name.Name]:
-    """Yield names that are likely not there, and yet must be answered from what is near them."""
+    """Yield names near `owner` that probably do not exist, to test wildcards and NXDOMAIN."""
     first, *rest = owner.labels
     prefixes = ([b"nothere"], [b"*"], [b"a", b"b"], [b"\0\xff"], [b"x" * 63])
     candidates = [
@@ -102,11 +103,11 @@ def _near(owner: dns.name.Name, chance: random.Random) -> Iterator[dns.name.Name
         try:
             yield dns.name.Name(labels)
         except dns.exception.DNSException:
-            continue  # over 63 or 255 octets
+            continue  # A label exceeds 63 bytes, or the name 255.
 
 
 def _cased(name: dns.name.Name, chance: random.Random) -> str:
-    """Return a name as a resolver that mixes the case would ask for it."""
+    """Return a name in random case, as a resolver with 0x20 encoding would send it."""
     labels = (
         bytes(
             octet ^ 0x20

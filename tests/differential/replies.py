@@ -1,4 +1,4 @@
-"""What a reply says, and how a server is asked."""
+"""Parses DNS replies into a comparable form, and sends queries to a server."""
 
 import socket
 import struct
@@ -16,7 +16,8 @@ import dns.rdatatype
 _DEADLINE_SECONDS = 5
 _FLAGS = {"AA": 0x0400, "TC": 0x0200, "RD": 0x0100, "RA": 0x80, "Z": 0x40, "AD": 0x20, "CD": 0x10}
 A, NS, CNAME, SOA, MX, AAAA, DNAME, OPT = 1, 2, 5, 6, 15, 28, 39, 41
-# The places of names in the RDATA of types that may be compressed (RFC 3597, section 4).
+# For each type whose RDATA may hold compressed names (RFC 3597, section 4): the offset of the first
+# name, and the number of names.
 _NAMES_AT = {NS: (0, 1), CNAME: (0, 1), SOA: (0, 2), 12: (0, 1), MX: (2, 1)}
 
 
@@ -39,9 +40,9 @@ Section = frozenset[Line]
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """What a reply says, whatever the order of its records and the case of its names.
+    """A parsed reply, independent of record order and of the case of names.
 
-    `opt` is the version and the flags of the OPT, `options` the codes of its options.
+    `opt` is the version and the flags of the OPT record, `options` the codes of its options.
     """
 
     rcode: int
@@ -67,7 +68,7 @@ def name_of(wire: bytes) -> dns.name.Name:
 
 @cache
 def said(wire: bytes) -> Said:
-    """Read a reply of class IN. Small, since dnspython would take minutes for all of them."""
+    """Parse a reply of class IN; dnspython would take minutes for the thousands of replies."""
     _, flags, questions, *counts = struct.unpack_from("!6H", wire)
     rcode, opt = flags & 15, None
     options: tuple[int, ...] = ()
@@ -129,7 +130,7 @@ def _options(rdata: bytes) -> Iterator[int]:
 
 
 class Client:
-    """Asks one server over UDP and TCP, one question at a time."""
+    """Queries one server over UDP and TCP, one query at a time."""
 
     def __init__(self, address: str, port: int) -> None:
         self._place = (address, port)
@@ -151,7 +152,7 @@ class Client:
         self._tcp.close()
 
     def ask(self, packet: bytes, tcp: bool) -> bytes:
-        """Return the reply to a query; raises TimeoutError where none comes."""
+        """Return the reply to a query; raises TimeoutError if there is none."""
         if not tcp:
             self._udp.send(packet)
             return self._udp.recv(65535)

@@ -1,7 +1,7 @@
-"""The differences that remain, each a rule with a name under which docs/conformance.md explains it.
+"""The known differences from NSD and Knot, as named rules that docs/conformance.md explains.
 
-A rule turns what the other server said into what rrdns should say instead, or returns None where
-it does not apply. It is as narrow as the difference.
+A rule converts the other server's reply into the reply expected from rrdns, or returns None if it
+does not apply. Each rule matches as few replies as possible.
 """
 
 from collections.abc import Callable
@@ -24,7 +24,7 @@ Adjust = Callable[[Question, Said, Said], Said | None]
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One known difference from some servers."""
+    """One known way in which the replies of the listed servers differ from those of rrdns."""
 
     name: str
     servers: frozenset[str]

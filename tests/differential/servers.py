@@ -21,9 +21,9 @@ ADDRESS = "127.0.0.1"
 
 @dataclass(frozen=True, slots=True)
 class ZoneSource:
-    """One zone: its static records are a file of its name; SOA, NS and addresses stand here.
+    """A test zone: its SOA, NS and glue are defined here, its other records in `APEX.zone`.
 
-    `servers` are names as the configuration writes them, with their addresses.
+    `servers` maps the name servers, written as in the rrdns configuration, to their addresses.
     """
 
     apex: str
@@ -79,7 +79,8 @@ ZONES = (
     ZoneSource("orphan.example.com", 9, 60, 3600, _OUTSIDE),
     ZoneSource("deep.below.sub.example.com", 10, 60, 3600, _OUTSIDE),
     ZoneSource("far.inner.example.org", 14, 60, 3600, _OUTSIDE),
-    # The minimum is over the TTL of the SOA: that one counts (RFC 2308, section 5).
+    # This zone's SOA minimum exceeds the SOA's TTL, so negative answers use the TTL (RFC 2308,
+    # section 5).
     ZoneSource("example.net", 11, 7200, 600, _OUTSIDE),
     ZoneSource("example.org", 12, 60, 3600, _OUTSIDE),
     ZoneSource("example", 13, 3600, 3600, {"ns.example.com.": (), "ns.example.net.": ()}),
@@ -88,7 +89,7 @@ ZONES = (
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """Where each server answers; `rrdns` with the compiled executor, where that is built."""
+    """The port of each server; `rrdns` uses the C extension if it is built."""
 
     rrdns: int
     rrdns_python: int
@@ -98,7 +99,7 @@ class Ports:
 
 @contextmanager
 def servers(directory: Path) -> Iterator[Ports]:
-    """Run all of them until the block ends; each answers for every zone when it begins."""
+    """Run NSD, Knot and rrdns during the `with` block; all serve every zone when it starts."""
     nsd, knotd = require_program("nsd"), require_program("knotd")
     ports = Ports(*(free_port(ADDRESS) for _ in range(4)))
     for zone in ZONES:

@@ -1,4 +1,4 @@
-"""Thousands of questions to rrdns, NSD and Knot: what they say differs by the named rules alone."""
+"""Sends thousands of queries to rrdns, NSD and Knot; only documented differences are allowed."""
 
 from collections import Counter
 from pathlib import Path
@@ -19,7 +19,7 @@ Replies = list[tuple[Question, dict[str, bytes]]]
 
 @pytest.fixture(scope="module")
 def replies(tmp_path_factory: pytest.TempPathFactory) -> Replies:
-    """What each server said to each question."""
+    """Each server's reply to each query."""
     found: Replies = []
     with (
         servers(tmp_path_factory.mktemp("differential")) as ports,
@@ -32,7 +32,7 @@ def replies(tmp_path_factory: pytest.TempPathFactory) -> Replies:
         for question in questions():
             packet = question.packet
             wires = {name: client.ask(packet, question.tcp) for name, client in clients.items()}
-            # 0x20: the question comes back as it was asked (RFC 4343, section 4.1).
+            # The reply must repeat the question in its original case (0x20; RFC 4343, section 4.1).
             assert packet[12:].startswith(_question_of(wires["rrdns"])), question
             found.append((question, wires))
     return found
@@ -77,7 +77,7 @@ def test_the_replies_are_the_same_but_for_the_rules(replies: Replies, server: st
             differences.append(f"{question}\nrrdns: {ours}\n{server}: {theirs}\n")
     shown = "\n".join(differences[:_SHOWN])
     assert not differences, f"{len(differences)} differences from {server}, such as\n{shown}"
-    # A rule that nothing needs is a difference that is gone: it has to go too.
+    # Every rule must be used: an unused rule describes a difference that no longer exists.
     assert set(used) == {rule.name for rule in RULES if server in rule.servers}
 
 

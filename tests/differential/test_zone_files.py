@@ -1,4 +1,4 @@
-"""Zone files: rrdns answers with the records that BIND reads in them, whoever wrote the file."""
+"""rrdns reads the same records from a zone file as BIND does, whichever program wrote it."""
 
 import csv
 import subprocess
@@ -19,11 +19,12 @@ from rrdns.model.names import Name, from_text, is_below, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, NS, SOA, type_text
 from rrdns.zonefile.reader import read_zone
 
-# Public test files of other projects, which are no part of this one: they may stand beside it.
+# An optional directory, outside this repository, with public test zone files of other projects.
 PUBLIC = Path(__file__).parents[3] / "shared" / "zonefiles"
-# Rare types that the library for RDATA reads more strictly than BIND: such a line is told.
+# The number of lines that rrdns may reject: its RDATA parser is stricter than BIND for some rare
+# types.
 MOST_REFUSED = 12
-# Types for private use: some are ALIAS and the like, which nobody asks for.
+# Private-use types start here. They are not compared: some are pseudo-records such as ALIAS.
 FIRST_PRIVATE = 65280
 APEX = from_text("shop.test")
 HEAD = """\
@@ -39,7 +40,7 @@ Records = dict[tuple[str, str], tuple[int, frozenset[bytes]]]
 
 
 def bind(path: Path, apex: Name) -> Records | None:
-    """What BIND answers with, None if it refuses the file."""
+    """Return the records that BIND would serve from a zone file, or None if it rejects the file."""
     command = ["named-compilezone", "-q", "-i", "none", "-k", "ignore", "-o", "-"]
     done = subprocess.run(
         [*command, to_text(apex), path], capture_output=True, cwd=path.parent, check=False
@@ -61,7 +62,7 @@ def bind(path: Path, apex: Name) -> Records | None:
         for (owner, rrtype), rrset in sets.items()
         if rrtype != SOA
         and not any(owner != above and is_below(owner, above) for above in redirected)
-        # A delegation comes before a DNAME of the same name, and a CNAME before all else.
+        # At one name, a delegation takes precedence over a DNAME, and a CNAME over other types.
         and not (rrtype == DNAME and owner in delegated)
         and (rrtype == CNAME or (owner, CNAME) not in sets)
         and rrtype < FIRST_PRIVATE
@@ -69,7 +70,7 @@ def bind(path: Path, apex: Name) -> Records | None:
 
 
 def rrdns(path: Path, apex: Name) -> tuple[Records, list[str]]:
-    """What rrdns answers with, and the errors that it tells."""
+    """Return the records that rrdns would serve from a zone file, and the errors it reports."""
     shown = str(path.with_name(f"{to_text(apex)}zone"))
 
     def read(file: Path) -> bytes:
@@ -121,7 +122,7 @@ LINES = {
     [
         *(pytest.param(text, id=name) for name, text in _made()),
         *(pytest.param(HEAD + lines, id=name) for name, lines in LINES.items()),
-        # Windows: no TTL but the SOA's minimum.
+        # A Windows DNS export: no $TTL, so the SOA minimum is the default TTL.
         pytest.param(
             "@ SOA ns. root. (7 900 600 86400 3600 )\n@ NS ns.\na 600 A 192.0.2.1\nb A 192.0.2.2\n",
             id="without TTL",
@@ -133,7 +134,7 @@ def test_a_file_has_the_records_that_bind_reads(tmp_path: Path, text: str) -> No
     path = tmp_path / "zone"
     path.write_text(text, newline="")
     theirs = bind(path, APEX)
-    # BIND does not know the ages that Windows writes, nor that a name lacks its last dot.
+    # BIND may reject Windows exports, which have [AGE:n] fields and names without the final dot.
     assert theirs is not None or text.startswith((";;", ";\r\n"))
     found, errors = rrdns(path, APEX)
     assert errors == []
@@ -143,7 +144,7 @@ def test_a_file_has_the_records_that_bind_reads(tmp_path: Path, text: str) -> No
 @pytest.mark.parametrize(
     ("lines", "kept"),
     [
-        # PowerDNS answers with the CNAME.
+        # If a name has a CNAME and other records, the CNAME is served, as in PowerDNS.
         ("a CNAME www\na TXT x\n", {"CNAME"}),
         ("a CNAME www\na CNAME b\n", {"CNAME"}),
         ("a ALIAS www.panel.test.\na TXT x\n", {"TXT"}),

@@ -1,1 +1,1 @@
-"""Inputs that nobody thought of, made from packets that somebody did: the golden cases'."""
+"""Fuzz tests, whose inputs are mutations of the query packets in tests/golden."""

@@ -1,7 +1,7 @@
 """`make fuzz`: look for an input that breaks an invariant, for SECONDS.
 
-With atheris what an input reaches in the code guides what is tried next; where it is not there
-(not every platform has it) mutations of the seeds are tried at random.
+With atheris, the fuzzing is coverage-guided. Without it (not every platform has it), the seeds are
+mutated at random.
 """
 
 import random
@@ -18,10 +18,10 @@ _PACKET, _STREAM = b"P", b"S"
 
 
 class Target:
-    """Both targets in one: the first octet says which is meant."""
+    """Combines the packet and TCP stream fuzz targets; the first input byte selects one."""
 
     def __init__(self) -> None:
-        # Imported late, so that atheris sees the code that it is to follow.
+        # Imported late, so that atheris can instrument the code under test.
         from fuzz.targets import PacketTarget, StreamTarget, golden_snapshot
 
         snapshot = golden_snapshot()
@@ -74,7 +74,7 @@ def _some(found: list[bytes], seed: int) -> Iterator[bytes]:
 
 
 def main() -> None:
-    """Run for the seconds that the command line says."""
+    """Fuzz for the number of seconds given on the command line."""
     seconds = int(sys.argv[1]) if len(sys.argv) > 1 else 60
     try:
         import atheris  # noqa: F401

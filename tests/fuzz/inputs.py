@@ -1,4 +1,4 @@
-"""Seeds and their mutations; an input is one octet that says how it is asked, and the octets."""
+"""Fuzz seeds and mutations; an input's first byte selects transport and client for the rest."""
 
 import random
 import struct
@@ -14,9 +14,9 @@ _NUMBERS = (0, 1, 2, 41, 63, 64, 127, 128, 255, 256, 512, 0x3FFF, 0x7FFF, 0x8000
 
 
 def packets() -> list[bytes]:
-    """Return the golden cases' packets: everything that an answer is known for.
+    """Return the query packets of the golden test cases.
 
-    Those that have nothing behind the question come with the DO bit, too.
+    Packets that end after the question are also included with the EDNS DO bit set.
     """
     found = list(dict.fromkeys(case.sent(NOW) for case in CASES))
     bare = [packet for packet in found if len(packet) > 16 and packet[4:12] == b"\0\1" + bytes(6)]
@@ -34,7 +34,7 @@ def mutated(seeds: Sequence[bytes], count: int, seed: int) -> Iterator[bytes]:
     dice = random.Random(seed)
     for _ in range(count):
         changed = bytearray(dice.choice(seeds))
-        # Mostly few changes: what is broken everywhere ends at the first check.
+        # Prefer few mutations, because a heavily corrupted packet fails the parser's first check.
         for _ in range(dice.choice((0, 1, 1, 1, 2, 4, 8))):
             _change(changed, seeds, dice)
         yield bytes([dice.randrange(256)]) + bytes(changed[:MAX_OCTETS])
@@ -60,7 +60,7 @@ def _change(data: bytearray, seeds: Sequence[bytes], dice: random.Random) -> Non
         case 6:
             data[at : at + 2] = bytes([_POINTER | dice.randrange(2), dice.randrange(256)])
         case 7:
-            # Counts and flags decide most.
+            # Mutate a flag or count in the DNS header, since these affect the parser most.
             place = dice.choice((2, 3, 4, 5, 7, 9, 11))
             data[place : place + 1] = bytes([dice.randrange(4)])
         case _:

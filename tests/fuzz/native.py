@@ -1,8 +1,8 @@
-"""`make fuzz-native`: the compiled executor under two sanitizers, for SECONDS.
+"""`make fuzz-native`: fuzzes the C executor under two sanitizers, for SECONDS.
 
-The extension is built a second time, with AddressSanitizer and UndefinedBehaviorSanitizer and into
-a directory of its own. Another interpreter, with their runtime loaded before everything else, tries
-mutations of the golden packets with it until the time is over.
+The extension is built again in a separate directory, with AddressSanitizer and
+UndefinedBehaviorSanitizer. A subprocess that preloads the sanitizer runtime feeds it mutations of
+the golden test packets until the time is up.
 """
 
 import os
@@ -37,7 +37,7 @@ def build(
     needed: str = _RUNTIME,
     names: tuple[str, ...] = ("rrdns.executor._native",),
 ) -> Path:
-    """Return the directory of these extensions with sanitizers, built as far as they are not."""
+    """Build the extensions with sanitizers unless they are up to date; return their directory."""
     require_compiler()
     require_program("gcc")
     if not runtime(needed).is_absolute():
@@ -64,7 +64,8 @@ def run(directory: Path, seconds: int, seed: int) -> subprocess.CompletedProcess
     """Fuzz for `seconds`, in an interpreter with the sanitizers' runtime."""
     words = {
         "LD_PRELOAD": str(runtime(_RUNTIME)),
-        # The interpreter itself leaks on purpose; what it allocates must be seen one by one.
+        # Ignore leaks, since CPython leaks on purpose. Use plain malloc, so that AddressSanitizer
+        # sees each allocation.
         "ASAN_OPTIONS": "detect_leaks=0",
         "UBSAN_OPTIONS": "print_stacktrace=1",
         "PYTHONMALLOC": "malloc",
@@ -90,7 +91,7 @@ def runtime(library: str) -> Path:
 
 
 def _look(seconds: int, directory: Path, seed: int) -> str:
-    """Try inputs in this very process, which the sanitizers end where they find something."""
+    """Fuzz in the current process; a sanitizer aborts the process if it finds an error."""
     import rrdns.executor
 
     rrdns.executor.__path__.insert(0, str(directory / "rrdns" / "executor"))
@@ -104,7 +105,7 @@ def _look(seconds: int, directory: Path, seed: int) -> str:
     found, target = packets(), NativeTarget(golden_snapshots())
     end = time.monotonic() + seconds
     number = 0
-    # A sanitizer ends the process: what it was about has to be written down before.
+    # Write each input to a file before running it, because a sanitizer aborts the process.
     last = os.open(directory / _LAST, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
     while time.monotonic() < end:
         for data in mutated(found, _BATCH, seed + number):
@@ -116,7 +117,7 @@ def _look(seconds: int, directory: Path, seed: int) -> str:
 
 
 def main() -> None:
-    """Run for the seconds that the command line says."""
+    """Fuzz for the number of seconds given on the command line."""
     seconds = int(sys.argv[1])
     if len(sys.argv) > 2:
         sys.stdout.write(_look(seconds, Path(sys.argv[2]), int(sys.argv[3])) + "\n")

@@ -1,4 +1,4 @@
-"""What must hold for every input to the compiled executor, in buffers without an octet to spare."""
+"""The invariants of the C executor, checked with exactly sized buffers to expose overruns."""
 
 from collections.abc import Sequence
 
@@ -16,11 +16,11 @@ _PUBLISHED = 500
 
 
 class NativeTarget:
-    """One packet to executors of several tables in turn, and now and then to the responder.
+    """Sends each packet to C executors, switching tables and sometimes checking the responder.
 
-    Two executors answer the same queries, one in a buffer of the maximum size and one in buffers
-    of exactly the size that the reply takes: there a sanitizer sees an octet read or written too
-    far. A buffer that is too small by one octet has to stay as it was, and the rotation too.
+    Two executors answer the same queries. One uses a buffer of the maximum size. The other uses
+    buffers of exactly the reply's size, so that a sanitizer detects any overrun. With a buffer that
+    is one byte too small, the buffer and the round-robin position must stay unchanged.
     """
 
     def __init__(self, snapshots: Sequence[Snapshot]) -> None:
@@ -32,7 +32,7 @@ class NativeTarget:
         self.count = self.hits = 0
 
     def __call__(self, data: bytes) -> None:
-        """Check one input; AssertionError, or the sanitizer's end of the process."""
+        """Check one input; a failure raises AssertionError, or a sanitizer aborts."""
         how, packet = data[0] if data else 0, data[1:]
         slot, client = how & 3, _CLIENTS[(how & 1) * 2 + (how >> 2 & 1)]
         if not self.count % _PUBLISHED:
@@ -81,7 +81,7 @@ class NativeTarget:
 
 
 def _silence(packet: bytes) -> int:
-    """Return the code for a packet that is no hit."""
+    """Return the executor's result code for a packet that has no precompiled answer."""
     if len(packet) < 12:
         return SHORT
     return RESPONSE if packet[2] & 0x80 else MISS

@@ -13,7 +13,7 @@ from rrdns.selection.snapshot import make_snapshot
 
 
 def golden_snapshots(path: Path = DIRECTORY / "golden.yaml") -> list[Snapshot]:
-    """Return snapshots with none down, then every third target; the same again with signatures."""
+    """Return snapshots with all addresses up or every third one down, unsigned and signed."""
     config = load(path).config
     downs = [[], *(targets_of(config)[first::3] for first in range(3))]
     found = [make_snapshot(config, {target.key: Health.DOWN for target in down}) for down in downs]

@@ -1,4 +1,4 @@
-"""What must hold for every input: scanner, responder, executor, rate limiting, TCP framing."""
+"""Fuzz targets that check the invariants of parsing, answering, rate limiting and TCP framing."""
 
 import asyncio
 import struct
@@ -31,7 +31,7 @@ _IPV4_TCP = 2
 
 
 class Turns:
-    """A rotation that steps as an executor's does."""
+    """A round-robin counter per host and type that advances like an executor's."""
 
     def __init__(self) -> None:
         self._steps: Counter[tuple[Name, int]] = Counter()
@@ -47,9 +47,9 @@ def golden_snapshot(path: Path = DIRECTORY / "golden.yaml") -> Snapshot:
 
 
 class PacketTarget:
-    """One packet to scanner, responder, executors and rate limiter.
+    """Feeds one packet to the parser, the responder, the executors and the rate limiter.
 
-    The executors live on: what one keeps of one packet must not colour the answer to another.
+    The executors are reused, to check that state from one packet never affects another's answer.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
@@ -61,7 +61,7 @@ class PacketTarget:
         self.misses = self.hits = 0
 
     def __call__(self, data: bytes) -> None:
-        """Check one input; AssertionError, or whatever was raised."""
+        """Check one input; any exception is a failure."""
         how, packet = data[0] if data else 0, data[1:]
         slot, client = how & 3, _CLIENTS[(how & 1) * 2 + (how >> 2 & 1)]
         unix_now = NOW + (how >> 3) * 20
@@ -93,7 +93,7 @@ class PacketTarget:
 
 
 def check_reply(packet: bytes, reply: bytes, most_octets: int) -> None:
-    """Check what holds for the reply to any packet; dnspython must be able to read it whole."""
+    """Check the invariants of every reply, including that dnspython can parse all of it."""
     assert 12 <= len(reply) <= most_octets
     assert reply[:2] == packet[:2]
     assert reply[2] & 0xF8 == packet[2] & 0x78 | 0x80
@@ -101,7 +101,7 @@ def check_reply(packet: bytes, reply: bytes, most_octets: int) -> None:
     rcode = reply[3] & 15
     assert rcode != SERVFAIL
     assert rcode in (NOERROR, NXDOMAIN) or reply[6:8] == b"\0\0"
-    # An UPDATE's sections mean something else, and dnspython reads them so.
+    # Clear the opcode, because dnspython interprets the sections of an UPDATE differently.
     message = dns.message.from_wire(reply[:2] + bytes([reply[2] & 0x87]) + reply[3:])
     assert len(message.question) == int.from_bytes(reply[4:6], "big") <= 1
     if message.flags & dns.flags.TC:
@@ -109,7 +109,7 @@ def check_reply(packet: bytes, reply: bytes, most_octets: int) -> None:
 
 
 class _Wire(asyncio.Transport):
-    """A connection's other end: keeps what is written, and sometimes does not read for a while."""
+    """A fake TCP transport that records what the server writes, and sometimes stops reading."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -148,7 +148,7 @@ class _Wire(asyncio.Transport):
 
 
 class StreamTarget:
-    """Octets of a TCP client, in pieces of a size, to the framing and what is behind it."""
+    """Feeds a TCP client's byte stream, in chunks, to the server's framing and query handling."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
@@ -161,7 +161,7 @@ class StreamTarget:
         self._loop.close()
 
     def __call__(self, data: bytes) -> None:
-        """Check one input; AssertionError, or whatever was raised."""
+        """Check one input; any exception is a failure."""
         self._loop.run_until_complete(self._feed(data[0] if data else 0, data[1:]))
 
     async def _feed(self, how: int, stream: bytes) -> None:

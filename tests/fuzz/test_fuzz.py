@@ -31,7 +31,7 @@ def test_packets(snapshot: Snapshot, seed: int) -> None:
             target(data)
         except Exception as error:
             raise AssertionError(f"found by {data.hex()}") from error
-    # Mutations that were all rubbish would show nothing.
+    # Enough mutated packets must still be valid queries, or the run would prove nothing.
     assert target.hits > PACKETS // 30
     assert target.misses > PACKETS // 30
 

@@ -6,7 +6,7 @@ from fuzz.native import build, run
 def test_sanitizers_find_nothing() -> None:
     directory = build()
     built = next((directory / "rrdns" / "executor").glob("_native*.so")).read_bytes()
-    # Without these the run would show nothing.
+    # Make sure that both sanitizers are compiled in, or the run would prove nothing.
     assert b"__asan_report_store1" in built
     assert b"__ubsan_handle" in built
     done = run(directory, seconds=2, seed=1)

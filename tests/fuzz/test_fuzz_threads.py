@@ -1,4 +1,4 @@
-"""A moment of what `make fuzz-native` does under ThreadSanitizer, without that."""
+"""A short run of the thread stress test of `make fuzz-native`, without ThreadSanitizer."""
 
 from fuzz.threads_target import stir
 

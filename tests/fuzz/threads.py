@@ -1,7 +1,8 @@
-"""`make fuzz-native`: the compiled loops under ThreadSanitizer, for SECONDS.
+"""`make fuzz-native`: runs the C server loops under ThreadSanitizer, for SECONDS.
 
-UDP and TCP loops answer while another thread publishes tables, sets limits, reads counts, answers
-misses, and closes connections. Another interpreter has the sanitizer's runtime loaded first.
+The UDP and TCP loops answer queries while another thread publishes tables, sets rate limits, reads
+counters, answers queries that have no precompiled answer, and closes connections. This runs in a
+subprocess that preloads the sanitizer runtime.
 """
 
 import asyncio
@@ -16,13 +17,13 @@ _DIRECTORY = ROOT / "build" / "fuzz-threads"
 _FLAGS = "-O1 -g1 -fno-omit-frame-pointer -fsanitize=thread"
 _RUNTIME = "libtsan.so"
 _NAMES = ("rrdns.executor._native", "rrdns.server._loop", "rrdns.server._tcp")
-# Loops share the accounts of rate limiting without a lock: where two of them use one at the same
-# moment, a reply may not be counted (docs/architecture.md).
+# An accepted data race: the loops share the rate-limiting counters without a lock, so a reply may
+# go uncounted if two loops update one counter at once (docs/architecture.md).
 _ACCEPTED = "race:limit_reply\n"
 
 
 def _look(seconds: float, directory: Path) -> None:
-    """Run in this very process, with the extensions of a directory."""
+    """Run the stress test in the current process, with the extensions built in `directory`."""
     import rrdns.executor
     import rrdns.server
 
@@ -36,7 +37,7 @@ def _look(seconds: float, directory: Path) -> None:
 
 
 def main() -> None:
-    """Run for the seconds that the command line says."""
+    """Run the stress test for the number of seconds given on the command line."""
     seconds = float(sys.argv[1])
     if len(sys.argv) > 2:
         _look(seconds, Path(sys.argv[2]))
@@ -49,7 +50,7 @@ def main() -> None:
         "TSAN_OPTIONS": f"exitcode=66 suppressions={accepted}",
         "PYTHONPATH": os.pathsep.join((str(ROOT), str(ROOT / "tests"))),
     }
-    # The sanitizer needs its addresses where it expects them.
+    # ThreadSanitizer needs a fixed memory layout, so turn off address randomization.
     command = ["setarch", "--addr-no-randomize", sys.executable, "-m", "fuzz.threads"]
     sys.exit(
         subprocess.run(

@@ -1,4 +1,4 @@
-"""Compiled loops that answer while another thread does everything that it may do to them."""
+"""Stress test: the C server loops answer queries while another thread keeps reconfiguring them."""
 
 import asyncio
 import time
@@ -27,7 +27,7 @@ _LIMITS = (Limits(exempt=()), Limits(exempt=(), responses_per_second=5, tcp_conn
 
 
 async def stir(seconds: float) -> int:
-    """Use the loops that are built for some seconds; return how many changes they saw."""
+    """Stress the C server loops for `seconds`; return the number of reconfigurations."""
     left, changes = seconds, 0
     end = time.monotonic() + seconds
     while not changes or left > 0:
@@ -47,7 +47,7 @@ async def _session(stage: Stage, made: list[Staged], seconds: float) -> int:
     end, changes = time.monotonic() + seconds, 0
     askers = [client(loop.port) for loop in made]
     peers = [await stage.connect() for _ in range(4)]
-    # One at least, also where the loops took that long to start.
+    # Reconfigure at least once, even if starting the loops used up the time.
     while not changes or time.monotonic() < end:
         table, limit = next(tables), next(limits)
         shared = NativeKind().limits(limit)
@@ -55,7 +55,7 @@ async def _session(stage: Stage, made: list[Staged], seconds: float) -> int:
             for question in _QUESTIONS * 8:
                 asker.send(question)
             loop.publish(table)
-            # The loops of a server share the accounts.
+            # All loops of a server share one set of rate-limiting counters.
             loop.loop.set_limits(shared)
             loop.executor.leads()
         stage.server.publish(table)

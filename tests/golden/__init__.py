@@ -1,1 +1,1 @@
-"""One list of query cases; every executor and both transports are held to it."""
+"""Golden tests: one list of queries and expected replies, run on every executor and transport."""

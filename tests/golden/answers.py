@@ -1,6 +1,6 @@
-"""The cases about what is asked: each row is a QNAME, a QTYPE, and what the zones say to it.
+"""Golden cases for zone contents: each row has a QNAME, a QTYPE and the expected answer.
 
-Every row is asked without EDNS, with it, and with DO; what comes back differs in the OPT alone.
+Every row is queried without EDNS, with EDNS, and with DO. The replies differ only in the OPT.
 """
 
 from collections.abc import Iterator
@@ -16,7 +16,8 @@ NOT_AUTHORITATIVE = 20
 _TIMERS = "7200 900 1209600"
 NEGATIVE = {
     "example.com.": f"example.com. 60 SOA ns1.example.com. hostmaster.example.com. 7 {_TIMERS} 60",
-    # The SOA's TTL is below its minimum here (RFC 2308, section 5).
+    # This zone's SOA TTL is below the SOA minimum, so negative answers use the TTL (RFC 2308,
+    # section 5).
     "example.net.": (
         f"example.net. 600 SOA ns1.example.com. hostmaster.example.net. 8 {_TIMERS} 7200"
     ),
@@ -62,7 +63,7 @@ ns1.example.com. 3600 AAAA 2001:db8::53
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One question and the answer; sections are text, `soa` names the zone of a negative one."""
+    """A query and its expected sections as text; `soa` names the zone of a negative answer."""
 
     qname: str
     qtype: str
@@ -144,7 +145,7 @@ def _nodata(owner: str, rrtype: str, *, hit: bool = True) -> Row:
 
 
 def _nxdomain(owner: str, rrtype: str = "A") -> Row:
-    # ANY and DS stay with the responder, whatever the name.
+    # ANY and DS queries never have a precompiled answer; the responder handles them.
     return Row(f"{owner}.example.com.", rrtype, soa="example.com.", rcode="NXDOMAIN",
                hit=rrtype not in ("ANY", "DS"))  # fmt: skip
 
@@ -177,7 +178,8 @@ DOMAINS = (
     *_domain("xn--bcher-kva.test"),
     *_domain("kunde.example.com"),
     Row("customer.test.", "DS", soa="customer.test.", hit=False),
-    # Its parent is here too, and knows of no delegation: the name exists all the same.
+    # We also serve this domain's parent zone, which does not delegate it. The DS query still gets
+    # NODATA, not NXDOMAIN.
     Row("kunde.example.com.", "DS", soa="example.com.", hit=False),
     Row("parked.test.", "MX", "parked.test. 3600 MX 0 ."),
     Row("parked.test.", "A", soa="parked.test."),
@@ -210,7 +212,7 @@ APEXES = (
     Row("child.example.com.", "NS", _NS % ("child.example.com", 3600, "child.example.com", 3600)),
     Row("www.child.example.com.", "A", "www.child.example.com. 3600 A 192.0.2.60"),
     Row("x.child.example.com.", "A", soa="child.example.com.", rcode="NXDOMAIN"),
-    # DS is the parent's word, whatever the child knows (RFC 4035, section 3.1.4.1).
+    # A DS query is answered from the parent zone, not the child (RFC 4035, section 3.1.4.1).
     Row("child.example.com.", "DS", soa="example.com.", hit=False),
 )  # fmt: skip
 
@@ -255,7 +257,7 @@ WILDCARDS = (
     _nodata("x.wild", "TXT"),
     _static("*.wild", "A", "192.0.2.90"),
     _nodata("wild", "A"),
-    # A name that exists keeps the wildcard away from itself and from all below it.
+    # A wildcard matches neither an existing name nor any name below that one.
     _nodata("known.wild", "A"),
     _nxdomain("x.known.wild"),
     Row("x.cnames.example.com.", "AAAA", _cname("x.cnames", "www.example.com.") + _WWW6, hit=False),

@@ -1,7 +1,7 @@
-"""What a golden case is, and how its packet is made and its reply compared.
+"""Defines a golden test case, builds its query packet and compares the reply.
 
-Packets are put together by hand and replies are read by dnspython, so that nothing of the server's
-own codec is on either side; but for server cookies, which BIND and Knot check elsewhere.
+Packets are built by hand and replies are parsed by dnspython, so that the server's own codec is not
+involved. The exception is server cookies, which other tests check against BIND and Knot.
 """
 
 import struct
@@ -23,7 +23,7 @@ from rrdns.dns.cookie import is_valid, server_cookie
 
 DIRECTORY = Path(__file__).parent
 UDP_PAYLOAD = 1232
-# Every run asks from here.
+# The client address of all golden queries.
 CLIENT = bytes([127, 0, 0, 1])
 CLIENT_COOKIE = b"clientck"
 COOKIE = 10
@@ -31,8 +31,8 @@ COOKIE = 10
 _SIGNS, _BEFORE = (
     bytes.fromhex(line) for line in (DIRECTORY / "golden.secrets").read_text().split()
 )
-# What a server cookie says of itself -> its secret, its age in seconds, and who it was made for.
-# These stand in packets until they are sent, because the clock decides what is valid.
+# Maps a placeholder for a server cookie to the cookie's secret, age in seconds and client address.
+# Placeholders are replaced when a packet is sent, because validity depends on the current time.
 _MADE = {
     b"a valid cookie..": (_SIGNS, 60, CLIENT),
     b"valid but aged..": (_SIGNS, 2400, CLIENT),
@@ -51,13 +51,13 @@ Line = tuple[str, int, str, str]
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """One packet and the reply to it; `rcode` None is silence.
+    """One query packet and the expected reply; `rcode` None means no reply.
 
-    Sections are zone-file lines with absolute names. `hit`: an executor must know the answer by
-    itself. `truncated`: over UDP the reply is empty and has TC, over TCP it is whole. `opt` is
-    what the reply's OPT must be, if any: its flags and its extended error. `options` are its other
-    options, of which `tcp_options` come over TCP only: a client cookie stands for itself and a
-    server cookie made now.
+    Sections are zone-file lines with absolute names. `hit`: the answer must be precompiled.
+    `truncated`: the UDP reply is empty with TC set, and the TCP reply is complete. `opt` is the
+    flags and the extended error of the reply's OPT record, if it has one. `options` are its other
+    options, and `tcp_options` those sent only over TCP. A client cookie among them stands for that
+    cookie followed by a fresh server cookie.
     """
 
     name: str
@@ -75,7 +75,7 @@ class Case:
     tcp_options: tuple[tuple[int, bytes], ...] = ()
 
     def sent(self, unix_now: int) -> bytes:
-        """Return the packet with the cookies of this time in it."""
+        """Return the packet with its cookie placeholders replaced by cookies for `unix_now`."""
         found = self.packet
         for words, (secret, age_seconds, client) in _MADE.items():
             if words in found:
@@ -86,7 +86,7 @@ class Case:
 
 @cache
 def lines(text: str) -> tuple[Line, ...]:
-    """Return zone-file lines as they are compared; each has owner, TTL, type and RDATA."""
+    """Parse zone-file lines into sorted (owner, TTL, type, RDATA) tuples for comparison."""
     return tuple(sorted(map(_line, filter(None, map(str.strip, text.splitlines())))))
 
 
@@ -116,7 +116,7 @@ def _records(reply: bytes) -> int:
 
 
 def check(case: Case, reply: bytes | None, *, tcp: bool, unix_now: int) -> None:
-    """Compare a reply with what the case says, section by section; AssertionError tells."""
+    """Assert that a reply matches the case, section by section."""
     if case.rcode is None:
         assert reply is None
         return
@@ -128,9 +128,9 @@ def check(case: Case, reply: bytes | None, *, tcp: bool, unix_now: int) -> None:
     said = tuple(_section(part) for part in (message.answer, message.authority, message.additional))
     wanted = (case.answer, case.authority, case.additional)
     assert said == (((),) * 3 if truncated else wanted)
-    # No record twice: dnspython would have read two as one.
+    # Compare the header's record counts too, because dnspython merges duplicate records.
     assert _records(reply) == sum(map(len, said)) + (message.edns >= 0)
-    # The question, where there is one, is the first section.
+    # All sections, including the question if there is one, must have the same class.
     assert len({rrset.rdclass for part in message.sections for rrset in part}) <= 1
     _check_opt(case, message, tcp=tcp, unix_now=unix_now)
     if not tcp:
@@ -142,7 +142,7 @@ def _check_header(case: Case, reply: bytes, truncated: bool) -> None:
     asked = int.from_bytes(case.packet[2:4], "big")
     opcode = asked & 0x7800
     assert ident == IDENT
-    # QR; RA, AD, CD and Z are never set; RD is the query's.
+    # Expected header flags: QR set; RA, AD, CD and Z clear; RD copied from the query.
     expected = 0x8000 | opcode | (asked & RD if not opcode else 0)
     expected |= (0x0400 if case.aa else 0) | (0x0200 if truncated else 0)
     assert f"{flags & ~0xF:016b}" == f"{expected:016b}"
@@ -188,7 +188,8 @@ def _check_cookie(found: bytes, wanted: bytes, sent: bytes, unix_now: int) -> No
 def _limit(case: Case) -> int:
     if case.opt is None:
         return 512
-    # The class of the query's OPT: the only record behind the question in these cases.
+    # The UDP payload size is the class field of the query's OPT record, which in these cases is the
+    # only record after the question.
     marker = case.packet.rindex(b"\0\0\x29") if b"\0\0\x29" in case.packet else None
     if marker is None:
         return UDP_PAYLOAD

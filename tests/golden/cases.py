@@ -1,4 +1,4 @@
-"""The one list of query cases."""
+"""Collects all golden query cases into one list."""
 
 from golden.answers import ANSWERS
 from golden.options import OPTIONS

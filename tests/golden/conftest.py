@@ -1,4 +1,4 @@
-"""What all runs of the golden cases share: the snapshot behind them."""
+"""The fixture that all golden tests share: a snapshot of the zones in golden.yaml."""
 
 import pytest
 
@@ -12,6 +12,6 @@ from rrdns.selection.snapshot import make_snapshot
 
 @pytest.fixture(scope="session")
 def golden_snapshot() -> Snapshot:
-    """The shipped way from file to snapshot; every target is up, as they are without a check."""
+    """Load golden.yaml as the server does, with every address up as if it had no health check."""
     config = load(DIRECTORY / "golden.yaml").config
     return make_snapshot(config, {target.key: Health.UP for target in targets_of(config)})

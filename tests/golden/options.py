@@ -127,7 +127,7 @@ _OTHERS = (
     _fine("keepalive, a cookie, NSID and what nobody knows",
           [(_KEEPALIVE, b""), (_UNKNOWN, b"x"), *_GIVEN, (_NSID, b"")], (*_TOLD, *_GIVEN),
           tcp=((_KEEPALIVE, _TEN_SECONDS),)),
-    # A client's subnet, padding, chain: nothing that concerns our answers.
+    # EDNS options such as client subnet, padding and CHAIN do not affect our answers.
     *(_fine(f"option {code}", [(code, data)])
       for code, data in ((8, b"\0\1\x18\0\xc0\0\2"), (12, bytes(100)), (13, b"\0"), (0, b""),
                          (15, b"\0\0"), (65535, b"x" * 255))),

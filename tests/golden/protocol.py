@@ -143,7 +143,7 @@ _EDNS = (
 _MEDIUM_ANSWER = lines("\n".join(
     f'medium.example.com. 3600 TXT "{index:02d}{"m" * 220}"' for index in range(3)
 ))  # fmt: skip
-# Header, question, three records with a pointer as owner; with an OPT.
+# The size of the `medium` reply: header, question, three records with compressed owners, and OPT.
 _MEDIUM_OCTETS = 12 + 24 + 3 * (12 + 223) + 11
 _SIZES = tuple(
     Case(
@@ -189,7 +189,8 @@ _CASES_OF_NAMES = (
     Case("0x20 of what is not there", make_query("wwW.Parked.Test.", "A"), "NXDOMAIN",
          authority=lines(NEGATIVE["parked.test."])),
     Case("0x20 of a foreign name", make_query("wwW.Elsewhere.Test.", "A"), "REFUSED", aa=False),
-    # A label may have any octet, and an executor looks for the zero octet at the end of the name.
+    # Labels may contain any byte, including the zero byte that an executor takes as the end of a
+    # name.
     *(
         Case(f"a label of the octets from {first}",
              message(b"\x20" + bytes(range(first, first + 32)) + question("parked.test.", "MX")),

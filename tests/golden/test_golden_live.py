@@ -18,13 +18,14 @@ from golden.case import DIRECTORY, Case, check
 from golden.cases import CASES
 
 _DEADLINE_SECONDS = 5
-# A miss, because over UDP the hits overtake the misses; those keep their order.
+# A follow-up query that shows when a packet got no reply. It must have no precompiled answer,
+# because over UDP those replies can overtake the others, which stay in order.
 _AFTERWARDS = b"\x77\x77" + make_query("parked.test.", "ANY")[2:]
 
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """Sends a packet and returns the reply to it, or None where the next query's came first."""
+    """Sends a packet and returns its reply, or None if a follow-up query is answered first."""
 
     connection: socket.socket
     tcp: bool
@@ -91,7 +92,7 @@ def client(port: int, request: pytest.FixtureRequest) -> Iterator[Client]:
 
 def test_the_server_answers(client: Client) -> None:
     def answers(case: Case) -> None:
-        # Never a whole minute: the server itself makes the cookies of those.
+        # Use an odd timestamp: the server's own cookies carry whole minutes, and ours must differ.
         unix_now = int(time.time()) | 1
         check(case, client.ask(case.sent(unix_now)), tcp=client.tcp, unix_now=unix_now)
 

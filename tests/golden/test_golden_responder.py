@@ -1,4 +1,4 @@
-"""The golden cases against the responder and against the table."""
+"""Runs the golden cases against the responder and against the table of precompiled answers."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -19,13 +19,13 @@ from rrdns.table.compiler import compile_table
 from rrdns.table.table import SLOTS, Table
 
 TRANSPORTS = pytest.mark.parametrize("transport", list(Transport))
-# Of the minute, as cookies are.
+# A whole minute, like the timestamps in server cookies.
 NOW = 1_700_000_040
 NAMED = {case.name: case for case in CASES}
 
 
 def at(index: int) -> Rotation:
-    """Return a rotation that never moves."""
+    """Return a round-robin rotation that is fixed at `index`."""
     return lambda _host, _rrtype: index
 
 
@@ -40,7 +40,7 @@ def test_the_responder_answers(golden_snapshot: Snapshot, transport: Transport) 
 
     def answers(case: Case) -> None:
         packet = case.sent(NOW)
-        # Most replies are the same at each step of the rotation.
+        # The set removes duplicates: most replies do not depend on the round-robin position.
         for reply in {
             respond(packet, golden_snapshot, asker, rotation=at(index)) for index in range(3)
         }:
@@ -61,7 +61,8 @@ def test_the_table_has_the_responders_bytes(
         sent = case.sent(NOW)
         for index in range(4):
             reply = executor.execute(sent, slot, CLIENT)
-            # The compiled one also knows names with zero octets in their labels.
+            # Only the C executor may answer more than required, such as names with zero bytes in a
+            # label.
             assert reply is not None or not case.hit
             assert reply is None or case.hit or not isinstance(executor, PythonExecutor)
             if reply is not None:
@@ -97,7 +98,7 @@ def test_a_plan_that_is_remembered_answers_alike(
     golden_table: Table,
     ask_again: Callable[[bytes], bytes],
 ) -> None:
-    # One executor for all cases: what it keeps of one packet must not colour the next.
+    # Use one executor for all cases, to check that state from one packet never affects the next.
     executor = make_executor(golden_table)
     executor.set_time(NOW)
     asker = Asker(Transport.UDP, CLIENT, NOW)
@@ -115,6 +116,7 @@ def test_a_plan_that_is_remembered_answers_alike(
         if reply is not None:
             assert reply == respond(sent, golden_snapshot, asker, rotation=rotation)
         else:
-            # A miss steps the executor's own rotation.
+            # A query without a precompiled answer must also advance the executor's round-robin
+            # position.
             respond(sent, golden_snapshot, asker, rotation=executor.turn)
             respond(sent, golden_snapshot, asker, rotation=rotation)

@@ -1,4 +1,4 @@
-"""For any snapshot and any packet an executor says what the responder says, or nothing."""
+"""For any zones and packet, an executor gives the same reply as the responder, or none."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -46,7 +46,7 @@ from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 
-# The same examples every time: a change that fails, fails on every machine.
+# Hypothesis is seeded, so a failure reproduces on every machine.
 BOUNDED = settings(max_examples=15, suppress_health_check=[HealthCheck.too_slow])
 _UDP, _TCP = 0, 2
 DO = opt(4096, flags=0x8000)
@@ -54,7 +54,7 @@ GOLDEN = Path(__file__).parents[1] / "golden" / "golden.yaml"
 
 
 class Turns:
-    """A rotation that steps as an executor's does."""
+    """A round-robin counter per host and type that advances like an executor's."""
 
     def __init__(self) -> None:
         self.steps: dict[tuple[Name, int], int] = {}
@@ -65,7 +65,7 @@ class Turns:
         return step
 
     def follow(self, old: Table, new: Table, leads: Mapping[tuple[Name, bytes], int]) -> None:
-        """Continue the rotation when a table replaces another; `leads` are the counts so far."""
+        """Carry the rotation over to a new table; `leads` counts each address's first places."""
         for one, other in zip(old.rotors, new.rotors, strict=True):
             led = {address: leads[one.host, address] for address in other.leads}
             positions = continuation(one, other, led)
@@ -86,7 +86,7 @@ def _compare(
         executor.set_time(NOW + asked.seconds)
         said = executor.execute(asked.packet, _TCP if asked.tcp else _UDP, asked.client)
         if said is None:
-            # A miss is answered with the executor's own rotation.
+            # Without a precompiled answer, the responder uses the executor's round-robin position.
             said = respond(asked.packet, snapshot, asker, rotation=executor.turn)
         assert said == expected
 
@@ -103,11 +103,11 @@ def test_executors_say_what_the_responder_says(data: st.DataObject) -> None:
     asked_first = data.draw(st.lists(queries(), min_size=3, max_size=8))
     for asked in asked_first:
         _compare(executors, first, asked, rotation)
-    # What was kept of a packet may not answer another client, nor at another time.
+    # A cached reply must not be reused for another client or at another time.
     for asked in asked_first:
         again = replace(asked, client=data.draw(st.sampled_from(CLIENTS)))
         _compare(executors, first, again, rotation)
-    # A publish that only changes healths takes over most of the table before it.
+    # When only health states change, the new answer table reuses most of the previous one.
     snapshot = make_snapshot(
         config, data.draw(healths(config)), overrides=data.draw(overrides()), previous=first
     )

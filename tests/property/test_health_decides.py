@@ -1,4 +1,4 @@
-"""Whatever results come in, whatever operators say: states and selections keep their promises."""
+"""Invariants of health states and address selection, for any check results and overrides."""
 
 from collections.abc import Mapping
 from math import ceil
@@ -27,7 +27,7 @@ from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.compiler import compile_table
 from rrdns.table.table import Table
 
-# The same examples every time: a change that fails, fails on every machine.
+# Hypothesis is seeded, so a failure reproduces on every machine.
 BOUNDED = settings(max_examples=12)
 MANY = settings(max_examples=30)
 RESULTS = {
@@ -37,7 +37,7 @@ RESULTS = {
 }
 
 
-# --- states -----------------------------------------------------------------------------------
+# --- health state transitions ---------------------------------------------------------------------
 
 
 @given(st.text(alphabet="+-.z", max_size=120), st.integers(1, 5), st.integers(1, 5), st.booleans())
@@ -48,7 +48,7 @@ def test_flapping_makes_one_transition_for_each_fall_and_rise_at_most(
     state, now = new_state(0.0, added_by_reload), 0.0
     since_transition = {"+": 0, "-": 0}
     for letter in history:
-        # A "z" is a silence that outlasts every verdict.
+        # "z" in the history is a gap without check results, long enough for any state to expire.
         now += 2 * lapse_seconds(config) if letter == "z" else 1.0
         before = state
         state = (
@@ -84,12 +84,12 @@ def test_enough_results_in_a_row_decide_whatever_came_before(
         assert health(state) is wanted
 
 
-# --- selections -------------------------------------------------------------------------------
+# --- selecting the addresses to return ------------------------------------------------------------
 
 
 @st.composite
 def worlds(draw: DrawFn) -> tuple[Host, Host | None, dict[TargetKey, Health], Overrides]:
-    """A host, sometimes its fallback, any states, and what operators said."""
+    """Draw an MX host, an optional fallback host, health states and operator overrides."""
     fallback = draw(st.one_of(st.none(), st.builds(
         Host, st.just(from_text("mx3.test.")), members(), min_healthy=needs
     )))  # fmt: skip
@@ -116,7 +116,7 @@ def _addresses(members_of: list[Member]) -> set[str]:
 
 
 class Written:
-    """The first three steps of docs/health.md, written again as simply as possible."""
+    """A naive reference implementation of the first three selection steps of docs/health.md."""
 
     def __init__(self, found: Mapping[TargetKey, Health], said: Overrides) -> None:
         self.found, self.said = found, said
@@ -163,7 +163,7 @@ class Written:
 def test_a_selection_is_what_the_design_says(
     world: tuple[Host, Host | None, dict[TargetKey, Health], Overrides],
 ) -> None:
-    """test_mail_arrives.py has the rules for the step that is left, failing open."""
+    """The last selection step, failing open, is covered by test_mail_arrives.py."""
     host, fallback, found, said = world
     written = Written(found, said)
     for family, selection in select(host, found, said, fallback).items():
@@ -183,7 +183,7 @@ def _check_promises(selection: Selection, need: int) -> None:
     for choice in (*selection.choices, *selection.stand_ins):
         assert choice.why
         if choice.selected and choice.health is Health.DOWN:
-            # Only a host that fails open answers with what is down, and never while enough are up.
+            # A failed address is returned only when failing open, and never while enough are up.
             assert selection.failopen
             assert len(up) < need
     assert selection.failopen <= bool(selection.selected)
@@ -214,17 +214,18 @@ def test_what_gets_healthier_is_never_taken_out_for_it(
     before = select(host, found, said, fallback)[risen.target.family]
     better = {**found, risen.target.key: Health.UP}
     after = select(host, better, said, fallback)[risen.target.family]
-    # The first verdict on a new target ends the leave that it and others like it had.
+    # Skip pending addresses: the first check result ends the grace that let a new address, and
+    # other pending ones, be returned.
     pending = _effective(risen, found, said) is Health.PENDING
     if risen in before.selected and not before.failopen and not pending:
         assert risen in after.selected
 
 
-# --- batches ----------------------------------------------------------------------------------
+# --- publishing check results one by one or in a batch --------------------------------------------
 
 
 def _after(config: Config, events: list[tuple[int, str]], said: Overrides, every: bool) -> Table:
-    """Return the table after results of targets by number, published after `every` one or once."""
+    """Return the answer table after the check results, published after each one or only once."""
     keys = [target.key for target in targets_of(config)]
     states = {key: new_state(0.0) for key in keys}
     table = compile_table(make_snapshot(config, {}), 1)
@@ -245,7 +246,7 @@ def test_the_order_of_events_in_a_batch_does_not_matter(data: st.DataObject) -> 
     numbers = st.integers(0, max(0, len(targets_of(config)) - 1))
     results = st.tuples(numbers, st.sampled_from("++---."))
     events = data.draw(st.lists(results, max_size=16 if targets_of(config) else 0))
-    # Those of one target keep their order among themselves.
+    # Shuffle the check results, but keep the order of those for the same address.
     waiting = {number: [one for one in events if one[0] == number] for number, _ in events}
     mixed = [waiting[number].pop(0) for number, _ in data.draw(st.permutations(events))]
     one, other = _after(config, events, said, every=True), _after(config, mixed, said, every=False)

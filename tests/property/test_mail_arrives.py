@@ -22,7 +22,7 @@ HOSTS = ("mx1", "mx2", "mx3", "mx4")
 HOST_TTL = 30
 # Postfix's smtp_mx_address_limit, over all MX hosts together.
 ATTEMPTS = 5
-# Failures are the interesting part, so they are more likely.
+# Health states, weighted towards failures because those are the interesting cases.
 STATES = st.sampled_from([Health.DOWN] * 5 + [Health.UP, Health.UP, Health.UNKNOWN, Health.PENDING])
 
 
@@ -91,7 +91,7 @@ def worlds(draw, layout=None):
 
 
 def answers(snapshot, host, rrtype):
-    """Return every answer that the rotation of a host has."""
+    """Return the address set of each round-robin variant of a host's answer."""
     variants = snapshot.answers[from_text(f"{host}.example.com."), rrtype].variants
     return [{str(ipaddress.ip_address(rdata)) for rdata in variant} for variant in variants]
 

@@ -1,4 +1,4 @@
-"""Whatever anybody sends to a server with secondaries gets one well-formed answer or none."""
+"""Any request to a server that has secondaries gets one well-formed reply, or none."""
 
 import time
 
@@ -59,7 +59,8 @@ def test_any_packet_gets_one_answer(
     reply = misses.answer(sent, slot, CLIENT, int(time.time()))
     query = scan(sent)
     for executor in EXECUTORS[id(world)]:
-        # What an executor answers itself has no signature, and is what others would get.
+        # An executor's precompiled reply is never TSIG-signed, and must equal the responder's
+        # reply.
         said = executor.execute(sent, slot, CLIENT)
         assert said is None or said == reply
     assert (reply is None) == (query is None)

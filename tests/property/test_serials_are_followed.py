@@ -1,4 +1,4 @@
-"""Whatever happens in whatever order: who follows the serials ends with the newest contents."""
+"""After any sequence of events, a secondary that follows the SOA serial has the current zone."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -56,7 +56,8 @@ www 300 TXT "{version}"
 """
 DATED = 2026122301
 SIGNED = {OWN, "one"}
-# How shop.test is answered.
+# The ways in which shop.test can be configured: by a profile, as a zone, from a file, or not at
+# all.
 PLACES = ("one", "two", "zone", "file", "dated file", "nowhere")
 EVENTS = (
     *PLACES,
@@ -77,7 +78,7 @@ EVENTS = (
 
 
 class File:
-    """What a server keeps of its serials."""
+    """An in-memory stand-in for the file in which a server saves its SOA serials."""
 
     path = "here"
 
@@ -92,7 +93,7 @@ class File:
 
 
 class Server:
-    """One server; a killed one finds what was written last."""
+    """A simulated rrdns server; after a crash it restarts from the serials that it last saved."""
 
     def __init__(self, world: "World") -> None:
         self.world = world
@@ -110,7 +111,7 @@ class Server:
         asyncio.run(self.numbering._compare_members())
 
     def listen(self, _: object) -> None:
-        """Take the place of a publisher."""
+        """Do nothing; this object stands in for the `Publisher`, which has this method."""
 
     def note_change(self) -> None:
         self.publish()
@@ -163,7 +164,7 @@ class Server:
         found = sorted(
             (owner, repr(rrset))
             for owner, rrset in records(self.snapshot, place)
-            # The signature of the SOA follows its serial.
+            # Leave out the SOA's RRSIG, which changes with the serial.
             if (rrset.rrtype, rrset.rdatas[0][:2]) != (RRSIG, SOA.to_bytes(2, "big"))
         )
         return serial_of(soa_of(place).rdatas[0]), found
@@ -171,7 +172,7 @@ class Server:
 
 @cache
 def made(serial: str, preference: int, place: str, version: int) -> Config:
-    """Return the configuration in which shop.test is answered like that."""
+    """Return a configuration that serves shop.test in the way that `place` names."""
     text = CONFIGURATION.format(
         serial=serial,
         preference=preference,
@@ -187,7 +188,7 @@ def made(serial: str, preference: int, place: str, version: int) -> Config:
 
 
 class World:
-    """Two servers with the same configuration, and a secondary that takes from one of them."""
+    """Two servers with the same configuration, and a secondary that transfers from one of them."""
 
     def __init__(self) -> None:
         self.now = 1_798_000_000
@@ -228,7 +229,7 @@ class World:
                 each.publish()
                 self.follow(event)
             self.now += 10
-            # One knows that a node is down, and the other one says it of another node.
+            # Each of the two servers sees a different node as down.
             for each, address in zip(self.servers, ("192.0.2.11", "192.0.2.12"), strict=True):
                 self.down = address
                 each.publish()
@@ -266,10 +267,11 @@ class World:
                 each.reload()
 
     def follow(self, event: str) -> None:
-        """Let the secondary take what is newer from its server; then it has all that is there."""
+        """Let the secondary transfer zones with a newer serial; check that it is up to date."""
         server = self.servers[0]
         for apex in (OWN, SHOP, BLOG):
-            # The server asks once what the secondary has, and steps over it if it has to.
+            # The server queries the secondary's serial once, and raises its own above it if
+            # necessary.
             if not self.take(apex):
                 if server.numbering.note_held(apex, self.held[apex][0]):
                     server.reload()

@@ -1,4 +1,4 @@
-"""For any world and question, an answer of a signed zone proves everything that it says."""
+"""For random zones and queries, every answer from a signed zone passes DNSSEC validation."""
 
 import random
 from collections.abc import Mapping
@@ -29,7 +29,7 @@ TYPES = (
     "A", "A", "AAAA", "MX", "NS", "TXT", "DS", "CNAME", "SOA", "ANY", "RRSIG", "NSEC", "DNSKEY",
     "CDS", "CDNSKEY", "DNAME", "TYPE65280",
 )  # fmt: skip
-# Of these types a zone has records because it is signed.
+# The record types that DNSSEC signing adds to a zone.
 ADDED = ("DS", "RRSIG", "NSEC", "DNSKEY", "CDS", "CDNSKEY")
 DIGEST = "00" * 32
 WORLDS, QUESTIONS = 20, 50
@@ -41,7 +41,7 @@ def _name(dice: random.Random) -> str:
 
 
 def _records(dice: random.Random, apex: str) -> str:
-    """Return a zone file in which names meet as they should not, but may."""
+    """Return a random zone file whose names overlap in unusual but permitted ways."""
     lines: list[str] = []
     taken: set[str] = set()
     for _ in range(dice.randint(0, 7)):
@@ -49,7 +49,8 @@ def _records(dice: random.Random, apex: str) -> str:
         below = any(owner.lower().endswith("." + other) for other in taken)
         if owner.lower() in taken or below:
             continue
-        # A delegation at a wildcard delegates nothing (RFC 4592, section 4.2), and lint says so.
+        # Generate no NS at a wildcard: it delegates nothing (RFC 4592, section 4.2), and the
+        # configuration check warns about it.
         kinds = ("A", "MX", "CNAME", "TXT", "NS", "NS", "DS", "DNAME")
         kind = dice.choice(kinds[:4] if owner.startswith("*") else kinds)
         target = _name(dice)
@@ -117,7 +118,7 @@ def _keys(apex: Name, rrsets: Mapping[int, RRset]) -> dns.rrset.RRset:
 
 
 def _set(reply: bytes | None) -> tuple[int, list[int]] | None:
-    """Return a reply's size and octets in any order: a host's addresses rotate."""
+    """Return a reply's size and sorted bytes, to compare replies regardless of address order."""
     return None if reply is None else (len(reply), sorted(reply))
 
 
@@ -143,7 +144,7 @@ def test_every_answer_of_a_signed_zone_validates(seed: int) -> None:
             for executor in executors:
                 assert _set(executor.execute(packet, TCP)) in (None, _set(expected)), name
         if rrtype not in ADDED:
-            # Who does not ask for signatures gets the answer of an unsigned zone.
+            # A query without the DO bit gets the same answer as from an unsigned zone.
             plain = respond(
                 unsigned, never_signed, Asker(Transport.TCP), rotation=partial(_still, 0)
             )

@@ -1,4 +1,4 @@
-"""Sick and full nodes beside static round robin, in a seeded simulation of senders."""
+"""A seeded simulation of senders: rrdns versus static round robin, with faulty or busy nodes."""
 
 from statistics import mean
 
@@ -49,7 +49,7 @@ def test_a_node_that_loses_one_connection_in_100_stays():
 
 
 def under_load(illness=Node.illness, **options):
-    """Three nodes with 10 sessions and 12 s for a mail: two mails a second are 80 % of that."""
+    """Simulate 80 % load: two mails a second, on three nodes with 10 sessions and 12 s per mail."""
     return [
         Simulation(
             [Node(illness, 10), Node(limit=10), Node(limit=10)],

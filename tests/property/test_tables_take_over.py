@@ -1,4 +1,4 @@
-"""A table that was made from the one before it is the table that is compiled from nothing."""
+"""An incrementally updated answer table equals one that is compiled from scratch."""
 
 from dataclasses import replace
 
@@ -40,7 +40,7 @@ def spliced(old: Config, new: Config, kept: set[Name]) -> Config:
 
 
 def with_fallbacks_in(zone: Zone, hosts: set[Name]) -> Zone:
-    """Return the zone without fallbacks to hosts that are not there; itself if it has none."""
+    """Return the zone without fallbacks to missing hosts; the same object if it has none."""
     if all(host.fallback in {None, *hosts} for host in zone.contents.hosts.values()):
         return zone
     alone = {prefix: replace(host, fallback=None) for prefix, host in zone.contents.hosts.items()}
@@ -48,7 +48,7 @@ def with_fallbacks_in(zone: Zone, hosts: set[Name]) -> Zone:
 
 
 def said_by(table: Table) -> object:
-    """Return all that a table says, with each rotor in place of its number."""
+    """Return an answer table's contents for comparison, with rotation indexes resolved."""
 
     def entry(found: Entry) -> tuple[Entry, Rotor | None]:
         return replace(found, rotor=0), table.rotors[found.rotor] if found.rotor >= 0 else None
@@ -92,10 +92,10 @@ def test_a_table_says_the_same_whatever_was_before_it(data: st.DataObject) -> No
         for executor in executors:
             executor.adopt(table)
         for asked in data.draw(st.lists(queries(), max_size=5)):
-            # Hosts are at the same step in each.
+            # All executors are at the same round-robin position, so their replies must be equal.
             said_of = {executor.execute(asked.packet, TCP4, asked.client) for executor in executors}
             if _is_of_a_whole_zone(asked.packet, config):
-                # The executor in Python leaves these to the responder.
+                # The Python executor has no precompiled answers for hosted zones.
                 said_of -= {None}
                 assert len(said_of) <= 1
             else:

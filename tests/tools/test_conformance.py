@@ -1,4 +1,4 @@
-"""docs/conformance.md names tests that are there."""
+"""Every test that docs/conformance.md cites exists."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The table "where to change what": its files exist."""
+"""Every file in CONTRIBUTING.md's table "where to change what" exists."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The unit file and the Dockerfile fit the project: what can be seen without starting either."""
+"""Static checks of the systemd units and the Dockerfile, without starting either."""
 
 import re
 import shutil
@@ -21,7 +21,7 @@ SOCKET = ROOT / "systemd" / "rrdns.socket"
 INSTALLED = "/opt/rrdns/.venv/bin/rrdns"
 
 
-# --- systemd ----------------------------------------------------------------------------------
+# --- the systemd units ----------------------------------------------------------------------------
 
 
 def settings(text: str) -> dict[str, list[str]]:
@@ -52,7 +52,8 @@ def test_the_unit_gives_what_the_design_asks_of_it() -> None:
 
 
 def test_the_service_may_change_groups_and_lower_its_priority() -> None:
-    # @privileged has chown, @resources the others; later lines give them back.
+    # Denying @privileged blocks chown, and denying @resources blocks priority changes. Later
+    # SystemCallFilter lines allow those calls again.
     assert settings(UNIT.read_text())["SystemCallFilter"] == [
         "@system-service",
         "~@privileged @resources",
@@ -63,7 +64,7 @@ def test_the_service_may_change_groups_and_lower_its_priority() -> None:
 
 @pytest.fixture
 def installed_unit(tmp_path: Path) -> Path:
-    """Return the unit with a program that this machine has: systemd wants to find it."""
+    """Write a copy of the unit that runs /bin/true, since systemd needs an existing program."""
     unit = tmp_path / "rrdns.service"
     unit.write_text(UNIT.read_text().replace(INSTALLED, "/bin/true"))
     return unit
@@ -75,7 +76,7 @@ def test_the_socket_unit_holds_what_the_default_configuration_listens_on() -> No
     assert unit["ListenDatagram"] == unit["ListenStream"] == wanted
     assert unit["BindIPv6Only"] == ["ipv6-only"]
     assert unit["ReceiveBuffer"] == ["64M"]
-    # One service for all connections, and the one of the same name.
+    # The socket unit must start a single rrdns.service, not one instance per connection.
     assert "Accept" not in unit
     assert "Service" not in unit
 
@@ -96,7 +97,7 @@ def test_systemd_understands_every_line(installed_unit: Path) -> None:
         str(installed_unit),
         str(SOCKET),
     )
-    # It may complain of other units of the machine.
+    # Ignore warnings from systemd-analyze about this machine's other units.
     assert [line for line in said.splitlines() if "rrdns" in line] == []
     assert code == 0
 
@@ -113,7 +114,7 @@ def test_systemd_finds_little_exposed(installed_unit: Path) -> None:
     assert code == 0, said
 
 
-# --- Docker -----------------------------------------------------------------------------------
+# --- the Dockerfile -------------------------------------------------------------------------------
 
 
 class Instruction(NamedTuple):
@@ -123,7 +124,7 @@ class Instruction(NamedTuple):
 
 
 def dockerfile() -> list[Instruction]:
-    """Return the instructions with the number of their stage, the first one's being 0."""
+    """Return the Dockerfile's instructions, each with its build stage number, counted from 0."""
     text = (ROOT / "Dockerfile").read_text()
     lines = [line for line in text.splitlines() if not line.lstrip().startswith("#")]
     joined = "\n".join(lines).replace("\\\n", " ")
@@ -167,7 +168,7 @@ def test_the_compiler_stays_behind_and_what_it_makes_is_required() -> None:
 
 
 def test_hadolint_finds_nothing_wrong(require_program: Callable[[str], str]) -> None:
-    # It comes with the development tools, in the same directory as this Python.
+    # hadolint is installed with the development tools, in the same directory as this Python.
     tool = shutil.which("hadolint", path=str(Path(sys.executable).parent))
     code, said = analyze(tool or require_program("hadolint"), str(ROOT / "Dockerfile"))
     assert (code, said) == (0, "")
@@ -200,7 +201,7 @@ def test_the_package_tells_of_an_earlier_installation(tmp_path: Path, earlier: b
     program = tmp_path / "usr/local/bin/rrdns"
     program.parent.mkdir(parents=True)
     if earlier:
-        # Its target may be gone.
+        # The symlink left by `make install` must be detected even if it is dangling.
         program.symlink_to("/opt/rrdns/.venv/bin/rrdns")
     done = subprocess.run(
         ["sh", ROOT / "deploy/debian/postinst", "configure", ""],

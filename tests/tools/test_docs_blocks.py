@@ -1,6 +1,6 @@
-"""Every fenced block of the README and of docs/ is tried, or at least looked at.
+"""Every fenced code block in the README and docs/ is run or at least syntax-checked.
 
-Those that run as commands are run by tests/e2e/test_docs_commands.py and test_demo.py.
+Shell commands are run by tests/e2e/test_docs_commands.py and test_demo.py.
 """
 
 import json
@@ -22,7 +22,7 @@ from rrdns.model.names import from_text
 from rrdns.zonefile.records_file import parse_zone_file
 from tools.fences import ALL, OPERATOR, PAGES, ROOT, Fence, commands, of
 
-# What a block of configuration leaves out.
+# Default sections that complete a partial configuration example.
 REST = {
     "nodes": "nodes: {server1: {primary: 192.0.2.11, secondary: 192.0.2.12}}\n",
     "zones": "zones: {example.com: {nameservers: {ns1: 192.0.2.53, ns2: 192.0.2.54},"
@@ -90,7 +90,7 @@ def test_alertmanager_takes_its_configuration(
 def test_prometheus_understands_every_expression(
     tmp_path: Path, require_program: Callable[[str], str]
 ) -> None:
-    # A comment separates the expressions in one block.
+    # Comment lines separate the PromQL expressions within one code block.
     texts = [
         part
         for fence in of("promql")
@@ -160,14 +160,14 @@ def test_what_is_not_run_names_what_there_is(block: Fence) -> None:
 
 
 def _check_verb(words: list[str]) -> None:
-    """Check the verb and the options of a command line that has `rrdns` in it."""
+    """Check that the subcommand and options of a documented `rrdns` command line exist."""
     verbs = [word for word in words if word in VERBS]
     if not verbs:
         return
     command = cli.get_command(click.Context(cli), verbs[0])
     assert command is not None
     if isinstance(command, click.Group):
-        # The options are those of the verb below, as in `rrdns dnssec roll`.
+        # For a command group, check the options of its subcommand, as in `rrdns dnssec roll`.
         below = command.get_command(click.Context(command), words[words.index(verbs[0]) + 1])
         assert below is not None, words
         command = below
@@ -188,7 +188,7 @@ def test_links_lead_somewhere(page: Path) -> None:
             continue
         name, _, anchor = target.partition("#")
         place = (page.parent / name).resolve() if name else page
-        # `make bench` writes them.
+        # Skip links to bench/results.*, which `make bench` generates.
         if place.parent.name == "bench" and place.stem == "results":
             continue
         assert place.exists(), target

@@ -1,4 +1,4 @@
-"""The pages list all events of the log and all files of the state directory, and no others."""
+"""The manual lists exactly the log events and state files that the code has."""
 
 import re
 from pathlib import Path
@@ -9,7 +9,7 @@ ROOT = Path(__file__).parents[2]
 def test_every_event_of_the_log_is_documented() -> None:
     sources = [path.read_text() for path in (ROOT / "rrdns").rglob("*.py")]
     events = {event for text in sources for event in re.findall(r"event=(\w+)", text)}
-    # What becomes of an override is told by one line of code.
+    # The names of the `override_*` events are assembled at run time, so collect them separately.
     events.discard("override_")
     owner = (ROOT / "rrdns/service/overrides.py").read_text()
     told = re.findall(r'_tell\("(\w+)"|"(\w+)" if place in held else "(\w+)"', owner)
@@ -29,7 +29,7 @@ def test_every_file_of_the_state_directory_is_documented() -> None:
     found = re.findall(
         r'"([\w-]+\.(?:json|log|sqlite|zip))"', "".join(path.read_text() for path in sources)
     )
-    # That one is in accepted.zip.
+    # index.json is not a state file of its own: it is inside accepted.zip.
     kept = {*found, "seals", "journals", "sources", "keys"} - {"index.json"}
     table = (ROOT / "docs/operations.md").read_text().partition("| file | has |")[2]
     cells = re.findall(r"^\| (`[^|]+`) \|", table, re.MULTILINE)

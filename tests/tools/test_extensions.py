@@ -1,4 +1,4 @@
-"""The build of the compiled extensions: optional, unless somebody says otherwise."""
+"""Building the C extensions is optional, unless RRDNS_NATIVE requires it."""
 
 import os
 import runpy
@@ -25,7 +25,7 @@ def build(tmp_path: Path, **words: str) -> subprocess.CompletedProcess[str]:
 def test_without_a_compiler_the_build_goes_on(tmp_path: Path) -> None:
     done = build(tmp_path)
     assert done.returncode == 0, done.stderr
-    assert "no C compiler, or no Python.h: pure Python will answer" in done.stdout
+    assert "no C compiler or no Python.h: rrdns will run in pure Python" in done.stdout
     assert not list(tmp_path.rglob("*.so"))
 
 
@@ -34,7 +34,7 @@ def test_a_failing_compiler_ends_a_build_only_where_it_is_required(
     monkeypatch: pytest.MonkeyPatch, word: str, optional: bool
 ) -> None:
     require_compiler()
-    # setup.py puts its own directory on the path.
+    # Restore sys.path afterwards, because setup.py adds its own directory to it.
     monkeypatch.setattr(sys, "path", [*sys.path])
     extensions = runpy.run_path(str(ROOT / "setup.py"))["extensions"]
     found = extensions({"RRDNS_NATIVE": word, "CC": "true"})
@@ -42,7 +42,8 @@ def test_a_failing_compiler_ends_a_build_only_where_it_is_required(
 
 
 def test_a_build_that_is_required_fails_without_a_compiler(tmp_path: Path) -> None:
-    # Translated already, as far as Cython can see, which looks at the first line and the time.
+    # Save time with stub .c files that Cython considers up to date: it checks only their first line
+    # and modification time.
     for source in (ROOT / "rrdns").rglob("*.pyx"):
         translated = tmp_path / "temp" / source.relative_to(ROOT).with_suffix(".c")
         translated.parent.mkdir(parents=True, exist_ok=True)
@@ -61,4 +62,4 @@ def test_nothing_is_built_where_it_is_to_be_skipped(tmp_path: Path) -> None:
 def test_another_word_is_an_error(tmp_path: Path) -> None:
     done = build(tmp_path, RRDNS_NATIVE="maybe")
     assert done.returncode != 0
-    assert "RRDNS_NATIVE is 'maybe', and neither auto, require nor skip" in done.stderr
+    assert "RRDNS_NATIVE is 'maybe': use auto, require or skip" in done.stderr

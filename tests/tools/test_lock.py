@@ -1,4 +1,4 @@
-"""requirements/ pins what pyproject.toml asks for, and nothing that it names no longer."""
+"""requirements/ pins exactly the dependencies of pyproject.toml, with no stale entries."""
 
 import re
 import tomllib
@@ -18,7 +18,7 @@ HASH = re.compile(r"    --hash=sha256:[0-9a-f]{64}(?: \\)?")
 
 
 class Pin(NamedTuple):
-    """One library of a file of requirements/."""
+    """One pinned library in a requirements file."""
 
     version: str
     hashes: list[str]
@@ -26,7 +26,7 @@ class Pin(NamedTuple):
 
     @property
     def is_direct(self) -> bool:
-        """Whether pyproject.toml itself names the library; uv notes who wants it."""
+        """Whether the library is a direct dependency, according to uv's `via` comments."""
         return any("rrdns (pyproject.toml" in note for note in self.notes)
 
 
@@ -50,7 +50,7 @@ def group(name: str) -> Iterator[str]:
 
 
 def asked(file: str) -> list[Requirement]:
-    """Return what pyproject.toml asks for of what a file of requirements/ holds."""
+    """Return the dependencies in pyproject.toml that the given requirements file must cover."""
     wanted = []
     extras = DOCUMENT["project"].get("optional-dependencies", {})
     for word in plan(DOCUMENT)[file]:
@@ -88,7 +88,7 @@ def test_the_files_can_be_installed_together_and_every_pin_has_hashes(file: str)
     everything = pins(EVERYTHING)
     for name, pin in pins(file).items():
         assert pin.hashes
-        # What is in one file only cannot differ.
+        # A library must have the same version here as in everything.txt, if it is listed there.
         assert everything.get(name, pin).version == pin.version
 
 

@@ -1,4 +1,4 @@
-"""The man pages: they say what `--help` and the schema say, are sound, and come with a wheel."""
+"""The man pages match `--help` and the schema, are valid roff, and are included in the wheel."""
 
 import os
 import re
@@ -25,7 +25,7 @@ PAGES = {path.name: path for path in pages()}
 
 @pytest.fixture
 def shown(require_program: Callable[[str], str], request: pytest.FixtureRequest) -> str:
-    """A page as a terminal shows it, in wide lines without a word cut in two."""
+    """A man page rendered as plain text, with long lines and no hyphenation."""
     text = Path(PAGES[request.param]).read_text()
     done = subprocess.run(
         [require_program("groff"), "-man", "-Tascii", "-rLL=400n", "-P-cbou"],
@@ -51,7 +51,7 @@ def test_every_verb_and_option_of_the_help_is_in_the_manual(shown: str) -> None:
         options = re.findall(r"^  (-.*?)(?:  |$)", listed, re.MULTILINE)
         assert options
         for option in options:
-            # As in the help: -c, --config FILE
+            # Each option appears in the man page as it does in --help: -c, --config FILE
             place = sections[verb] if verb else shown.partition("COMMANDS")[0]
             assert option in place, verb
 
@@ -100,7 +100,7 @@ def test_a_wheel_installs_the_pages_where_man_looks(
 ) -> None:
     source = tmp_path / "source"
     source.mkdir()
-    # Only what a build needs, and no traces of it in the tree.
+    # Build in a separate directory with only the needed files, to keep the source tree clean.
     for name in ("pyproject.toml", "setup.py", "MANIFEST.in", "README.md", "LICENSE", "man"):
         (source / name).symlink_to(ROOT / name)
     (source / "rrdns").mkdir()
@@ -116,7 +116,7 @@ def test_a_wheel_installs_the_pages_where_man_looks(
     (wheel,) = tmp_path.glob("*.whl")
     data = f"{'-'.join(wheel.name.split('-')[:2])}.data/data/"
     zipfile.ZipFile(wheel).extractall(tmp_path)
-    # An installer puts what is in there into the environment's own directory.
+    # Imitate an installed wheel, whose data directory becomes the root of the virtual environment.
     bin_directory = tmp_path / data / "bin"
     bin_directory.mkdir()
     env = {"PATH": f"{bin_directory}:{os.environ['PATH']}", "LC_ALL": "C"}

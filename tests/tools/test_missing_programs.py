@@ -12,7 +12,7 @@ from support.machines.programs import require_program
 from tools import run_tests
 
 ROOT = Path(__file__).parents[2]
-# None of these tests declares its program.
+# Sample tests that start missing programs without calling `require_program`.
 CARELESS_TESTS = """\
 import asyncio, subprocess, pytest
 from concurrent.futures import ThreadPoolExecutor
@@ -74,7 +74,7 @@ def test_real_failure_that_names_an_installed_program():
 
 
 def outcomes(directory: Path, ci: str) -> dict[str, set[str]]:
-    """Run the careless tests with the project's conftest.py, and return their outcomes."""
+    """Run the sample tests with the project's conftest.py, and return their outcomes."""
     (directory / "test_careless.py").write_text(CARELESS_TESTS)
     command = [sys.executable, "-m", "pytest", "-p", "conftest", "-o", "anyio_mode=auto"]
     environment = {**os.environ, "CI": ci, "PYTHONPATH": f"{ROOT}:{ROOT}/tests"}

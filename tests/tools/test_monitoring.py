@@ -1,4 +1,4 @@
-"""What `deploy/` gives to Prometheus and Grafana: it is valid, and asks for what there is."""
+"""The Prometheus and Grafana files in `deploy/` are valid and use only metrics that exist."""
 
 import json
 import os
@@ -27,7 +27,7 @@ from rrdns.web.metrics import FAMILIES
 from tools import alerts
 
 LABELS = {family.name: {*family.labels, "instance", "job"} for family in (*FAMILIES, *families())}
-# What every Prometheus has of a target, and its client library of a process.
+# Standard metrics from Prometheus itself (`up`) and from its client library (`process_*`).
 OTHERS = {"up", "process_cpu_seconds_total", "process_resident_memory_bytes"}
 # A metric with its selector, if it has one.
 SELECTED = re.compile(r"\b((?:rrdns|process)_\w+|up)\b(?:\{([^}]*)\})?")
@@ -36,7 +36,7 @@ SELECTED = re.compile(r"\b((?:rrdns|process)_\w+|up)\b(?:\{([^}]*)\})?")
 def promtool(tool: str, *arguments: str | Path) -> tuple[int, str]:
     done = subprocess.run(
         [tool, *map(str, arguments)],
-        # It ends before garbage matters.
+        # Make Go collect garbage less often: promtool is short-lived, so memory does not matter.
         env={**os.environ, "GOGC": "400"},
         capture_output=True,
         text=True,
@@ -76,7 +76,7 @@ def test_promtool_finds_nothing_wrong_with_the_metrics(
     command = [require_program("promtool"), "check", "metrics"]
     shown = page(cluster())
     done = subprocess.run(command, input=shown, capture_output=True, text=True, timeout=60)
-    # Names that Prometheus' own library gives.
+    # Ignore promtool's complaints about metric names that the Prometheus client library chose.
     complaints = [
         line
         for line in (done.stdout + done.stderr).splitlines()
@@ -96,7 +96,7 @@ def test_every_alert_is_tested() -> None:
     for test in ALERT_CASES:
         for case in test["alert_rule_test"]:
             tested.setdefault(case["alertname"], set()).add(bool(case["exp_alerts"]))
-    # Each is shown to come, and shown not to come.
+    # Each alert needs a test in which it fires and one in which it does not.
     assert tested == {rule["alert"]: {False, True} for rule in group["rules"]}
 
 
@@ -115,7 +115,7 @@ def test_every_metric_and_label_exists(title: str, expression: str) -> None:
 
 def test_the_dashboard_shows_every_family_that_tells_of_trouble() -> None:
     shown = {metric for _, expression in EXPRESSIONS for metric, _ in SELECTED.findall(expression)}
-    # Those that stand for one number at the start of a process, or say the same as another.
+    # Metrics that the dashboard omits, because they are fixed at start-up or duplicate another.
     left_out = {
         "rrdns_start_time_seconds",
         "rrdns_probe_success",
@@ -165,7 +165,7 @@ def test_what_compose_mounts_and_builds_is_there() -> None:
             assert source in named or (DEPLOY / source).is_dir(), source
     build = compose["services"]["rrdns"]["build"]
     assert (DEPLOY / build["context"] / build["dockerfile"]).is_file()
-    # Prometheus asks rrdns by the service's name, at the port that its configuration opens.
+    # Prometheus scrapes rrdns by its Compose service name, on the port in rrdns.yaml.
     job = yaml.safe_load((PROMETHEUS / "prometheus.yml").read_text())["scrape_configs"][0]
     assert job["static_configs"] == [{"targets": ["rrdns:9353"]}]
     config = load(DEPLOY / "rrdns" / "rrdns.yaml").config
@@ -183,7 +183,7 @@ def test_compose_gives_three_servers_one_etcd() -> None:
         cluster = load(DEPLOY / source / file.relative_to(target)).config.cluster
         assert cluster is not None
         assert cluster.etcd.endpoints == ("http://etcd:2379",)
-        # Its own name is the container's.
+        # No member name is configured, so each server uses its container's host name.
         assert cluster.name is None
 
 

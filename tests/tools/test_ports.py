@@ -1,4 +1,4 @@
-"""Tests that run side by side never meet at a port."""
+"""Tests that run in parallel never get the same port."""
 
 import socket
 

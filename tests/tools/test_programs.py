@@ -1,4 +1,4 @@
-"""What the tests lean on: a missing program is never passed over in silence under CI."""
+"""`require_program`: under CI, a missing program fails the test instead of skipping it."""
 
 import pytest
 from support.machines.ports import free_port

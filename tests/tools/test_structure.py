@@ -142,12 +142,13 @@ def test_models_and_schemas_import_no_implementation_of_a_feature() -> None:
         and own[1] in packages.VALUE_ROLES
         and (other := packages.feature_role(imported))
         and other[1] not in packages.VALUE_ROLES
-        # The one exception is imported inside a function, when the key `api` is read.
+        # The only allowed exception is a lazy import, made when the configuration has the key
+        # `api`.
     ] == [("features.domain_sources.schema", "features.domain_sources.config.api_domains")]
 
 
 def test_every_feature_has_a_row_in_the_table() -> None:
-    # `init` is only a command: no key turns it on, and no server loads it.
+    # The `init` feature is only a command: no configuration key enables it, and no server loads it.
     assert sorted(["init", *(feature.package for feature in FEATURES)]) == sorted(packages.FEATURES)
 
 
@@ -211,7 +212,7 @@ def test_unit_tests_mirror_the_packages() -> None:
 
 
 def test_unit_tests_start_no_program() -> None:
-    """A Python subprocess does not count. The cluster tests are exempt: they need a real etcd."""
+    """Unit tests start no external program but Python; the cluster tests may start a real etcd."""
     unit = ROOT / "tests" / "unit"
     found = {
         path.parent.name

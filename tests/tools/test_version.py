@@ -31,7 +31,7 @@ def test_the_changelog_knows_no_newer_one() -> None:
     titles = re.findall(r"^## \[([^]]+)\]", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     first, *others = titles
     released = others if first == "Unreleased" else titles
-    # What is unreleased may still be the first version, or follow the one that was last.
+    # The changelog's newest release must be the current version, unless there is no release yet.
     assert released[:1] in ([], [__version__])
     assert [numbers(one) for one in released] == sorted(map(numbers, released), reverse=True)
 

@@ -16,7 +16,7 @@ from rrdns.cli import cli
 
 @pytest.fixture
 def smtp_node() -> Iterator[SmtpNode]:
-    """A node of the demo that listens on NODE_ADDRESSES."""
+    """A demo SMTP node that listens on NODE_ADDRESSES."""
     with start_node("server1", str(free_port(NODE_ADDRESSES[0])), *NODE_ADDRESSES) as process:
         assert process.stdout is not None
         word, port = process.stdout.readline().split()
@@ -35,7 +35,7 @@ def config_path(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def rrdns(config_path: Path) -> Rrdns:
-    """Run a verb with `config_path` as its configuration; an unexpected exception is raised."""
+    """Run an rrdns subcommand on `config_path`; unexpected exceptions propagate."""
 
     def run(*arguments: str, env: dict[str, str] | None = None) -> Result:
         env = {"RRDNS_CONFIG": str(config_path), **(env or {})}
@@ -46,23 +46,23 @@ def rrdns(config_path: Path) -> Rrdns:
 
 @pytest.fixture
 def stub(config_path: Path) -> Iterator[ControlStub]:
-    """The control socket of `config_path`, where a test says what is answered."""
+    """A stub server on the control socket of `config_path`; the test sets its replies."""
     with control_stub(str(config_path.parent / "control.sock")) as server:
         yield server
 
 
 @pytest.fixture
 async def stage(tmp_path: Path) -> AsyncIterator[Stage]:
-    """A service that is not started yet, its file, and its SMTP peers."""
+    """An rrdns service that is not started yet, with its configuration file and SMTP nodes."""
     async with set_up(tmp_path) as made:
         yield made
 
 
 @pytest.fixture(params=["python", "native"])
 def make_loop(request: pytest.FixtureRequest) -> Iterator[MakeLoop]:
-    """Make a loop on a free port, not yet started; it is stopped after the test.
+    """A factory of UDP server loops on free ports, which are stopped after the test.
 
-    A test that asks for it runs once for each kind of loop.
+    The loops are not started. The test runs once for each implementation (Python and C).
     """
     with loops(request.param) as make:
         yield make
@@ -70,19 +70,19 @@ def make_loop(request: pytest.FixtureRequest) -> Iterator[MakeLoop]:
 
 @pytest.fixture
 def make_python_loop() -> Iterator[MakeLoop]:
-    """Make a loop in Python on a free port, for what only this kind has."""
+    """A factory of pure-Python UDP server loops, for tests specific to that implementation."""
     with loops("python") as make:
         yield make
 
 
 @pytest.fixture
 def make_native_loop() -> Iterator[MakeLoop]:
-    """Make a compiled loop on a free port, for what only this kind has."""
+    """A factory of C UDP server loops, for tests specific to that implementation."""
     with loops("native") as make:
         yield make
 
 
 @pytest.fixture(params=["python", "native"])
 def kind(request: pytest.FixtureRequest) -> str:
-    """The kind of a server for TCP; a test that asks for it runs once for each."""
+    """The TCP server implementation (Python or C); the test runs once for each."""
     return str(request.param)
