@@ -1,4 +1,4 @@
-"""Floods of every kind, and beside each a steady stream of queries that all get their answers."""
+"""During each kind of query flood, a steady stream of normal queries is still fully answered."""
 
 import struct
 import time
@@ -34,9 +34,10 @@ def _new_cookie(number: int) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A flood: its packets, how many a second, and for which executors they are misses.
+    """One kind of flood: its packets and their rate per second.
 
-    Cookies that are to be made are for the one in Python.
+    `misses` names the executors that have no precompiled answer for these packets. The Python
+    executor has none if a new server cookie is needed.
     """
 
     name: str
@@ -45,7 +46,7 @@ class Kind:
     misses: tuple[str, ...] = ()
 
 
-# A burst of misses is more than the queue takes.
+# The kinds of flood. A burst of queries without a precompiled answer overflows their queue.
 KINDS = (
     Kind("random subdomains", _below(b"\7example\3com\0"), 5000),
     Kind("a new cookie each", _new_cookie, 20000, misses=("python",)),
@@ -61,7 +62,7 @@ KINDS = (
 
 @pytest.fixture(scope="module", params=EXECUTORS)
 def executor(request: pytest.FixtureRequest) -> str:
-    """What answers."""
+    """The executor under test: Python or C."""
     name: str = request.param
     require_executor(name)
     return name
@@ -69,7 +70,7 @@ def executor(request: pytest.FixtureRequest) -> str:
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory, executor: str) -> Iterator[Victim]:
-    """One for all floods: loopback is exempt from limits, so that nothing helps it."""
+    """One server for all floods; loopback is exempt from rate limiting, so none applies."""
     with victim(tmp_path_factory.mktemp("floods"), executor=executor) as running:
         yield running
 
@@ -77,7 +78,7 @@ def server(tmp_path_factory: pytest.TempPathFactory, executor: str) -> Iterator[
 @pytest.mark.parametrize("kind", KINDS, ids=[kind.name for kind in KINDS])
 def test_a_flood_keeps_nobody_from_an_answer(server: Victim, executor: str, kind: Kind) -> None:
     flood = Flood(kind.make)
-    # What is kept of packets fills up to its bounds first.
+    # Warm up first, so that the server's bounded caches are full before memory is measured.
     with flood.running(server.port, kind.per_second):
         steady(server.port, STEADY_PER_SECOND // 4, STEADY_PER_SECOND)
     memory = server.memory_bytes()
@@ -86,15 +87,16 @@ def test_a_flood_keeps_nobody_from_an_answer(server: Victim, executor: str, kind
     took: list[float] = []
     deadline = time.monotonic() + DEADLINE_SECONDS
     with flood.running(server.port, kind.per_second):
-        # A busy machine floods more slowly, and for longer.
+        # Continue until enough packets were sent, which takes longer on a busy machine.
         while len(took) < count or flood.sent <= kind.per_second:
             took += steady(server.port, STEADY_PER_SECOND, STEADY_PER_SECOND)
             assert time.monotonic() < deadline, f"a flood of {flood.sent} is none"
     assert are_soon(took)
     assert server.memory_bytes() - memory < GROWTH_BYTES
-    # Hits are never dropped; of misses what does not fit into the queue, and it is counted.
+    # Queries with a precompiled answer are never dropped. Others are dropped, and counted, when
+    # their queue overflows.
     dropped = server.metric("rrdns_dns_dropped_total", reason="miss_queue") - dropped
-    # How many that are, none among them, is the machine's business.
+    # The number of dropped queries depends on the machine's speed, and may be zero.
     assert executor in kind.misses or dropped == 0
 
 

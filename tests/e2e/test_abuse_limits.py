@@ -1,4 +1,4 @@
-"""Rate limiting of a real server: what a victim of forged queries gets, and who is not limited."""
+"""Response rate limiting on a real server: replies to forged queries, and who is exempt."""
 
 import struct
 from collections.abc import Iterator
@@ -20,16 +20,16 @@ TC = 0x02
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
-    """A server with the default limits, but for the exemption of loopback.
+    """A server with the default rate limits, except that loopback is not exempt.
 
-    Each test has a prefix of its own, so that it owes nothing for the others.
+    Each test uses its own client prefix, so that it is not limited because of other tests.
     """
     with victim(tmp_path_factory.mktemp("limits"), "exempt: []") as running:
         yield running
 
 
 def whole(replies: list[bytes]) -> int:
-    """Return how many replies have the answer."""
+    """Return the number of complete (not truncated) answers among the replies."""
     return sum(not reply[2] & TC and reply[6:8] == b"\0\2" for reply in replies)
 
 
@@ -39,7 +39,7 @@ def test_a_prefix_gets_so_much_a_second_and_of_the_rest_every_second_truncated(
     with udp(server.port, "127.0.21.1") as asker:
         replies = burst(asker, MX1, BURST)
     answered, slipped = whole(replies), sum(bool(reply[2] & TC) for reply in replies)
-    # A burst takes less than two seconds, each of which gives credit once.
+    # The burst lasts under two seconds, so the per-second allowance is granted one to three times.
     assert PER_SECOND <= answered <= 3 * PER_SECOND
     assert answered + slipped == len(replies)
     assert abs(slipped - (BURST - answered) / 2) <= 1
@@ -51,7 +51,7 @@ def test_a_prefix_gets_so_much_a_second_and_of_the_rest_every_second_truncated(
 def test_accounts_are_of_a_prefix_and_a_question(server: Victim) -> None:
     with udp(server.port, "127.0.22.1") as asker, udp(server.port, "127.0.22.99") as neighbour:
         burst(asker, MX1, BURST)
-        # The debt is of all 127.0.22.0/24, and takes seconds to pay back.
+        # The rate limit applies to all of 127.0.22.0/24, and takes seconds to recover.
         assert not whole(burst(neighbour, MX1, 20))
         assert len(burst(asker, make_query("customer.test.", "MX"), 100)) == 100
     with udp(server.port, "127.0.23.1") as other:
@@ -80,7 +80,7 @@ def test_a_client_with_a_valid_cookie_is_not_limited(server: Victim) -> None:
         )
         known = make_query("mx1.example.com.", "A", tail=opt(options=reply[-28:]))
         burst(asker, MX1, BURST)
-        # Each of these would be limited without it; a cookie made up does not help.
+        # Queries with a valid server cookie are exempt from rate limiting; a forged cookie is not.
         assert whole(burst(asker, known, 500)) == 500
         forged = make_query(
             "mx1.example.com.", "A", tail=opt(options=reply[-28:-1] + bytes([reply[-1] ^ 1]))
@@ -129,7 +129,8 @@ remote-control:
 def test_a_resolver_behind_the_limit_still_gets_its_answers(server: Victim, tmp_path: Path) -> None:
     port, before = free_port(), server.metric("rrdns_rate_limited_total", action="slipped")
     names = [f"name{number}.example.com" for number in range(10)]
-    # The resolver's address is forged for both kinds of queries that it has itself.
+    # The flood uses the resolver's source address, with both kinds of query that the resolver
+    # sends.
     absent = Flood(lambda number: make_query(f"x{number}.example.com.", "A"))
     with (
         background(_unbound(tmp_path, port, server.port), tmp_path / "unbound.log"),
@@ -141,7 +142,8 @@ def test_a_resolver_behind_the_limit_still_gets_its_answers(server: Victim, tmp_
             60,
             "the flood to be limited",
         )
-        # Half of its own queries are dropped too: it waits longer each time, as its clients do.
+        # Half of the resolver's own queries are dropped too. It backs off, so its clients need long
+        # timeouts.
         dig, patience = Dig("127.0.0.1", port), ("+time=10", "+tries=6")
         assert len(dig("customer.test", "MX", *patience).values) == 2
         assert set(dig("mx1.example.com", "A", *patience).values) == ADDRESSES
@@ -151,7 +153,7 @@ def test_a_resolver_behind_the_limit_still_gets_its_answers(server: Victim, tmp_
 
 
 def test_an_address_is_not_worth_forging(server: Victim) -> None:
-    """What goes to a victim of forged queries is less than what its forger sends."""
+    """The victim of forged queries receives less traffic than the forger sends."""
     packet = make_query("customer.test.", "MX", tail=opt(4096))
     count = 5000
     with udp(server.port, "127.0.25.1") as asker:

@@ -1,4 +1,4 @@
-"""Rude TCP clients and a real server: everything is bounded, and the others get their answers."""
+"""Misbehaving TCP clients cannot exhaust a real server, and other clients still get answers."""
 
 import resource
 import select
@@ -30,7 +30,7 @@ from rrdns.model.rrtypes import ANY
 
 MX1 = make_query("mx1.example.com.", "A")
 IDLE = 1000
-# Fewer than there are connections; a shell often gives 1024 by default.
+# A descriptor limit below the number of connections, like a shell's default of 1024.
 FEW_DESCRIPTORS = ("sh", "-c", 'ulimit -Sn 256; exec "$@"', "sh")
 
 
@@ -58,7 +58,7 @@ def opened(server: Victim, count: int, stack: ExitStack) -> list[socket.socket]:
 
 
 def ended(idle: list[socket.socket]) -> list[int]:
-    """Return the places of connections that the server has closed; none is asked anything."""
+    """Return the indexes of the connections that the server has closed, without sending data."""
     waiting = select.poll()
     for connection in idle:
         waiting.register(connection, select.POLLIN)
@@ -84,14 +84,16 @@ def test_a_thousand_idle_connections_while_udp_goes_on(
     ):
         idle = opened(server, IDLE, stack)
         assert are_soon(steady(server.port, 200, 200))
-        # A thread may be stopped before it notes that it has answered; not before the next answer.
+        # Query twice: a server thread may be preempted before it records the first answer as
+        # activity, but it has done so by the second.
         assert answered(idle[0])
         assert answered(idle[0])
-        # One more than the limit in all: the longest idle one goes, and the newcomer is served.
+        # Beyond the connection limit, the longest-idle connection is closed and the new one is
+        # served.
         newcomers = [stack.enter_context(server.connect()) for _ in range(5)]
         assert all(map(answered, newcomers))
         wait_until(lambda: len(ended(idle)) == len(newcomers), 20, "the longest idle ones go")
-        # A busy kernel may hand over connections in nearly the order in which they were made.
+        # Allow some slack: a busy kernel may deliver connections slightly out of order.
         assert set(ended(idle)) < set(range(1, 20))
         assert answered(idle[0])
         assert answered(idle[20])
@@ -110,14 +112,14 @@ def test_a_client_has_its_share(tmp_path: Path) -> None:
 
 @pytest.fixture(scope="module")
 def impatient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
-    """A server that waits for a second."""
+    """A server whose TCP idle timeout is one second."""
     with victim(tmp_path_factory.mktemp("impatient"), "tcp_idle_timeout: 1s") as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def patient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Victim]:
-    """A server that waits long enough for a client that gets little time on a busy machine."""
+    """A server whose TCP idle timeout is long enough for a slow client on a busy machine."""
     with victim(tmp_path_factory.mktemp("patient"), "tcp_idle_timeout: 60s") as running:
         yield running
 
@@ -192,7 +194,8 @@ def test_a_length_that_lies_harms_nobody_else(impatient: Victim, lie: int) -> No
     with impatient.connect() as liar, impatient.connect() as honest:
         liar.sendall(struct.pack("!H", lie) + MX1)
         assert answered(honest)
-        # What follows is read as it stands, and what is never complete is cut.
+        # The server trusts the length prefix, and closes the connection if the message never
+        # completes.
         assert is_cut(liar)
         assert set(Dig("127.0.0.1", impatient.port)("mx1.example.com", "A", "+tcp").values) == (
             ADDRESSES
@@ -211,6 +214,6 @@ def test_unfinished_messages_take_a_bounded_memory_that_is_given_back(impatient:
             grown.append(impatient.memory_bytes() - before)
             wait_until(lambda: impatient.metric("rrdns_tcp_connections") == 0, 20, "all to be cut")
     assert max(grown) < count * octets * 1.5
-    # The same memory serves the next ones.
+    # Later rounds of connections reuse the memory of earlier ones.
     assert grown[2] < count * octets / 2
     assert are_soon(steady(impatient.port, 100, 200))

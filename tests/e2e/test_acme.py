@@ -1,4 +1,4 @@
-"""Certificates for the MX hosts, from a real authority that looks at the other name server."""
+"""Certificates for the MX hosts from a real ACME CA, which queries the second name server."""
 
 import os
 import subprocess
@@ -34,7 +34,7 @@ localhost:{https} {{
 
 @pytest.fixture
 def servers(tmp_path):
-    """Two name servers that know of each other; the ports of both."""
+    """Two name servers that are each other's peers, with the ports of both."""
     ports = [free_port(), free_port()]
     paths = []
     for port, other in (ports, ports[::-1]):
@@ -56,7 +56,7 @@ def servers(tmp_path):
 
 @pytest.fixture
 def authority(servers, tmp_path):
-    """An ACME server that asks the second name server; its address, and its certificate."""
+    """The address and certificate of an ACME server that queries the second name server."""
     caddy, https = require_program("caddy"), free_port()
     directory = tmp_path / "authority"
     path = tmp_path / "Caddyfile"
@@ -131,7 +131,7 @@ def test_nsupdate_and_the_command_reach_both_servers(servers, tmp_path):
     key.write_text(f'key "acme" {{ algorithm hmac-sha256; secret "{SECRET}"; }};\n')
 
     def update(what):
-        """Send an update in the words of the hook that acme.sh has for nsupdate."""
+        """Send a dynamic update as acme.sh's nsupdate hook does."""
         return subprocess.run(
             [require_program("nsupdate"), "-k", str(key)],
             input=f"server 127.0.0.1 {ports[0]}\nupdate {what}\nsend\n",

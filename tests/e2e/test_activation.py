@@ -1,4 +1,4 @@
-"""Sockets that systemd holds: a restart under load loses nothing. The test plays systemd's part."""
+"""With socket activation, a restart under load loses no query; the test stands in for systemd."""
 
 import os
 import signal
@@ -23,7 +23,8 @@ from support.wire.dnsperf import dnsperf
 from bench.loads.dnsperf import parse
 
 STAND_IN = Path(__file__).parent.parent / "support" / "servers" / "held_sockets.py"
-# What systemd/rrdns.socket asks for; Linux's number, because Python's module does not have it.
+# The receive buffer size that systemd/rrdns.socket sets, and Linux's number for SO_RCVBUFFORCE,
+# which Python's socket module lacks.
 RECEIVE_BUFFER_OCTETS = 64 * 1024 * 1024
 SO_RCVBUFFORCE = 33
 EXECUTORS = pytest.mark.parametrize("executor", ["native", "python"])
@@ -99,9 +100,10 @@ def test_a_restart_under_2000_queries_a_second_loses_none(
     with nodes_at(places, tmp_path), held(port) as descriptors:
         server = passing(descriptors, path)
         server.wait_for_output("ready listen=")
-        # server2 is dead: what is saved says so, and no first round is waited for.
+        # server2 is down. The saved health state says so, and the server answers without waiting
+        # for its first checks.
         assert dig.addresses("mx1.example.com") == {"127.0.28.1"}
-        # On a busy machine, the restarts may take longer than the load.
+        # Retry with a longer load, because on a busy machine the restarts may outlast it.
         for seconds in (8, 30, 90):
             command = dnsperf(port, queries, seconds=seconds, rate=2000, timeout_seconds=10)
             with background(command, tmp_path / "load.log") as load:
@@ -111,7 +113,8 @@ def test_a_restart_under_2000_queries_a_second_loses_none(
                     assert server.wait() == 0
                     server = passing(descriptors, path)
                     server.wait_for_output("ready listen=")
-                    # The one question may wait behind thousands.
+                    # Retry, because this query may be queued behind thousands from the load
+                    # generator.
                     found = wait_until(
                         lambda: dig("mx1.example.com", "A", check=False).values, 20, "an answer"
                     )

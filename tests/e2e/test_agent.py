@@ -59,7 +59,7 @@ postlog unix-dgram n - n - 1 postlogd
 
 @pytest.fixture
 def node():
-    """Postfix with a content filter that is not running, and a customer who is down."""
+    """Postfix with a content filter that is not running, and an unreachable customer server."""
     postfix = require_program("postfix")
     require_namespaces()
     # Postfix's user may not enter pytest's directories.
@@ -86,7 +86,8 @@ def node():
 def write_config(directory, main, master):
     for name, text in (("main.cf", main), ("master.cf", master)):
         (directory / name).write_text(text)
-        # Postfix waits while a file looks as if it were being edited.
+        # Backdate the file, because Postfix waits while a configuration file has a very recent
+        # mtime.
         os.utime(directory / name, (1e9, 1e9))
 
 
@@ -243,7 +244,7 @@ def test_bad_option_is_refused(tmp_path, option):
 
 
 def test_exim_counts_only_mail_that_the_filter_deferred(tmp_path, monkeypatch):
-    """Exim cannot be installed beside Postfix: settings and logs are in Exim 4.96's format."""
+    """Uses a fake Exim with the output of version 4.96, as Exim conflicts with Postfix."""
     exim = tmp_path / "exim4"
     exim.write_text(
         f'#!/bin/sh\n[ "$4" = transports ] && cat "$2" || echo "spool_directory = {tmp_path}"\n'

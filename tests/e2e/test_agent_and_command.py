@@ -1,4 +1,4 @@
-"""rrdns removes a node that greets, on the word of its agent or of a monitoring plugin."""
+"""A node that passes the SMTP check is removed if its agent or a monitoring plugin says so."""
 
 import json
 import sys

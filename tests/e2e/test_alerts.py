@@ -1,4 +1,4 @@
-"""Somebody is told: a real server, real checks, and mail through a real Postfix."""
+"""Alert notifications end to end: a real server, real health checks, and mail through Postfix."""
 
 import asyncio
 import sys
@@ -28,7 +28,7 @@ from rrdns.model.names import from_text
 
 FILTERS = {f"filter{number}": f"10.25.0.{number}" for number in (1, 2, 3)}
 HEALTH = "interval: 500ms, fast_interval: 100ms, connect_timeout: 3s"
-# `rrdns serve`, which tells of the most urgent alerts in a tenth of their time.
+# A script that runs `rrdns serve` with the delays of the most urgent alerts cut to about a tenth.
 HASTY = """\
 from rrdns.cli import main
 from rrdns.features.alerts import lifecycle as standing
@@ -64,7 +64,7 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
         done = rrdns("-c", str(path), "status", "--check")
         return done.returncode, done.stdout
 
-    assert check()[0] == 2  # no server runs
+    assert check()[0] == 2  # Exit status 2, because no server is running.
     with (
         namespace(*FILTERS.values()) as inside,
         mailbox(inside) as box,
@@ -95,7 +95,7 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
                 1,
                 True,
             )
-        # What was told stays told after a restart.
+        # After a restart, notifications that were already sent are not repeated.
         with background(inside.command(*command), tmp_path / "2.log", box.environment) as server:
             server.wait_for_output("ready listen=")
             inside.run("nft", "-f", "-", stdin=BLOCK)
@@ -110,9 +110,9 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
 
 
 def test_what_is_wrong_with_two_name_servers_is_told(tmp_path: Path) -> None:
-    """Another key, a forgotten reload, a drain on one server, a blind one, and one that is off.
+    """Alerts about a peer: wrong key, missed reload, local drain, blocked health checks, outage.
 
-    While one is blind, a filter dies that only the other one leaves out.
+    While one server cannot run health checks, a node dies, which only the other server removes.
     """
     require_program("nft")
     ours, theirs = "10.25.1.1", "10.25.1.2"

@@ -1,4 +1,4 @@
-"""`rrdns audit` against an Internet with a domain for each fault, and hundreds that are well."""
+"""`rrdns audit` on a simulated Internet with one domain per fault, and hundreds of good ones."""
 
 import csv
 import json
@@ -104,7 +104,7 @@ def test_an_interrupted_audit_keeps_its_rate_and_continues(
         wait_until(lambda: kept.exists() and len(kept.read_text().splitlines()) > 20, 90, "results")
         first.send(signal.SIGINT)
         assert first.wait(60) == 130
-    # Each domain is looked at with two questions to the resolver, or more. The first one is free.
+    # Each domain takes at least two queries, and the rate limit delays every query but the first.
     assert 40 < internet.questions() - asked <= 50 * (time.monotonic() - began) + 1
     assert "interrupted after " in first.output
     before = len(kept.read_text().splitlines())

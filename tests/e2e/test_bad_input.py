@@ -1,4 +1,4 @@
-"""20,000 mutated packets over UDP, and more over TCP: the server answers on and does not grow."""
+"""After 20,000 mutated UDP packets and more over TCP, the server answers and has not grown."""
 
 import random
 import socket
@@ -60,7 +60,8 @@ def _mutated(count: int, seed: int) -> Iterator[bytes]:
     seeds = _seeds()
     for _ in range(count):
         packet = bytearray(dice.choice(seeds))
-        # Mostly one small change: packets that are broken everywhere end at the first check.
+        # Prefer one small mutation, because a heavily corrupted packet fails the parser's first
+        # check.
         for _ in range(dice.choice((1, 1, 1, 2, 4))):
             where = dice.randrange(len(packet))
             match dice.randrange(8):
@@ -73,7 +74,8 @@ def _mutated(count: int, seed: int) -> Iterator[bytes]:
                 case 6:
                     packet[where:where] = packet[dice.randrange(len(packet)) :][:40]
                 case _:
-                    # A compression pointer, forwards, backwards or at itself.
+                    # Insert a compression pointer, which may point forwards, backwards or at
+                    # itself.
                     packet[where : where + 2] = bytes([0xC0, dice.randrange(64)])
         yield bytes(packet)
 
@@ -87,7 +89,8 @@ def _throw_udp(port: int, packets: Iterator[bytes]) -> None:
         for number, packet in enumerate(packets):
             thrower.send(packet)
             if number % 200 == 199:
-                # A good query paces the flood: its answer says that all before it were read.
+                # Pace the flood with a valid query: its answer shows that all earlier packets were
+                # read.
                 marker = struct.pack("!H", number % 65521) + b"\x01\x10"
                 thrower.send(marker + good[4:])
                 while thrower.recv(4096)[:2] != marker[:2]:

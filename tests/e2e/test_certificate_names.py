@@ -1,4 +1,4 @@
-"""A node whose certificate lacks one MX name leaves that host alone, and the operator sees why."""
+"""A node whose certificate lacks an MX name is removed from only that host, with a reason."""
 
 import asyncio
 import json

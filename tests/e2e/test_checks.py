@@ -15,8 +15,8 @@ from support.smtp.tls import SOON, context, issued, secured, trusted
 from support.smtp.zoo import BYE, HELLO, MX
 from support.waiting import wait_until
 
-# node -> the peer that it is, its own settings, and what must be told of it: result, phase, code
-# and text. `gone` has no peer.
+# Maps each node to its SMTP handler, its health settings, and the expected result, phase, code and
+# text. Nothing listens for the node `gone`.
 NODES: dict[str, tuple[Any, str, tuple[str, str | None, int | None, str | None]]] = {
     "good": (script(*GOOD), "check: ehlo", ("ok", None, 250, "mx hello")),
     "secure": (secured(lambda: context(issued("*.example.com"))), "check: starttls, verify: true",
@@ -86,7 +86,7 @@ def told_by_metrics(page: str) -> dict[str, str]:
 
 
 def told_by_log(log: str, ports: Mapping[str, int]) -> Told:
-    """Return what the log says of each node where its state changes."""
+    """Return each node's check result as logged with its state change."""
     by_port = {port: name for name, port in ports.items()}
     changes = re.findall(
         r"event=target_state.* port=(\d+).* result=(\w+)(?: phase=(\w+))?(?: code=(\d+))?"
@@ -106,7 +106,7 @@ def test_reasons(tmp_path: Path) -> None:
         unused.bind(("127.0.0.1", 0))
         ports = {name: one.port for name, one in peers.items()}
         ports["gone"] = unused.getsockname()[1]
-        # Asked for last, or one of the peers could take it.
+        # Pick the HTTP port last, so that none of the SMTP servers can take it.
         http = free_port()
         written(path, free_port(), http, ports)
         with serving(path, env={"SSL_CERT_FILE": trusted(tmp_path)}) as server:
@@ -132,7 +132,7 @@ def test_reasons(tmp_path: Path) -> None:
     assert re.search(
         r'^rrdns_tlsa_state\{.*host="b-new.*state="mismatch"\} 1\.0$', page, re.MULTILINE
     )
-    # However many hosts share a node: one probe at a time, at one pace.
+    # A node that several hosts share still gets one health check at a time, at the normal interval.
     assert {name: one.most_under_way for name, one in peers.items()} == dict.fromkeys(peers, 1)
     pace = (good.came_at[-1] - good.came_at[0]) / (len(good.came_at) - 1)
     assert pace > 0.4

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-# The checker gets no CPU time until the server has ended, as on a busy machine. It would fail then.
+# Runs the server with a health-check process that is delayed until the server has exited, as on a
+# busy machine. That process would then fail.
 SERVE_WITH_A_LATE_CHECKER = """\
 import os, rrdns.prober.checker
 from rrdns.__main__ import main

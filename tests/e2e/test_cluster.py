@@ -1,7 +1,7 @@
-"""Three servers on machines of their own over three etcds: they decide together, and follow orders.
+"""A cluster of three servers and three etcds: joint health decisions and shared overrides.
 
-The etcds ask for certificates and a password. `make cuts SECONDS=3600` cuts links for longer, and
-says what was seen.
+The etcds require client certificates and a password. `make cuts SECONDS=3600` cuts network links
+for longer, and prints the results.
 """
 
 import os
@@ -22,9 +22,9 @@ from support.servers.serving import rrdns
 from support.waiting import wait_until
 from support.wire.answers_seen import AnswersSeen, watching
 
-# 0 in an ordinary run of the tests.
+# The duration of the `make cuts` partition test; 0 in a normal test run.
 SECONDS = float(os.environ.get("RRDNS_CUTS_SECONDS", "0"))
-# The tests share a cluster, and each lets nodes fail again.
+# Flap damping is off, because the tests share one cluster and make the same nodes fail repeatedly.
 HEALTH = "damping: false, interval: 1s, fast_interval: 300ms, connect_timeout: 500ms"
 HOST = "mx1.example.com"
 BUSY_NODE = str(Path(__file__).parents[1] / "support/smtp/busy.py")
@@ -32,7 +32,7 @@ BUSY_NODE = str(Path(__file__).parents[1] / "support/smtp/busy.py")
 
 @pytest.fixture(scope="module")
 def made(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    # The long run has the settings that operators have.
+    # The long run (`make cuts`) uses the default check intervals, as operators do.
     with cluster(
         tmp_path_factory.mktemp("cluster"), "damping: false" if SECONDS else HEALTH
     ) as running:
@@ -58,14 +58,15 @@ def test_what_a_majority_does_not_reach_is_out_everywhere(made: Cluster) -> None
 
 
 def test_a_node_that_is_busy_for_a_moment_stays_in(made: Cluster) -> None:
-    """The first failure wakes the other servers, which fail at the same node a moment later."""
+    """One failed check makes the other servers check at once, so they also find the node busy."""
     made.nodes["server3"].kill()
     busy, place = made.directory / "busy", f"{NODES['server3']}:25"
     command = made.machines["nodes"].command(sys.executable, BUSY_NODE, place, str(busy))
     with ExitStack() as stack:
         stack.callback(made.start_node, "server3")
         node = stack.enter_context(background(command, made.directory / "busy.log"))
-        # Each server has failed at the node that was killed, at most once.
+        # Wait until each server has checked the replacement node; each saw at most one failure of
+        # the killed one.
         wait_until(lambda: node.output.count("served") == 3, 60, "all servers saw it well")
         made.wait_until_well()
         seen = [
@@ -79,7 +80,7 @@ def test_a_node_that_is_busy_for_a_moment_stays_in(made: Cluster) -> None:
     made.wait_until_well()
 
 
-# --- orders -------------------------------------------------------------------------------------
+# --- operator overrides ---------------------------------------------------------------------------
 
 
 def _order(made: Cluster, member: str, state: str, **more: Any) -> dict[str, Any]:
@@ -113,7 +114,7 @@ def test_of_two_overrides_at_once_all_follow_one(made: Cluster) -> None:
     made.wait_until_all()
 
 
-# --- etcd ---------------------------------------------------------------------------------------
+# --- etcd failures --------------------------------------------------------------------------------
 
 
 def test_a_lost_leader_of_etcd_is_replaced(made: Cluster) -> None:
@@ -139,7 +140,7 @@ def test_no_answer_waits_for_etcd(made: Cluster) -> None:
     with watching(made.machines["ns1"], MEMBERS["ns1"], HOST, 0.005) as seen:
         try:
             hold(signal.SIGSTOP, 3.0)
-            # Slow: it works for a tenth of the time.
+            # Simulate a slow etcd by letting it run for only a tenth of the time.
             for _ in range(5):
                 hold(signal.SIGCONT, 0.03)
                 hold(signal.SIGSTOP, 0.3)
@@ -174,11 +175,11 @@ def test_without_etcd_each_goes_on_alone_also_after_a_restart(made: Cluster) -> 
     made.wait_until_well()
 
 
-# --- links --------------------------------------------------------------------------------------
+# --- network partitions ---------------------------------------------------------------------------
 
 
 class Cut(NamedTuple):
-    """One member gets no packets from some addresses, or sends them none, for some seconds."""
+    """A temporary partition between one member and some addresses, in one or both directions."""
 
     member: str
     others: tuple[str, ...]
@@ -189,7 +190,7 @@ class Cut(NamedTuple):
 _NODES, _BOTH = tuple(NODES.values()), ("in", "out")
 ALWAYS = (
     Cut("ns1", _NODES, ("in",), 3.0),
-    # Longer than a lease: the member is alone.
+    # This cut outlasts the etcd lease, so the member continues on its own.
     Cut("ns3", _NODES + STORES, _BOTH, 7.0),
 )
 
@@ -202,7 +203,7 @@ def _cuts() -> Iterator[Cut]:
             source.choice(list(MEMBERS)),
             source.choice((_NODES, STORES, _NODES + STORES)),
             source.choice((("in",), ("out",), _BOTH)),
-            # From a blink to two minutes.
+            # The cut lasts between 0.1 seconds and two minutes.
             0.1 * 1200 ** source.random(),
         )
 
@@ -229,7 +230,7 @@ def test_no_cut_takes_a_node_out_that_a_majority_reaches(made: Cluster) -> None:
 
 
 def _outs(seen: AnswersSeen) -> int:
-    """Count how often a node left the answers."""
+    """Count how often a node was removed from the DNS answers."""
     return sum(not there for changes in seen.changes.values() for _, there in changes)
 
 
@@ -239,7 +240,7 @@ def _lost(seen: AnswersSeen) -> float:
 
 
 def _tell(made: Cluster, what: str, seen: Mapping[str, AnswersSeen]) -> None:
-    """Say in a long run how it goes."""
+    """Print progress statistics, but only in a long run (`make cuts`)."""
     if not SECONDS:
         return
     took = sorted(seconds * 1000 for one in seen.values() for seconds in one.took)

@@ -1,4 +1,4 @@
-"""The program at a prompt: trouble that ends as one line, and completion by real shells."""
+"""The CLI in a terminal: errors are a single line, and completion works in real shells."""
 
 import os
 import socket
@@ -66,7 +66,7 @@ def test_a_person_at_a_bash_gets_words_by_tab(config_path: Path) -> None:
     bash = require_program("bash")
     script = config_path.with_name("completion.bash")
     script.write_text(rrdns("completion", "bash").stdout)
-    # The shell has to find a program of that name, wherever the tests run from.
+    # Shell completion needs a program named `rrdns`, wherever the tests are run from.
     program = config_path.with_name("rrdns")
     program.write_text(f'#!/bin/sh\nexec {sys.executable} -m rrdns "$@"\n')
     program.chmod(0o755)
@@ -85,10 +85,11 @@ def test_a_person_at_a_bash_gets_words_by_tab(config_path: Path) -> None:
         "rrdns node down server1/s\t": "rrdns node down server1/secondary",
     }
     with terminal([bash, "--norc", "--noprofile", "-i"], env) as shell:
-        # Without the marks that readline writes around what could be pasted.
+        # Turn off bracketed paste, whose escape sequences would clutter the terminal output.
         shell.type(f"bind 'set enable-bracketed-paste off'; . {script}; echo sour''ced\r")
         shell.wait_for("\nsourced\r\n")
         for keys, wanted in typed.items():
-            # Then to the start of the line, which becomes the argument of another command.
+            # After the completion, wrap the line in `echo '...'` (Ctrl-A, Ctrl-E) to print the
+            # result.
             shell.type(f"{keys}\x01echo '\x05'\r")
             shell.wait_for(f"\n{wanted} \r\n")

@@ -1,4 +1,4 @@
-"""DNS cookies beside BIND and Knot with the same secret (RFC 9018), and dig's other options."""
+"""DNS cookies interoperate with BIND and Knot (RFC 9018); also tests dig's other options."""
 
 import re
 import secrets
@@ -36,7 +36,7 @@ class Servers:
     ports: dict[str, int]
 
     def ask(self, server: str, family: str, *words: str) -> Reply:
-        """Ask mx1's address once, whatever the reply."""
+        """Query mx1's address once, without retrying on BADCOOKIE or checking the reply."""
         dig = Dig(ADDRESSES[family], self.ports[server])
         return dig(*QUESTION, "+nobadcookie", *words, check=False)
 
@@ -50,7 +50,7 @@ class Servers:
 
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
-    """All three, answering."""
+    """Running rrdns, BIND and Knot servers that share one cookie secret."""
     directory = tmp_path_factory.mktemp("cookies")
     found = Servers({name: free_port() for name in ("rrdns", "bind", "knot")})
     (directory / "zone").write_text(ZONE)
@@ -138,7 +138,7 @@ def test_our_cookie_is_valid_to_them(servers: Servers, peer: str, family: str) -
     ours = servers.cookie("rrdns", family)
     reply = servers.ask(peer, family, f"+cookie={ours}")
     assert (reply.status, reply.values) == ("NOERROR", ["192.0.2.11"])
-    # They do look: one digit of it changed is none of theirs.
+    # BIND and Knot really verify the cookie: they reject it if one digit is changed.
     forged = ours[:-1] + format(int(ours[-1], 16) ^ 1, "x")
     assert servers.ask(peer, family, f"+cookie={forged}").status == "BADCOOKIE"
 

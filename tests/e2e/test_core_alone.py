@@ -18,7 +18,7 @@ NODES = {"192.0.2.11": "127.0.0.11", "192.0.2.21": "127.0.0.21"}
 
 
 def feature_modules(server: Background, *, except_for: set[str]) -> set[str]:
-    """Return the modules inside features that the server or its checker has imported."""
+    """Return the feature modules that the server or its health-check process has imported."""
     names = re.findall(r"import 'rrdns\.features\.(\w+\.\w+)' #", server.output)
     assert "alerts.schema" in names, "Python no longer logs imports in this format"
     return {name for name in names if name.partition(".")[2] not in except_for}

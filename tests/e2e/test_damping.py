@@ -1,4 +1,4 @@
-"""A real server holds a flapping node out, says so, and lets an operator end the hold."""
+"""Flap damping on a real server: it is applied, reported, and can be ended by an operator."""
 
 from support.machines.ports import free_port
 from support.servers.control import Control

@@ -1,4 +1,4 @@
-"""Domains out of real databases, which come late, change, fail, are emptied and go away."""
+"""Domain lists from real databases that start late, change, fail, are emptied and disappear."""
 
 import asyncio
 from collections.abc import Iterator
@@ -20,9 +20,10 @@ from tools.fences import ROOT, fences
 
 SECONDS = 60
 CUSTOMERS = 30
-# What makes the server ask soon: the other one is asked every second.
+# SQL that triggers a prompt refresh. MariaDB needs none, because it is polled every second.
 REFRESH = {"postgresql": "notify rrdns_domains", "mariadb": "select 1"}
-# The database's name in the documentation, its kind, the panel's tables, and what is in them.
+# For each hosting panel: its database's name in the manual, the database type, its tables, and
+# their contents.
 PANELS = [
     (
         "postfix",
@@ -64,14 +65,14 @@ PANELS = [
 
 @pytest.fixture(scope="module", params=["postgresql", "mariadb"])
 def made(request: pytest.FixtureRequest) -> Iterator[Database]:
-    """A database that several tests use: to set it up takes long."""
+    """A database shared by several tests, because setting one up is slow."""
     with database(request.param) as found:
         yield found
 
 
 @pytest.fixture
 def running(made: Database) -> Database:
-    """The database, which runs."""
+    """The shared database, started."""
     if made.program is None:
         made.start()
     return made
@@ -79,16 +80,16 @@ def running(made: Database) -> Database:
 
 @pytest.fixture
 def panel(made: Database) -> Database:
-    """The database of a panel, which does not run yet."""
+    """The shared database, stopped, in the role of a hosting panel's database."""
     made.stop()
     return made
 
 
 def _configure(path: Path, panel: Database) -> Control:
-    """Let the server take its domains from the panel, too, and keep them."""
+    """Add the panel's database as a domain source, and turn on the state directory."""
     (path.parent / "state").mkdir()
     (path.parent / "password").write_text(f"{PASSWORD}\n")
-    # With LISTEN nothing but a message from the database can bring a change in time.
+    # With a one-hour refresh, only a PostgreSQL notification can deliver a change in time.
     listens = panel.url.startswith("postgresql")
     refresh = "refresh: 1h, listen: rrdns_domains" if listens else "refresh: 1s"
     text = path.read_text().replace("state_directory: null", "state_directory: state")
@@ -106,9 +107,9 @@ def _fill(panel: Database) -> None:
     names = ", ".join(f"('customer{number}.test', null)" for number in range(CUSTOMERS))
     panel.execute("drop table if exists domains", TABLE, f"insert into domains values {names}")
     if panel.url.startswith("postgresql"):
-        # The trigger that the documentation gives to people.
+        # Install the trigger exactly as docs/domains.md gives it.
         (block,) = (each for each in fences(ROOT / "docs/domains.md") if each.language == "sql")
-        # It is there for two tables.
+        # The manual creates triggers for two tables; use only the first.
         first, _, _ = block.text.rpartition("create trigger")
         panel.execute(
             "drop function if exists rrdns_domains", first.replace("admin_domain", "domains")
@@ -131,13 +132,13 @@ def test_the_whole_life_of_a_panels_database(path: Path, port: int, panel: Datab
 
     ours = ["10 mx1.example.com.", "20 mx2.example.com."]
     with serving(path) as server:
-        # The database is away at the very first start: the other domains are answered.
+        # The database is down at the first start, but the domains in the configuration are served.
         assert mx("customer.test") == ours
         wait_until(lambda: source()["trouble"], SECONDS, "the trouble")
         panel.start()
         _fill(panel)
         until_answered("customer1.test", ours)
-        # Rows come and go, with names as people type them.
+        # Rows are added and removed, with untidy names as people type them.
         panel.execute(
             "insert into domains values ('new.test', 'parked'), (' Bücher.TEST. ', null),"
             " ('no domain', null), ('gone.test', 'nowhere'), ('skipped.test', null),"
@@ -146,13 +147,13 @@ def test_the_whole_life_of_a_panels_database(path: Path, port: int, panel: Datab
         until_answered("new.test", ["0 ."])
         assert mx("xn--bcher-kva.test") == ours
         assert dig("skipped.test", "MX").status == "REFUSED"
-        # The configuration has this one, too, and comes first.
+        # customer.test is also in the configuration, which takes precedence over the database.
         assert mx("customer.test") == ours
-        # Two odd names, and this one.
+        # Three rows are ignored: two invalid entries, and the duplicate customer.test.
         wait_until(lambda: source()["odd"] == 3, SECONDS, "what is left out")
         panel.execute("delete from domains where name = 'new.test'")
         until_answered("new.test", [])
-        # Emptied by mistake.
+        # A table that is emptied by mistake is held back: its domains are still served.
         panel.execute("delete from domains")
         wait_until(lambda: source()["held_back"], SECONDS, "the list to be held back")
         assert mx("customer1.test") == ours
@@ -163,7 +164,7 @@ def test_the_whole_life_of_a_panels_database(path: Path, port: int, panel: Datab
         wait_until(lambda: source()["trouble"], SECONDS, "the trouble")
         assert mx("customer1.test") == ours
         output = server.output
-    # A restart without the database; the table is still empty when it is back.
+    # Restart rrdns while the database is down. The table is still empty when the database returns.
     with serving(path) as server:
         assert mx("customer1.test") == ours
         wait_until(lambda: source()["trouble"], SECONDS, "the trouble")
@@ -200,7 +201,7 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
         "select 'one.test', 'b' union all select 'two.test', null union all select 'last.test', 'b'"
         " union all select 'four.test', 'a'": {
             "b": ["one.test", "last.test"], None: ["two.test"], "a": ["four.test"]},
-        # What is no domain stays one odd name.
+        # A value that is not a domain is escaped, so that it stays a single invalid name.
         "select 'one.test' union all select 'a#b.test'": {None: ["one.test", r"a\035b.test"]},
         f"select concat('a', {end}, 'b') union all select null": {None: [r"a\010b", "(null)"]},
         "select 'one.test' where 1 = 0": {},
@@ -222,7 +223,7 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
     assert caught.value.trouble is Trouble.REFUSED
     with pytest.raises(FetchError) as again:
         await SqlFetcher(settings).fetch()
-    # The same trouble is logged once.
+    # A repeated failure must have the same message, so that it is logged only once.
     assert str(again.value) == str(caught.value)
 
 
@@ -230,7 +231,7 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
 async def test_names_that_changed_are_told_and_asked_for(
     running: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # The connection is tested while it is silent.
+    # Shorten the idle time after which the LISTEN connection is tested.
     monkeypatch.setattr(sqllisten, "_SILENCE_SECONDS", 0.01)
     (tmp_path / "password").write_text(PASSWORD)
     _fill(running)
@@ -260,7 +261,7 @@ async def test_names_that_changed_are_told_and_asked_for(
     ]  # fmt: skip
     there = await fetcher.fetch_some(["new.test", "moved.test"])
     assert there == {None: b"moved.test\n", "parked": b"new.test\n"}
-    # Only the whole list says that a domain is gone.
+    # A partial fetch cannot remove a domain, so it returns None to request the full list.
     for names in (["skipped.test"], ["customer1.test", "moved.test"], ["customer2.test"]):
         assert await fetcher.fetch_some(names) is None
     running.execute("drop table domains")

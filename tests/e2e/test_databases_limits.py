@@ -78,7 +78,7 @@ async def test_a_pooler_that_drops_notifications_is_told(
         assert await _fetch(url) == ONE
         with pytest.raises(FetchError, match="no notification arrives: a pooler"):
             await _fetcher(url).listen(lambda *_: None)
-        # The time limit is none for the others who get the same session.
+        # Our statement timeout must not leak to other clients that get the same pooled session.
         with running._engine.connect() as connection:
             limits = connection.exec_driver_sql("show statement_timeout").scalar()
         assert limits == "0"

@@ -20,7 +20,7 @@ VOLATILE = re.compile(r"^;; (?:Query time|WHEN|SERVER|MSG SIZE|Got answer)|^;.*\
 
 
 class Demo(NamedTuple):
-    """A running demo: where, its output, and its nodes' processes by name."""
+    """A running demo: its namespace, its process, and its nodes' process IDs by name."""
 
     inside: Namespace
     program: Background
@@ -29,11 +29,12 @@ class Demo(NamedTuple):
 
 @pytest.fixture(scope="module")
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
-    """`make run` in a namespace, where its fixed ports are surely free; the last test ends it."""
+    """`make run` in a namespace, so that its fixed ports are free; the last test stops it."""
     make = require_program("make")
     if not (ROOT / ".venv/bin/rrdns").exists():
         missing("`make run` is not set up: run `make setup`")
-    # The namespace has no way to the package index: what is installed counts as up to date.
+    # The namespace cannot reach the package index, so tell make that the installation is up to
+    # date.
     command = [make, "--directory", str(ROOT), "--old-file=.venv/.runs", "run"]
     with namespace() as inside:
         program = Background(inside.command(*command), tmp_path_factory.mktemp("demo") / "demo.log")
@@ -111,7 +112,7 @@ def _console(text: str) -> Iterator[tuple[str, list[str]]]:
 
 
 def _stable(lines: list[str]) -> list[str]:
-    """Return lines without what changes from run to run; rotation makes their order one of it."""
+    """Return the lines without those that vary between runs, sorted because answers rotate."""
     return sorted(" ".join(line.split()) for line in lines if line and not VOLATILE.match(line))
 
 
@@ -127,7 +128,8 @@ def test_the_readmes_commands_print_what_it_shows(demo: Demo) -> None:
     commands = list(_console((ROOT / "README.md").read_text()))
     assert len(commands) >= 3
     for command, shown in commands:
-        # The README's process ID is an example. Its comment names the node.
+        # The process ID in the README's `kill` command is an example; its comment names the node to
+        # signal.
         if stop := re.fullmatch(r"kill (-\w+) \d+ +# stop (\w+),.*", command):
             demo.inside.run("kill", stop[1], str(demo.nodes[stop[2]]))
         else:

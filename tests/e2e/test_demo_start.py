@@ -1,4 +1,4 @@
-"""The demo as the program that it is: what it prints works, and nothing of it stays."""
+"""The demo as a real process: the commands that it prints work, and it leaves nothing behind."""
 
 import json
 import re
@@ -72,7 +72,7 @@ def demo(tmp_path: Path) -> Iterator[Demo]:
 def _runs(pid: int) -> bool:
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    # A process that ends between the opening and the reading gives the second.
+    # ProcessLookupError occurs if the process exits between opening and reading its stat file.
     except (FileNotFoundError, ProcessLookupError):
         return False
 
@@ -82,7 +82,7 @@ def _run_printed(demo: Demo, node: str, order: str) -> None:
     (line,) = [line for line in demo.advice.splitlines() if line.strip().startswith(node)]
     found = re.search(rf"{order}: (kill -\S+ \d+)", line)
     assert found is not None
-    # In a shell, as the user does: a minimal system has `kill` only as a builtin.
+    # Run the command in a shell, as a user would: a minimal system has `kill` only as a builtin.
     subprocess.run(["sh", "-c", found[1]], check=True, timeout=10)
 
 

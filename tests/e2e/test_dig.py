@@ -1,4 +1,4 @@
-"""dig asks a running server: transports, families, sections, rotation, the address asked."""
+"""dig queries a running server: transports, IP families, sections, rotation and reply address."""
 
 import os
 from collections import Counter
@@ -21,7 +21,7 @@ ADDRESSES = {"192.0.2.11", "192.0.2.21", "192.0.2.31"}
 
 @pytest.fixture(scope="module")
 def digs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Dig]]:
-    """A server on 127.0.0.1 and ::1, asked by family."""
+    """A dig wrapper for each IP family, for a server on 127.0.0.1 and ::1."""
     directory = tmp_path_factory.mktemp("dig")
     port, port6 = free_port(), free_port("::1")
     path = directory / "rrdns.yaml"
@@ -56,7 +56,7 @@ def test_every_transport_and_family_gives_the_hosts_addresses(
 @pytest.mark.parametrize("transport", ["+notcp", "+tcp"])
 def test_each_address_leads_equally_often(dig: Dig, transport: str) -> None:
     leads = Counter(dig("mx2.example.com", "A", transport).values[0] for _ in range(30))
-    # Each loop steps through the orders by itself: one more or less for each of them.
+    # Each server loop has its own round-robin position, so allow a deviation of one per loop.
     loops = os.cpu_count() or 1
     assert all(10 - loops <= leads[address] <= 10 + loops for address in ADDRESSES), leads
 
@@ -97,8 +97,8 @@ def test_wildcard_sockets_answer_from_the_address_that_was_asked(tmp_path: Path)
         )
         with serving(path, prefix=inside.command()):
             for address in addresses:
-                # Asked from another of its addresses, the kernel would answer from that one; dig
-                # takes no reply from an address that it did not ask.
+                # Query from another local address, which the kernel would choose as the reply's
+                # source by default. dig rejects a reply from an address that it did not query.
                 other = "fd99::1" if ":" in address else "10.99.0.1"
                 for transport in ("+notcp", "+tcp"):
                     reply = Dig(address, prefix=inside.command())(

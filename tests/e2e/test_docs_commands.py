@@ -1,4 +1,4 @@
-"""The commands of docs/ run as they stand, and print what is shown."""
+"""The commands in docs/ run unchanged, and print the output that the manual shows."""
 
 import os
 import re
@@ -16,7 +16,7 @@ from support.machines.machine import Machine, machine
 from tools.fences import PAGES, Fence, commands, console, fences, of
 
 DEADLINE_SECONDS = 10.0
-# What differs from run to run, and what it is called instead.
+# Patterns for output that varies between runs, each with the placeholder that replaces it.
 VOLATILE = {
     r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?: [A-Z]+)?": "TIME",
     r"\b\d+(?:\.\d+)? ms\b": "MILLISECONDS",
@@ -25,7 +25,7 @@ VOLATILE = {
     r"(?<=> EHLO )\S+": "NAME",
     r"\bgeneration \d+": "GENERATION",
 }
-# They only look: asked again, they may see what was still under way.
+# Read-only commands, which can safely be repeated until a pending change shows.
 LOOKING = re.compile(r"(?:dig|rrdns (?:status|explain|probe)) ")
 
 
@@ -46,7 +46,7 @@ def operators_machine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mach
 
 
 def stable(lines: list[str]) -> list[str]:
-    """Return lines without what changes; rotation makes their order one of that."""
+    """Return the lines with varying parts replaced, sorted because answers rotate."""
     found = []
     for line in lines:
         for pattern, word in VOLATILE.items():
@@ -71,7 +71,7 @@ def test_the_commands_of_a_page(page: Path, operators_machine: Machine) -> None:
 
 def test_the_steps_of_an_installation(operators_machine: Machine, tmp_path: Path) -> None:
     operators_machine.refresh()
-    # No network: what rrdns needs, and what builds it, is lent by this very environment.
+    # There is no network, so the runtime and build dependencies come from the tests' environment.
     lent = {
         "PIP_NO_INDEX": "1",
         "PIP_NO_DEPS": "1",

@@ -1,4 +1,4 @@
-"""Domains that a panel adds: answered and kept at once, also when servers are killed."""
+"""Domains added through the API are served and saved at once, even if the server is killed."""
 
 import itertools
 import os
@@ -22,7 +22,7 @@ from tools.fences import ROOT, Fence, fences
 
 KILLS = 5
 CLIENTS = 8
-# At least this many orders are acknowledged before each kill.
+# At least this many API requests are acknowledged before each kill.
 ORDERS = 20
 SOCKET = "/run/rrdns/control.sock"
 PANEL = [fence for fence in fences(ROOT / "docs/domains.md") if fence.word == "panel"]
@@ -30,7 +30,7 @@ PANEL = [fence for fence in fences(ROOT / "docs/domains.md") if fence.word == "p
 
 @pytest.fixture
 def panel(path: Path) -> Control:
-    """The control socket of a server that takes domains from a panel, and keeps them."""
+    """The control socket of a server that accepts domains through the API and saves them."""
     (path.parent / "state").mkdir()
     text = path.read_text().replace("state_directory: null", "state_directory: state")
     path.write_text(f"{text}  - {{profile: default, api: true}}\n")
@@ -38,7 +38,7 @@ def panel(path: Path) -> Control:
 
 
 def _is_there(control: Control, name: str) -> bool:
-    """Return whether a domain is there; False also where no server is."""
+    """Return whether the server knows a domain; False if the server is not running."""
     try:
         return control.request("GET", f"/api/v1/domains/{quote(name)}")[0] == 200
     except OSError:
@@ -47,7 +47,7 @@ def _is_there(control: Control, name: str) -> bool:
 
 @pytest.fixture
 def reborn(path: Path, panel: Control) -> Iterator[Callable[[], Background]]:
-    """Start the server, once more after each kill; returns it when it takes requests."""
+    """Yield a function that starts the server, and returns it once it accepts requests."""
     servers = []
 
     def start() -> Background:
@@ -76,7 +76,7 @@ def test_kills_in_a_loop_of_adds_by_eight_clients_lose_nothing(
                 try:
                     status, _ = panel.request(method, f"/api/v1/domains/{name}")
                 except (OSError, ValueError):
-                    # Nobody knows what became of this one.
+                    # The server was killed during this request, so the domain may or may not exist.
                     wanted.pop(name, None)
                     return
                 assert status == 200
@@ -105,7 +105,7 @@ def test_an_acknowledged_domain_is_answered(path: Path, panel: Control, port: in
             assert len(dig.addresses(name, "MX")) == 2
             assert panel.request("DELETE", f"/api/v1/domains/{name}")[0] == 200
             assert dig(name, "MX").status == "REFUSED"
-        # As people type them.
+        # Untidy and invalid names, as people type them.
         names = ["Bücher.test", " shop.test. ", "no domain", "customer@shop.test", "example.com"]
         status, done = panel.request("PUT", "/api/v1/domains", {"names": names})
         assert (status, done["added"], len(done["refused"])) == (200, 2, 3)
@@ -114,7 +114,7 @@ def test_an_acknowledged_domain_is_answered(path: Path, panel: Control, port: in
 
 @pytest.fixture
 def at_home(path: Path, panel: Control) -> Iterator[Path]:
-    """A running server, and its `rrdns` on the path of programs."""
+    """Run a server for the manual's examples, and yield the path of its configuration."""
     with serving(path):
         yield path
 
@@ -130,7 +130,7 @@ def test_the_examples_for_panels_do_what_they_say(
     env = {**os.environ, "RRDNS_CONFIG": str(at_home), "PATH": path}
     done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=60)
     assert done.returncode == 0, done.stderr + done.stdout
-    # The configuration has it, too.
+    # customer.test is also in the configuration, so it remains after the API deletes it.
     _, found = panel.request("GET", "/api/v1/domains/customer.test")
     removed = "DELETE" in block.text
     assert found["sources"] == (["configuration"] if removed else ["configuration", "api"])
@@ -156,7 +156,7 @@ async def test_the_programs_of_the_documentation_list_their_domains(tmp_path: Pa
     assert await listed(tmp_path, {"command": {"run": run}}) == ["one.test"]
 
 
-# --- lists that lost their domains --------------------------------------------------------------
+# --- domain lists that suddenly lose their entries ------------------------------------------------
 
 
 def test_a_list_that_an_export_emptied_is_held_back(path: Path, port: int) -> None:
@@ -173,7 +173,7 @@ def test_a_list_that_an_export_emptied_is_held_back(path: Path, port: int) -> No
         return f"{done.returncode} {done.stderr}"
 
     with serving(path):
-        # One bad line holds up nobody, and is told with its place.
+        # An invalid line does not block the others, and is reported with its line number.
         listed.write_text(f"{full}not a domain\nnew.test\n")
         assert f"{listed}:101:1: " in (told := said("reload"))
         assert told.startswith("1 ")
@@ -183,7 +183,7 @@ def test_a_list_that_an_export_emptied_is_held_back(path: Path, port: int) -> No
         assert told.startswith("1 ")
         assert "held back: all 101 domains are gone" in told
         assert dig.addresses("customer1.test", "MX")
-    # The same at a start, and where the file is gone.
+    # The emptied list is also held back at start-up, and when its file is missing.
     with serving(path) as server:
         server.wait_for_output("held back: all 101 domains are gone")
         assert dig.addresses("customer1.test", "MX")

@@ -1,7 +1,7 @@
-"""Nodes that die, turn mail away, fall silent or stop, under default settings: forty at once.
+"""Failover times with default settings, for forty nodes that die, defer mail, go silent or hang.
 
-A real server and real SMTP servers in a network namespace; every address fails and comes back at a
-random phase of its probes, and what counts is what a resolver sees that asks all the time.
+A real server and real SMTP servers run in a network namespace. Each address fails and recovers at a
+random point in its check interval. The times are measured by a client that queries constantly.
 """
 
 import json
@@ -21,8 +21,8 @@ from support.waiting import wait_until
 from support.wire.answers_seen import AnswersSeen, watching
 
 REPEATS = 10
-# kind -> the seconds within which half of such addresses must be out of the answers: where others
-# keep the cores busy, a probe may be void, and the next one decides
+# For each kind of failure, the maximum median time in seconds until the address is removed from
+# DNS. It allows for a busy machine, where a check may be discarded and the next one decides.
 OUT_SECONDS = {"killed": 4.0, "busy": 4.0, "silent": 8.0, "stopped": 25.0}
 BACK_SECONDS = 6.0
 PHASE_SECONDS = 3.0
@@ -85,7 +85,7 @@ def mend(node: Node, inside: Namespace, smtp: Farm) -> None:
 
 
 def each_at_its_phase(act: Callable[[Node], None], chance: random.Random) -> dict[str, float]:
-    """Act on every node at a random time within an interval; return the times before the acts."""
+    """Apply `act` to each node at a random time in the check interval; return those times."""
     begun = time.monotonic()
     phases = sorted((chance.uniform(0, PHASE_SECONDS), node.name, node) for node in NODES)
     times = {}
@@ -99,7 +99,7 @@ def each_at_its_phase(act: Callable[[Node], None], chance: random.Random) -> dic
 def seconds(
     seen: AnswersSeen, times: dict[str, float], present: bool, limit: float
 ) -> dict[str, list[float]]:
-    """Return, for each kind, after how many seconds its addresses changed; wait for all."""
+    """Wait until all failing addresses have changed; return their delays by kind of failure."""
     after = seen.back_after if present else seen.gone_after
 
     def found() -> dict[str, float | None]:
@@ -142,12 +142,13 @@ def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Pat
         serving(path, prefix=inside.command()),
         watching(inside, "127.0.0.1", "mx1.example.com") as seen,
     ):
-        # The first round comes before the first answer: nothing to wait for but answers.
+        # The server finishes its first round of checks before it answers, so the first answer is
+        # complete.
         wait_until(lambda: seen.now() == set(every), 5, "answers")
         failed = each_at_its_phase(lambda node: fail(node, inside, smtp), chance)
         out = seconds(seen, failed, False, 60)
         show("out", out)
-        # Only the address that fails: each is a target of its own, whatever the node.
+        # Only the failed address is removed: each address of a node is checked separately.
         assert seen.now() == ALWAYS | {node.other for node in NODES}
         mended = each_at_its_phase(lambda node: mend(node, inside, smtp), chance)
         back = seconds(seen, mended, True, 60)
@@ -157,6 +158,7 @@ def test_failing_addresses_leave_the_answers_in_time_and_come_back(tmp_path: Pat
     for kind, limit in OUT_SECONDS.items():
         assert statistics.median(out[kind]) <= limit, f"{kind}: {out[kind]}"
         assert statistics.median(back[kind]) <= BACK_SECONDS, f"{kind}: {back[kind]}"
-    # Nobody was in and out more than once, and those without trouble never were.
+    # Each failed address was removed and restored exactly once, and no healthy one was ever
+    # removed.
     assert {address for address in every if len(seen.changes[address]) != 1} == failing
     assert all(len(seen.changes[address]) == 3 for address in failing)

@@ -1,4 +1,4 @@
-"""System calls that are interrupted, do half of their work or fail: no other query pays for it."""
+"""An interrupted, partial or failed system call affects no query but its own."""
 
 import subprocess
 from collections import Counter
@@ -14,7 +14,7 @@ from support.wire.queries import make_query
 
 from rrdns.model.rrtypes import ANY
 
-# What stands between the server and the kernel. Calls are told apart by a count for each kind.
+# A preloaded C library that makes system calls fail in a fixed pattern, using one counter per call.
 SHIM = """
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -112,7 +112,8 @@ def test_every_reply_is_sent_or_counted_as_not_sent(
         with pytest.raises(BlockingIOError):
             asker.recv(4096)
         assert set(answered.values()) == {1}
-        # Of the hits that fail two in six do, each for itself; of the misses every second one.
+        # The injected faults lose some precompiled answers, each without affecting the rest of its
+        # batch, and exactly half of the other answers.
         assert 0 < sum(ident in hits for ident in answered) < len(hits)
         assert sum(ident in misses for ident in answered) == len(misses) / 2
         assert server.metric("rrdns_dns_dropped_total", reason="receive_error") > 0
@@ -133,7 +134,7 @@ def test_a_connection_that_cannot_be_waited_for_is_closed(
                     client.sendall(len(query).to_bytes(2, "big") + query)
                     received = client.recv(4096)
                 answered.append(received[2:4] == query[:2])
-        # A query that is there already is answered without waiting.
+        # A query that has already arrived is answered without epoll, so some connections succeed.
         assert any(answered)
         wait_until(
             lambda: server.metric("rrdns_tcp_connections") == 0, DEADLINE_SECONDS, "none is open"

@@ -1,4 +1,4 @@
-"""A server that has no file descriptor left: it answers, can be asked, and blames no node."""
+"""A server without free file descriptors still answers DNS and HTTP, and marks no node down."""
 
 import resource
 import socket
@@ -34,7 +34,7 @@ def write(path: Path, port: int, http: int, smtp: int) -> None:
             nodes=NODES,
             directory=path.parent,
             http=f'"127.0.0.1:{http}"',
-            # A verdict holds for 2.1 s.
+            # With these settings, a health state expires after 2.1 s without a check result.
             health=f"port: {smtp}, interval: 300ms, connect_timeout: 500ms,"
             " banner_timeout: 500ms, command_timeout: 100ms",
         )
@@ -60,24 +60,26 @@ def test_without_a_descriptor_it_answers_and_can_be_asked(tmp_path: Path, port: 
         ExitStack() as stack,
     ):
         assert dig.addresses("mx1.example.com") == ALL
-        # The server and the process that checks have a limit each.
+        # The server and its health-check process each have their own descriptor limit.
         before = {pid: exhaust(pid) for pid in (server.pid, *server.children)}
-        # It shows when a probe wants one, and nobody is blamed, however long it lasts.
+        # The shortage is logged when a health check needs a descriptor. However long it lasts, no
+        # node is marked down.
         wait_until(lambda: 'text="Too many open files"' in server.output, 60, "a shortage")
 
         def are_unknown() -> bool:
-            # A check that was under way has closed its descriptor since.
+            # Lower the limit again, because a check that was running has since freed its
+            # descriptor.
             for pid in server.children:
                 exhaust(pid)
             return {state for state, *_ in nodes()} == {"unknown"}
 
         wait_until(are_unknown, 90, "verdicts age")
         assert {result for _, result, _ in nodes()} == {"local"}
-        # Nobody knows how the nodes are, and the server says so.
+        # The nodes' health is unknown, and /healthz reports that.
         with pytest.raises(HTTPError) as unwell:
             fetch(f"http://127.0.0.1:{http}/healthz")
         assert "no filter can be checked" in unwell.value.read().decode()
-        # UDP, TCP, the control socket with its verbs, HTTP: all at once, and again and again.
+        # UDP, TCP, the control socket and HTTP must all keep working, repeatedly.
         for _ in range(2):
             assert dig.addresses("mx1.example.com") == ALL
             assert set(dig("+tcp", "mx1.example.com").values) == ALL
@@ -86,7 +88,7 @@ def test_without_a_descriptor_it_answers_and_can_be_asked(tmp_path: Path, port: 
             assert dig.addresses("mx1.example.com") == ALL - {NODES["server1"]}
             control.put("server1", "auto")
             assert control.request("POST", "/api/v1/reload") == (200, {"ok": True, "changes": []})
-        # Clients who come in numbers, and idle, keep nobody else out.
+        # Many idle clients must not lock out other clients.
         for _ in range(100):
             client = stack.enter_context(socket.socket())
             client.setblocking(False)

@@ -1,4 +1,4 @@
-"""Strict SMTP servers take any machine's greeting; where all refuse it, the status says so."""
+"""Strict SMTP servers accept our EHLO name on any machine; if all reject it, the status says so."""
 
 import asyncio
 import re
@@ -21,7 +21,7 @@ os.execvp(sys.argv[2], sys.argv[2:])
 
 
 async def strict(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Take a greeting with a valid name, and none from refused.test."""
+    """An SMTP handler that accepts any valid EHLO name, except those in refused.test."""
     writer.write(b"220 ready\r\n")
     while line := (await reader.readline()).decode():
         verb, _, name = line.strip().partition(" ")

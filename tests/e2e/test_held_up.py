@@ -1,4 +1,4 @@
-"""What hangs or cannot be had beside DNS holds up neither answers nor verdicts nor the end."""
+"""A blocked log, disk or main thread delays neither DNS answers, failover nor shutdown."""
 
 import os
 import signal
@@ -21,8 +21,8 @@ from support.wire.asking import Dig
 from bench.loads import unread
 
 NODES = {"server1": "127.0.35.1", "server2": "127.0.35.2"}
-# A disk that hangs while the file HANG is there, and a main thread that does while there is one
-# with its number.
+# A preloaded C library that blocks disk writes while the file HANG exists, and blocks the main
+# thread while HANG.PID exists.
 SHIM = """
 #define _GNU_SOURCE
 #include <stdio.h>
@@ -47,7 +47,7 @@ int epoll_wait(int epoll, struct epoll_event *events, int count, int timeout) {
 
 
 def test_a_log_that_nobody_reads(tmp_path: Path, port: int) -> None:
-    """A pipe without a reader is full soon; checks, answers, verbs and the end go on."""
+    """When the log pipe is full, health checks, answers, commands and shutdown still work."""
     smtp = free_port("127.0.35.1")
     path = tmp_path / "rrdns.yaml"
     path.write_text(
@@ -100,7 +100,7 @@ def test_a_state_directory_that_hangs_and_a_main_thread(
     with nodes_at(places, tmp_path) as nodes, serving(path, env=environment) as server:
         assert dig.addresses("mx1.example.com") == set(NODES.values())
         hang.touch()
-        # It holds at once, and the operator is told that a restart will not know it.
+        # The override applies at once, with a warning that it will not survive a restart.
         done = control.put("server1", "down")
         assert not done["kept"]
         assert "was not written within" in done["warnings"][0]
@@ -109,7 +109,7 @@ def test_a_state_directory_that_hangs_and_a_main_thread(
         nodes["server2"].send(signal.SIGSTOP)
         wait_until(lambda: dig.addresses("mx1.example.com") == {"127.0.35.1"}, 30, "a verdict")
         assert control.request("POST", "/api/v1/reload")[0] == 200
-        # Verdicts go past a main thread that hangs, in both directions.
+        # Nodes are removed and restored even while the main thread hangs.
         stuck = tmp_path / f"hang.{server.pid}"
         stuck.touch()
         nodes["server2"].send(signal.SIGCONT)
@@ -128,7 +128,7 @@ def test_a_state_directory_that_hangs_and_a_main_thread(
         started = time.monotonic()
         server.send(signal.SIGTERM)
         assert server.wait(30) == 0
-        # It takes 5 s at most; the rest is for a busy machine.
+        # Shutdown takes at most 5 s; the rest is a margin for a busy machine.
         assert time.monotonic() - started < 10
 
 
@@ -171,7 +171,8 @@ def test_sighup_waits_for_a_server_that_loads(path: Path) -> None:
     path.write_text(path.read_text().replace("names: [customer.test]", "file: domains.txt"))
     server = subprocess.Popen([*RRDNS, "-c", str(path), "serve"], stderr=subprocess.PIPE, text=True)
     try:
-        # It opens the pipe once we do: so it loads now.
+        # The domain file is a FIFO, so once our open() returns, the server is loading its
+        # configuration.
         with domains.open("w") as file:
             server.send_signal(signal.SIGHUP)
             file.write("customer.test\n")

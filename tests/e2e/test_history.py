@@ -1,4 +1,4 @@
-"""`rrdns history` and its route, with a real server that is killed and started again."""
+"""`rrdns history` and its HTTP route, on a real server that is killed and restarted."""
 
 import json
 import time

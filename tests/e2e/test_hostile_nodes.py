@@ -1,4 +1,4 @@
-"""A node in a stranger's hand cannot make the server compute, nor delay another node's check."""
+"""A malicious node can neither waste the server's CPU nor delay the checks of other nodes."""
 
 import signal
 import sys
@@ -41,7 +41,8 @@ def test_an_expensive_handshake_is_refused(tmp_path: Path, port: int) -> None:
     ):
         node.wait_for_output("serving")
         with serving(path):
-            # There is no key exchange that both sides know.
+            # The hostile node's TLS handshake fails, because it shares no key exchange method with
+            # us.
             wait_until(lambda: last("hostile") == ("down", "tls"), 40, "its verdict")
             nodes["server2"].send(signal.SIGSTOP)
             wait_until(

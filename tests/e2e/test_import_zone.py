@@ -68,7 +68,7 @@ def _ask(name: str, rrtype: str, port: int) -> tuple[object, ...]:
     reply = dns.query.tcp(query, "127.0.0.1", port=port, timeout=5)
     soa = _sets([rrset for rrset in reply.authority if rrset.rdtype == 6])
     referral = not reply.answer and not soa
-    # NSD adds what it likes to a positive answer; ours are minimal.
+    # Ignore the optional records that NSD adds to a positive answer; ours are minimal.
     more = (_sets(reply.authority), _sets(reply.additional)) if referral else (soa,)
     return reply.rcode(), int(reply.flags), _sets(reply.answer), *more
 

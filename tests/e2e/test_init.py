@@ -88,7 +88,7 @@ def printed_records(output, heading):
 
 
 def edited(written):
-    """Edit three lines: the peers' secret, a notification channel, and a test's short interval."""
+    """Set the peers' secret, a notification channel and a short interval in `init`'s output."""
     edits = {
         "# secret_file:": "secret_file:",
         "# alerts: {apprise_file: notify.urls}": "alerts: {command: [/bin/true]}",
@@ -128,7 +128,7 @@ def live(tmp_path_factory):
         for name, address in SERVERS.items():
             path = directory / name / "rrdns.yaml"
             path.parent.mkdir()
-            # Only because both servers share one machine here, each needs its own `server`.
+            # Each server needs its own `server` section only because both run on one machine here.
             own = f'listen: "{address}:53", http: null, control: control.sock, state_directory: .'
             path.write_text(f"{edited(written.read_text())}server: {{{own}}}\n")
             path.with_name("peers.key").touch(0o600)

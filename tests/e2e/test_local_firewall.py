@@ -1,4 +1,4 @@
-"""What a local firewall keeps back or rejects, told from what nobody answers or a node rejects."""
+"""Health checks distinguish the local firewall's drops and rejects from a node's failures."""
 
 import json
 import sys
@@ -8,8 +8,8 @@ from support.machines.programs import require_program
 from support.machines.segment import segment
 
 HELD_BACK, SILENT, REFUSED = "10.25.0.1", "10.25.0.2", "10.25.0.3"
-FAR, FAR_IPV6 = "10.26.0.1", "fd26::1"  # not on this machine
-HASTY = "hasty"  # with this before it, an address has little time
+FAR, FAR_IPV6 = "10.26.0.1", "fd26::1"  # Addresses outside this machine.
+HASTY = "hasty"  # Prefix for an address that is checked with a very short timeout.
 PROBES = """
 import asyncio, json, sys
 from dataclasses import replace
@@ -60,7 +60,8 @@ add rule inet outgoing output ip6 daddr {FAR_IPV6} reject with icmpv6 admin-proh
         ["local", why],
         REFUSED_HERE,
         REFUSED_HERE,
-        # Nothing can be told before the kernel's second try, a second after the first.
+        # A local drop is detected only at the kernel's first retransmission, after one second, so
+        # the short check just times out.
         ["timeout", None],
     ]
 
@@ -86,5 +87,6 @@ add rule inet outgoing output ip6 daddr fd27::4 reject with icmpv6 addr-unreacha
         )
         found = probed(machines["server"], *node, "10.27.0.9")
     of_a_family = [["unreachable", None], REFUSED_HERE, REFUSED_HERE]
-    # Nobody has the last address, which takes the kernel longer to find out than a check may last.
+    # No host has the last address. The kernel needs longer to find that out than the check's
+    # timeout.
     assert found == [*of_a_family, *of_a_family, ["timeout", None]]

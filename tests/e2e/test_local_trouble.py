@@ -1,7 +1,8 @@
-"""Trouble of this machine's own takes no node out: each kind of it, with a real server and kernel.
+"""A fault on the name server's own machine removes no node; tested with a real kernel.
 
-One server watches a node for each kind. All are well at first; then this machine breaks in as many
-ways, the verdicts age to unknown, which is answered still, and once it is mended all is well again.
+The server checks one node for each kind of local fault. All are up at first. Then the faults are
+injected, and the health states expire to unknown, which stays in rotation. Once the faults are
+fixed, all nodes are up again.
 """
 
 import socket
@@ -15,11 +16,11 @@ from support.smtp.farm import farm
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
-HELD_BACK = "10.25.0.1"  # our own firewall drops what goes there
-PROHIBITED = "10.25.0.2"  # a rule of our own routing forbids it
-NO_SOURCE = "10.25.0.3"  # the source address is gone
+HELD_BACK = "10.25.0.1"  # The local firewall drops packets to this address.
+PROHIBITED = "10.25.0.2"  # A local routing rule prohibits this address.
+NO_SOURCE = "10.25.0.3"  # The source address for checking this node is removed.
 NO_ROUTE = "fd25::4"
-SILENT = "10.25.0.8"  # no trouble of ours
+SILENT = "10.25.0.8"  # This node does not respond, which is not a local fault.
 GOOD = "10.25.0.9"
 SOURCE = "10.25.1.1"
 PORTS = "/proc/sys/net/ipv4/ip_local_port_range"
@@ -31,7 +32,7 @@ WHY = {
     NO_ROUTE: "Network is unreachable",
 }
 ALL = {*WHY, SILENT, GOOD}
-# A verdict holds for 4.5 s.
+# With these settings, a health state expires after 4.5 s without a check result.
 HEALTH = "interval: 500ms, connect_timeout: 1500ms, banner_timeout: 1s, command_timeout: 250ms"
 BREAK = f"""\
 add table inet outgoing
@@ -71,7 +72,7 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
         farm([",".join(f"{address}:25" for address in sorted(ALL))], inside.command()),
         serving(path, prefix=inside.command()) as server,
     ):
-        # The table of local addresses comes after rules of ours.
+        # Move the lookup in the `local` routing table behind the rules that this test adds.
         inside.run("ip", "rule", "add", "pref", "100", "lookup", "local")
         inside.run("ip", "rule", "del", "pref", "0")
         dig = Dig("127.0.0.1", prefix=inside.command())
@@ -101,7 +102,7 @@ def test_trouble_of_our_own_takes_no_node_out(tmp_path: Path) -> None:
         mend(inside)
         wait_until(all_are_up, 20, "all are well again")
 
-        # No source port is left: of nobody anything can be told.
+        # With no free source port, no node can be checked.
         before = inside.run("cat", PORTS)
         with inside.open_socket(socket.AF_INET6, socket.SOCK_STREAM) as holder:
             holder.bind(("::", 40000))

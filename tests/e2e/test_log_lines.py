@@ -1,4 +1,4 @@
-"""The log of a real server: a line for what happens to it, in both forms, and none for a query."""
+"""A real server logs one line per event, as text or JSON, and nothing per query."""
 
 import json
 import re
@@ -23,7 +23,7 @@ PAIR = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|\S*)')
 
 
 def events(server: Background, form: str) -> Iterator[dict[str, Any]]:
-    """Yield the keys of each line with an event; every line must have the form."""
+    """Yield the fields of each logged event; every line must be in the given format."""
     for line in server.output.splitlines():
         if form == "json":
             document = json.loads(line)

@@ -1,4 +1,4 @@
-"""Reloads of many filtered domains: all or nothing, no query lost, no memory kept."""
+"""Reloads of many filtered domains are atomic, lose no query and leak no memory."""
 
 import signal
 import socket
@@ -21,20 +21,20 @@ NOERROR, REFUSED = 0, 5
 
 @pytest.fixture
 def listed(path: Path) -> Path:
-    """The list of domains of a configuration that names no others."""
+    """Make the configuration read its domains from a file, and return that file's path."""
     path.write_text(path.read_text().replace("names: [customer.test]", "file: domains.txt"))
     return path.parent / "domains.txt"
 
 
 def _write(listed: Path, names: Sequence[str]) -> None:
-    # Put in place whole, as an operator's script should.
+    # Replace the file atomically, as an operator's script should.
     made = listed.with_suffix(".new")
     made.write_text("".join(f"{name}\n" for name in names))
     made.rename(listed)
 
 
 class _Asker(Thread):
-    """Asks for the same names over and over, one query at a time; notes what changed when."""
+    """Queries the same names repeatedly, one at a time, and records when the answers change."""
 
     def __init__(self, port: int, names: Sequence[str]) -> None:
         super().__init__()
@@ -101,7 +101,7 @@ def test_a_reload_with_1000_changes_answers_from_the_old_set_until_the_new_one_i
     before = (NOERROR, NOERROR, NOERROR, NOERROR, REFUSED, REFUSED, REFUSED)
     assert asker.rounds[0] == before
     assert asker.rounds[-1] == after
-    # Between them at most the one round in which it happened: first old answers, then new ones.
+    # At most one round of queries spans the reload, and in it the old answers precede the new ones.
     assert len(asker.rounds) <= 3
     for said in asker.rounds[1:-1]:
         assert said in [before[:count] + after[count:] for count in range(len(before))]
@@ -123,5 +123,6 @@ def test_30_reloads_keep_no_memory(path: Path, listed: Path) -> None:
                 pause_seconds=0.01,
             )
             sizes.append(resident_bytes(server.pid))
-    # A set is 1 MB and its file half of that: either would be seen 25 times over, if it stayed.
+    # One domain set takes 1 MB and its file 0.5 MB. A leak of either over 25 reloads would exceed
+    # the limit.
     assert max(sizes[5:]) - min(sizes[:5]) < 10_000_000, sizes

@@ -1,4 +1,4 @@
-"""A customer's MTA-STS policy as a sender gets it: by way of a Caddy with the documented file."""
+"""A sender can fetch a customer's MTA-STS policy through Caddy, configured as in the manual."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""MTA-STS in whole zones as a secondary receives them, over reloads and a restart."""
+"""MTA-STS records of hosted zones, as a secondary receives them across reloads and a restart."""
 
 import subprocess
 

@@ -1,4 +1,4 @@
-"""Reloads under load, cold starts, and the end by SIGTERM."""
+"""Reloads under load, cold starts, and shutdown on SIGTERM."""
 
 import re
 import signal
@@ -21,7 +21,7 @@ ADDRESSES = {"192.0.2.11", "192.0.2.21"}
 
 @pytest.fixture
 def load(port: int, tmp_path: Path) -> Iterator[Background]:
-    """2,000 queries a second for 6 s; it starts with the test's first look at it."""
+    """A load of 2,000 queries a second for 6 s, which starts when the test requests the fixture."""
     queries = write_queries(tmp_path)
     queries.write_text("mx1.example.com A\nmx2.example.com A\ncustomer.test MX\n")
     command = dnsperf(port, queries, seconds=6, rate=2000, timeout_seconds=2)
@@ -64,7 +64,8 @@ def test_the_reload_verb_tells_the_verdict(path: Path, port: int) -> None:
         done = rrdns("-c", str(path), "reload")
         assert (done.returncode, done.stderr) == (0, ""), done
         path.write_text(good + "nonsense: 1\n")
-        # The verb finds the control socket by the file, so it is told by another one.
+        # `rrdns reload` reads the configuration to find the control socket, so give it a valid
+        # copy.
         other = path.with_name("other.yaml")
         other.write_text(good)
         refused = rrdns("-c", str(other), "reload")
@@ -91,7 +92,8 @@ def test_a_reload_of_100000_domains_delays_no_answer(path: Path, port: int, tmp_
         assert (parse(load.output).lost, parse(load.output).sent > 3000) == (0, True)
         latency = re.search(r"Average Latency \(s\): +([\d.]+)", load.output)
         assert latency is not None
-        # Files are read off the main thread; what is left is its turns with that thread.
+        # A reload reads files outside the main thread, so queries wait only while that thread holds
+        # the GIL.
         assert float(latency[1]) < 0.1
 
 
@@ -126,7 +128,7 @@ def test_sigterm_answers_what_it_has_and_exits_0(path: Path, port: int) -> None:
         server.wait_for_output("ready")
         asker.settimeout(5)
         asker.connect(("127.0.0.1", port))
-        # While the server is stopped its questions wait in the socket; so does the signal.
+        # While the server is stopped with SIGSTOP, both the queries and the SIGTERM stay pending.
         server.send(signal.SIGSTOP)
         for number in range(50):
             asker.send(bytes([1, number]) + head + question)

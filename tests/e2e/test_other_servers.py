@@ -1,4 +1,4 @@
-"""Two name servers with one file: what one of them did not get is told by `rrdns compare`."""
+"""`rrdns compare` reports the differences between two servers that should be identical."""
 
 import json
 import subprocess
@@ -14,7 +14,7 @@ NODES = {"filter1": "192.0.2.11", "filter2": "192.0.2.12"}
 
 
 class Pair:
-    """The configurations of two servers, each of which names both."""
+    """The configurations of two servers, each of which lists both as peers."""
 
     def __init__(self, directory: Path) -> None:
         self.places = [f"127.0.5.{number}:{free_port()}" for number in (1, 2)]

@@ -1,4 +1,4 @@
-"""An operator overrules the checks of a real server: at once, and through reloads and restarts."""
+"""Operator overrides on a real server apply at once, and survive reloads and restarts."""
 
 import json
 import signal
@@ -22,7 +22,7 @@ MX1 = "mx1.example.com"
 
 
 class Site(NamedTuple):
-    """A configuration with two nodes, and who asks the server that has it."""
+    """A configuration with two nodes, and clients for the server that runs it."""
 
     path: Path
     state: Path
@@ -56,7 +56,7 @@ def site(tmp_path: Path, port: int) -> Site:
 
 @contextmanager
 def killed_after(path: Path) -> Iterator[Background]:
-    """Serve, and end that with a SIGKILL."""
+    """Run the server during the `with` block, then kill it with SIGKILL."""
     with serving(path) as server:
         yield server
         server.kill()
@@ -72,7 +72,7 @@ def test_a_node_is_drained_and_taken_back(tmp_path: Path, port: int) -> None:
         assert site.addresses() == BOTH
         command = ["-c", str(site.path)]
         down = rrdns(*command, "node", "down", "server1", "--for", "2h", "--reason", "new disks")
-        # The verb ends once answers follow it: nothing to wait for.
+        # No wait is needed: the command returns only after the DNS answers have changed.
         assert site.addresses() == {TWO}
         assert (down.returncode, down.stderr) == (0, ""), down
         assert down.stdout.startswith("server1: down for 2h, until ")
@@ -93,7 +93,7 @@ def test_a_node_is_drained_and_taken_back(tmp_path: Path, port: int) -> None:
         assert f'rrdns_node_override{{{labels},state="down"}} 1.0' in page
         assert f"rrdns_node_healthy{{{labels}}} 0.0" in page
 
-        # Probing goes on: what becomes of the node meanwhile is known when it is taken back.
+        # Health checks continue during an override, so the node's state is current when it ends.
         nodes["server1"].kill()
         wait_until(
             lambda: (
@@ -145,7 +145,8 @@ def test_an_override_survives_reloads_restarts_and_kills(site: Site) -> None:
     good = site.path.read_text()
     with serving(site.path) as server:
         site.control.put("server1", "down", reason="new disks")
-        # A reload that lost the node keeps its override for the one that brings it back.
+        # If a reload removes a node, its override is kept for a later reload that restores the
+        # node.
         site.path.write_text(good.replace(f"  server1: {{primary: {ONE}}}\n", ""))
         server.send(signal.SIGHUP)
         server.wait_for_output("event=override_idle node=server1")
@@ -173,7 +174,7 @@ def test_the_end_of_an_override_does_not_depend_on_who_is_running(site: Site) ->
     wait_until(lambda: time.time() > ends[0], 5, "the end of the first one")
     with serving(site.path) as server:
         server.wait_for_output("event=override_expired node=server1")
-        # The very first answer knows.
+        # The expired override is already gone from the first answer.
         assert site.addresses() == BOTH
         wait_until(lambda: not site.control.overrides(), 10, "the end of the second one")
         assert time.time() >= ends[1] - 0.1
@@ -183,7 +184,7 @@ def test_a_restart_readmits_no_dead_node(tmp_path: Path, port: int) -> None:
     smtp = free_port(ONE)
     health = f"port: {smtp}, interval: 300ms, fast_interval: 100ms"
     site = make_site(tmp_path, port, f"{health}, connect_timeout: 300ms")
-    # Nothing listens at the second one.
+    # No SMTP server listens for server2.
     with nodes_at({"server1": [f"{ONE}:{smtp}"]}, tmp_path):
         with killed_after(site.path):
             assert site.addresses() == {ONE}
@@ -191,7 +192,7 @@ def test_a_restart_readmits_no_dead_node(tmp_path: Path, port: int) -> None:
             wait_until(
                 lambda: kept.exists() and '"down"' in kept.read_text(), 10, "the verdict is kept"
             )
-        # So slow to judge that no first round would find out.
+        # Make the checks so slow that only the saved state can mark server2 as down.
         text = site.path.read_text()
         site.path.write_text(text.replace("fast_interval: 100ms", "fast_interval: 1h"))
         with serving(site.path) as server:

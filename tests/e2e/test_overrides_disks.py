@@ -17,7 +17,7 @@ from support.wire.asking import Dig
 ADDRESSES = {f"node{number}": f"192.0.2.{number}" for number in range(1, 6)}
 ALL = set(ADDRESSES.values())
 MX1 = "mx1.example.com"
-# So many that a write of their overrides takes its time.
+# Enough nodes that writing their overrides takes a noticeable time.
 MANY = {f"node{number}": f"192.0.2.{number}" for number in range(1, 201)}
 KILLS = 4
 
@@ -35,7 +35,7 @@ def write_configuration(path: Path, port: int, nodes: Mapping[str, str]) -> None
 
 @pytest.fixture
 def path(tmp_path: Path, port: int) -> Path:
-    """A configuration that keeps its state in `state`, which a test has to make."""
+    """A configuration whose state directory is `state`, which the test must create."""
     made = tmp_path / "rrdns.yaml"
     write_configuration(made, port, ADDRESSES)
     return made
@@ -64,8 +64,8 @@ def test_a_kill_in_the_middle_of_a_write_loses_nothing_that_was_acknowledged(
             assert "event=overrides_unreadable" not in server.output
             found = control.overrides()
             reasons = {int(entry["reason"]) for entry in found.values()}
-            # All of one order, and none from before the last one that was acknowledged. The one
-            # that was under way may be there or not.
+            # All saved overrides come from one request: the last acknowledged one, or the one that
+            # was in progress at the kill.
             assert len(reasons) <= 1
             assert set(found) == (set(MANY) if reasons else set())
             assert reasons <= {acknowledged, acknowledged + 1}
@@ -103,11 +103,11 @@ def test_a_full_disk_stops_nothing_and_is_told(path: Path, state: Path, port: in
             found = control.overrides()
             assert (found["node1"]["kept"], found["node2"]["kept"]) == (True, False)
             small.free()
-            # Nobody has to repeat the order.
+            # Once there is space again, the override is saved without the operator repeating it.
             server.wait_for_output("event=overrides_saved_again")
             assert control.overrides()["node2"]["kept"] is True
             small.fill()
-        # It starts on a full disk, too, and what could be written is there.
+        # The server also starts on a full disk, with the overrides that were saved.
         with serving(path) as server:
             server.wait_for_output("event=state_directory_trouble")
             server.wait_for_output("No space left on device")
@@ -129,7 +129,7 @@ def test_a_read_only_disk_stops_nothing_and_is_told(path: Path, state: Path, por
         with serving(path) as server:
             server.wait_for_output("event=state_directory_trouble")
             server.wait_for_output("Read-only file system")
-            # What could be read counts; what was not kept is gone, as was said.
+            # On a read-only disk, saved overrides apply. Those reported as not saved are gone.
             assert dig.addresses(MX1) == ALL - {"192.0.2.1"}
             assert control.put("node3", "down")["kept"] is False
             small.set_writable(True)

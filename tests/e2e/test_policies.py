@@ -1,4 +1,4 @@
-"""Policies, tiers and the fallback of a real server, asked with dig."""
+"""Load-balancing policies, tiers and fallback hosts on a real server, queried with dig."""
 
 import json
 import socket
@@ -104,7 +104,7 @@ def test_random_shuffles_and_all_lead_equally(settled: tuple[Dig, Control]) -> N
     orders = ask(settled[0], "shuffled", 30)
     assert Counter(order[0] for order in orders) == {ONE: 10, TWO: 10, THREE: 10}
     assert {len(set(order)) for order in orders} == {3}
-    # Turns of one list would be three orders.
+    # Plain rotation of three addresses would give only three orders; shuffling gives more.
     assert len(set(orders)) > 3
 
 
@@ -221,6 +221,7 @@ def test_tiers_and_the_fallback_step_in_and_back(tmp_path: Path, port: int) -> N
         nodes["balancer"] = start_node(places["balancer"], tmp_path / "again.log")
         nodes["server2"] = start_node(places["server2"], tmp_path / "again2.log")
         answers({"mx1": {TWO}, "mx2": {TWO}, "mx4": {BALANCER}}, "the balancer answers again")
-        # A host that fails open one address at a time gives such answers by chance, too.
+        # Wait for the status too, because a host that is still failing open can give the same
+        # answers by chance.
         wait_until(lambda: not degraded_by_status(), 20, "no host is degraded")
         assert degraded() == set()

@@ -1,4 +1,4 @@
-"""A real Postfix, with and without postscreen, takes all checks, and finds no fault with them."""
+"""A real Postfix, with and without postscreen, passes all health checks and logs no complaint."""
 
 import asyncio
 import re
@@ -14,12 +14,13 @@ from support.smtp.tls import issued, trusted
 from rrdns.model.targets import Check, ProbeResult, ProxyProtocol, Reason, Target
 from rrdns.prober.probe import probe
 
-# What Postfix says of those who hurry, break off or break rules.
+# Matches Postfix's log messages about clients that talk early, disconnect or violate the protocol.
 FAULTS = re.compile(
     r"warning|error|fatal|panic|PREGREET|PIPELINING|NON-SMTP|BARE NEWLINE|HANGUP|TIMEOUT|timeout"
     r"|lost connection|improper|too many errors|reject|refused"
 )
-# A deep test ends with this, once, for who is new; it is postscreen's way of greylisting.
+# postscreen's greylisting: after its deep protocol tests, it defers a new client once with this
+# reply.
 GREYLISTED = "450 4.3.2 Service currently unavailable"
 CHECKS = (Check.BANNER, Check.EHLO, Check.STARTTLS, Check.RCPT)
 
@@ -65,7 +66,7 @@ def test_smtpd(server: Postfix) -> None:
 def test_smtpd_behind_a_balancer(server: Postfix) -> None:
     plain = ask(server.proxied, Check.EHLO)
     targets = [
-        # The address that is answered is another than the one to check.
+        # The address published in DNS differs from the one that is health-checked.
         replace(
             plain,
             address="192.0.2.11",
@@ -79,7 +80,7 @@ def test_smtpd_behind_a_balancer(server: Postfix) -> None:
 
 
 def test_postscreen(server: Postfix) -> None:
-    # Each from an address of its own, so that each is a stranger to postscreen.
+    # Each check uses its own source address, so that postscreen treats each as a new client.
     targets = [
         ask(server.screened, check, source=f"127.0.0.{number}")
         for number, check in enumerate(CHECKS, start=21)
@@ -92,7 +93,7 @@ def test_postscreen(server: Postfix) -> None:
     assert (rcpt.reason, rcpt.phase, rcpt.code) == (Reason.BUSY, "rcpt", 450)
     server.wait_for(4, "]: DISCONNECT [127.0.0.2")
     server.wait_for(1, "PASS NEW [127.0.0.24]")
-    # Those who come again are known, and go on to smtpd.
+    # On their second connection the clients are known to postscreen, and are passed on to smtpd.
     assert [result.reason for result in run(*targets)] == [Reason.OK] * 4
     server.wait_for(1, "PASS OLD [127.0.0.24]")
     assert faults(server) == []

@@ -1,4 +1,4 @@
-"""Whole zones from real primaries, with the filter in front of their mail."""
+"""Hosted zones transferred from real primaries, with their MX records pointed at the filter."""
 
 from contextlib import ExitStack
 from dataclasses import replace
@@ -16,7 +16,7 @@ from support.zones.owners import owned
 
 DEADLINE_SECONDS = 60
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-# BIND listens on addresses of interfaces only.
+# BIND gets 127.0.0.1, because it listens only on addresses that are assigned to an interface.
 ADDRESSES = {"knot": "127.0.0.71", "bind": "127.0.0.1", "powerdns": "127.0.0.73"}
 SILENT = "127.0.0.74"
 ZONE = """\
@@ -41,14 +41,14 @@ NAMES = (
     "", "mail.", "www.", "a.wild.", "b.a.wild.", "wild.", "er.down.", "deep.er.down.", "no.",
     "_sip._tcp.", "_tcp.", "sub.", "x.sub.", "ns.sub.", "*.wild.", "no.www.",
 )  # fmt: skip
-# Another seed makes other zones: the differences are told with it.
+# The size and seed of the random zones; a failure message includes the seed.
 PLACES, SEED = 30, 1
 
 
 class Estate:
-    """An rrdns, and three primaries by their kinds, each with a zone of its own.
+    """An rrdns server, and Knot, BIND and PowerDNS as primaries, each with its own zone.
 
-    `silent` is one more, which tells nobody of changes, and whose zone expires after seconds.
+    `silent` is a fourth primary that sends no NOTIFY, and whose zone expires within seconds.
     """
 
     def __init__(self, directory: Path, port: int) -> None:
@@ -82,7 +82,7 @@ class Estate:
         )  # fmt: skip
 
     def ask(self, name: str, rrtype: str) -> Said:
-        """Return what rrdns says."""
+        """Query rrdns, and return the parsed reply."""
         with Client("127.0.0.1", self.port) as client:
             return said(client.ask(_query(name, rrtype), tcp=False))
 
@@ -114,10 +114,10 @@ def _filtered(zone: str) -> list[str]:
 
 
 def _comparable(reply: Said) -> Said:
-    """Leave out what BIND and Knot add to an answer, and the flag that only BIND has."""
+    """Drop the optional records that BIND and Knot add, and BIND's RA flag."""
     reply = replace(reply, flags=reply.flags - {"RA"})
     if "AA" not in reply.flags:
-        # A referral has its name servers' addresses.
+        # Keep the additional section of a referral, which holds the glue.
         return reply
     reply = replace(reply, additional=frozenset())
     return replace(reply, authority=frozenset()) if reply.answer else reply
@@ -126,7 +126,7 @@ def _comparable(reply: Said) -> Said:
 def test_hidden_primaries_are_answered_for_with_the_filter_in_front(estate: Estate) -> None:
     with ExitStack() as stack:
         running = stack.enter_context(serving(estate.path))
-        # The mail goes on before the first transfer, and nothing is said of the rest.
+        # Before the first transfer, the MX records are served and other names get SERVFAIL.
         assert estate.data("bind.test", "MX") == _filtered("bind.test")
         assert estate.data("www.bind.test", "A") == ["2"]
         for kind, place in estate.places.items():
@@ -134,7 +134,7 @@ def test_hidden_primaries_are_answered_for_with_the_filter_in_front(estate: Esta
         silent = estate.silent
         with primary("knot", silent):
             estate.wait_for(f"mail.{silent.zone}", "A", [f"mail.{silent.zone}. 300 A 192.0.2.25"])
-            # REFRESH finds a change that nobody tells of.
+            # Without a NOTIFY, the change is found at the SOA refresh interval.
             silent.add(f"new.{silent.zone}. 60 IN A 192.0.2.99")
             estate.wait_for(f"new.{silent.zone}", "A", [f"new.{silent.zone}. 60 A 192.0.2.99"])
         for kind, place in estate.places.items():
@@ -147,18 +147,21 @@ def test_hidden_primaries_are_answered_for_with_the_filter_in_front(estate: Esta
                 Client(place.address, place.port) as theirs,
             ):
                 made = [f"{name}." for name in owned(kind, PLACES, SEED).names]
-                # The database has a TXT there, too, which is left out alone.
+                # In PowerDNS's database, the name `both` also has a conflicting TXT record; only
+                # that record is dropped.
                 made += ["both."] * (kind == "powerdns")
                 for name, rrtype in product((*NAMES, *made), TYPES):
                     query = _query(name + zone, rrtype)
                     one, other = (
                         _comparable(said(client.ask(query, tcp=False))) for client in (ours, theirs)
                     )
-                    # The alias leads to the MX of the apex.
+                    # The apex MX is expected to differ, since rrdns replaces it; `www` is a CNAME
+                    # to the apex.
                     if one != other and not (rrtype == "MX" and name in ("", "www.")):
                         differences.append(f"{name}{zone} {rrtype}\nrrdns: {one}\n{kind}: {other}")
             assert not differences, "\n".join([f"seed {SEED}", *differences])
-        # They tell of a change, long before refresh. Knot and BIND send only that.
+        # The primaries send NOTIFY long before the refresh is due. Knot and BIND then transfer only
+        # the change (IXFR).
         for kind, place in estate.places.items():
             line = f"new.{place.zone}. 60 IN A 192.0.2.99"
             if kind == "powerdns":
@@ -171,10 +174,10 @@ def test_hidden_primaries_are_answered_for_with_the_filter_in_front(estate: Esta
         shown = rrdns("-c", str(estate.path), "domain", "show", "bind.test").stdout
         assert "current, from 127.0.0.1:" in shown
         assert "the SPF record allows mx" in shown
-        # It has expired meanwhile, but for its mail.
+        # The silent primary's zone has expired by now, but its MX records are still served.
         estate.wait_for(f"www.{silent.zone}", "A", ["2"])
         assert estate.data(silent.zone, "MX") == _filtered(silent.zone)
-    # A restart answers without the primaries.
+    # After a restart, rrdns serves the saved zones even though the primaries are down.
     with serving(estate.path):
         assert estate.data(f"www.{silent.zone}", "A") == ["2"]
         for place in estate.places.values():

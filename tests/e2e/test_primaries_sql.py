@@ -1,4 +1,4 @@
-"""The shipped statements make a PowerDNS a primary of rrdns, and leave alone what else it does."""
+"""The shipped SQL makes PowerDNS a primary for rrdns without disturbing its other settings."""
 
 import re
 import sqlite3
@@ -11,7 +11,7 @@ import pytest
 from support.servers.databases import database
 
 STATEMENTS = Path(__file__).parents[2] / "config/primaries/pdns.sql"
-# The columns of PowerDNS's tables that matter here. {} counts by itself.
+# The relevant columns of PowerDNS's tables; {} stands for the auto-increment column type.
 TABLES = (
     "create table domains (id {}, name varchar(255) unique, type varchar(8), catalog varchar(255))",
     "create table records (id {}, domain_id int, name varchar(255), type varchar(10),"
@@ -33,7 +33,8 @@ CATALOG = "catalog.panel.example"
 def _try(execute: Callable[..., Any], read: Callable[[str], list[Any]], number: str) -> None:
     text = re.sub(r"^--.*$", "", STATEMENTS.read_text(), flags=re.MULTILINE)
     shipped = [part for part in text.split(";") if part.strip()]
-    # After each new zone some of them are given again: all may be.
+    # Run the statements twice: operators repeat them after adding a zone, so they must be
+    # idempotent.
     execute(*(table.format(number) for table in TABLES), *shipped, *shipped)
     assert read(ALLOWED) == [
         ("blog.test", "panel"),

@@ -1,4 +1,4 @@
-"""A real Prometheus scrapes two servers, of which nobody asks one, and answers about them."""
+"""A real Prometheus scrapes two servers, one of them idle, and evaluates the dashboard queries."""
 
 import json
 import subprocess
@@ -15,7 +15,7 @@ from support.servers.serving import fetch, nodes_at, rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
-# What each server reports. One of the two nodes is down.
+# The expected dashboard values for each server, with one of the two nodes down.
 STATS = {
     "Working nodes": 1.0,
     "Nodes failing a health check": 1.0,
@@ -36,7 +36,7 @@ def test_prometheus_answers_about_leads_and_nodes(tmp_path: Path, port: int) -> 
         directory = tmp_path / name
         directory.mkdir()
         paths.append(directory / "rrdns.yaml")
-        # The recommended layout, with nodes on this machine.
+        # Use the recommended example configuration, with its nodes moved to loopback.
         config = yaml.safe_load(EXAMPLE.read_text().replace("role: secondary", "role: primary"))
         config = {key: config[key] for key in ("zones", "delegated") if key in config}
         config["nodes"] = {f"server{n}": {"primary": f"127.0.25.{n}"} for n in (1, 2)}
@@ -62,13 +62,14 @@ scrape_configs:
     ]
 
     def promql(question: str, label: str = "address", server: str = ".*") -> dict[str, float]:
-        """Ask Prometheus; the values by one of their labels."""
+        """Run a PromQL query; return its values keyed by one label."""
         question = question.replace("$__rate_interval", "1m").replace("$instance", server)
         query = urllib.parse.urlencode({"query": question})
         try:
             found = json.loads(fetch(f"http://127.0.0.1:{asked}/api/v1/query?{query}"))
         except (urllib.error.URLError, ConnectionError) as error:
-            # Without this code it is about the question, and not a Prometheus that starts.
+            # Status 503 means that Prometheus is still starting; any other status is an error in
+            # the query.
             if getattr(error, "code", 503) != 503:
                 raise
             return {}
@@ -100,7 +101,7 @@ scrape_configs:
         assert promql('up{job="rrdns"}') == {"": 1.0}
         first, second = f"127.0.0.1:{http}", f"127.0.0.1:{silent}"
         for _, expression in EXPRESSIONS:
-            # An invalid query raises.
+            # `promql` raises an exception if an expression is invalid.
             promql(expression)
         queries = {panel["title"]: panel["targets"][0]["expr"] for panel in PANELS}
         for title, expected in STATS.items():

@@ -1,4 +1,4 @@
-"""Starts that cannot be: each is one clear line and a failure, or goes on as before."""
+"""A failed start prints one clear line, or falls back to the last accepted configuration."""
 
 import os
 import socket
@@ -44,7 +44,7 @@ def test_an_unreadable_file_is_one_clear_line(path: Path) -> None:
     path.chmod(0)
     prefix: list[str] = []
     if os.geteuid() == 0:
-        # Root reads every file; without its capabilities it does not read another user's.
+        # Root can read any file, so drop its capabilities and give the file to another user.
         os.chown(path, 65534, 65534)
         setpriv = require_program("setpriv")
         prefix = [setpriv, "--bounding-set=-all", "--inh-caps=-all", "--ambient-caps=-all", "--"]
@@ -60,7 +60,7 @@ def test_a_missing_domain_file_is_one_clear_line(path: Path) -> None:
 
 
 def test_a_broken_configuration_is_no_outage(path: Path, port: int) -> None:
-    """The last accepted one is served, with its files, until a reload succeeds."""
+    """The last accepted configuration and its files are served until a reload succeeds."""
     http = free_port()
     domains = path.parent / "domains.txt"
     domains.write_text("shop.test\n")
@@ -90,7 +90,7 @@ def test_a_broken_configuration_is_no_outage(path: Path, port: int) -> None:
 
 
 def test_a_start_without_its_zone_files_keeps_the_customers(path: Path, port: int) -> None:
-    """A disk that was not mounted or an export that failed does not remove them; --accept does."""
+    """Zones survive an unmounted disk or a failed export; only --accept removes them."""
     zones = path.parent / "zones"
     zones.mkdir()
     (zones / "shop.test.zone").write_text(
@@ -116,7 +116,7 @@ def test_a_start_without_its_zone_files_keeps_the_customers(path: Path, port: in
 
 
 def _refuses(done: subprocess.CompletedProcess[str], about: str) -> None:
-    """A program that cannot start says so in one line that names the cause, and fails."""
+    """Assert that the program failed with one line that names the cause."""
     lines = complaints(done)
     assert done.returncode != 0
     assert "Traceback" not in done.stderr

@@ -1,4 +1,4 @@
-"""Unbound resolves a name that alone is delegated to rrdns, from the root down."""
+"""Unbound resolves, from the root down, a single host name that is delegated to rrdns."""
 
 from pathlib import Path
 
@@ -11,7 +11,7 @@ from support.wire.asking import Dig
 
 ROOT_SERVER, RRDNS_SERVER, RESOLVER = "10.53.0.1", "10.53.0.2", "10.53.0.3"
 
-# All the world in one zone: the parent of mx1 stays with NSD, mx1 itself is delegated.
+# NSD serves everything from the root zone, and delegates only the name mx1 to rrdns.
 ROOT_ZONE = f"""\
 $TTL 3600
 . SOA a.root.test. hostmaster.root.test. 1 7200 900 1209600 60

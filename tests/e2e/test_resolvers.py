@@ -8,18 +8,18 @@ import pytest
 from support.servers.resolvers import VARIANTS, Resolver, Variant, resolver
 from support.servers.small_internet import HUGE, LARGE, ROLES, SmallInternet, behind, small_internet
 
-# filtered domain -> the zone of its exchanges
+# Maps each filtered domain to the zone of its MX hosts.
 DOMAINS = {
     "customer.test": "example.com",
     "xn--bcher-kva.test": "example.com",
-    # In the registry's zone that also delegates the exchanges'.
+    # This domain is in the same TLD as the zone of its MX hosts.
     "shop.com": "example.com",
-    # Served here, though only its parent customer.test was delegated.
+    # rrdns serves this subdomain, although only its parent customer.test is delegated.
     "branch.customer.test": "example.com",
-    # Of these only the exchanges are here, each a zone of its own.
+    # For corp.test, rrdns serves only the MX host names, each as its own zone.
     "corp.test": "corp.test",
 }
-# name, type, RCODE, the zone whose SOA comes along
+# Queries with negative answers: name, type, RCODE, and the zone whose SOA is returned.
 ABSENT = [
     ("nothere.customer.test", "A", "NXDOMAIN", "customer.test."),
     ("www.branch.customer.test", "A", "NXDOMAIN", "branch.customer.test."),
@@ -36,7 +36,7 @@ ABSENT = [
 
 @pytest.fixture(scope="module")
 def internet(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SmallInternet]:
-    """One for all tests here: none of them changes it."""
+    """One simulated Internet for all tests in this file, since none changes it."""
     with small_internet(tmp_path_factory.mktemp("internet")) as running:
         yield running
 
@@ -66,7 +66,7 @@ def test_mail_finds_its_way(internet: SmallInternet, running: Resolver, domain: 
         assert reply.status == "NOERROR", reply.text
         assert sorted(reply.values) == sorted(behind(ROLES[name], family)), reply.text
         assert all(ttl <= 60 for _, ttl, _, _ in reply.answers)
-    # It asked as it was told to, and in no other way.
+    # The resolver used only the transport and IP family that it was configured for.
     proto = "tcp" if running.variant.tcp else "udp"
     assert set(internet.asked() - before) == {(proto, running.variant.family)}
 
@@ -99,7 +99,8 @@ def test_what_is_not_there_is_told_with_its_zone(running: Resolver) -> None:
 
 
 def test_nothing_is_below_a_name_that_is_not_there(running: Resolver) -> None:
-    # BIND learns it from the uppermost of these names, and then says so without an SOA.
+    # BIND gets NXDOMAIN for the topmost missing name, then denies the names below it without an
+    # SOA. So compare with a zone that NSD serves.
     theirs, ours = (
         running.ask(f"a.b.c.nothere.{zone}", "MX") for zone in ("corp.test", "customer.test")
     )
@@ -126,6 +127,6 @@ def test_it_finds_no_fault(running: Resolver) -> None:
     assert {reply.status for reply in running.ask_all(questions)} == {"NOERROR"}
     assert running.faults() == []
     if running.variant.program == "unbound":
-        # It did ask in mixed case, and no answer made it think better of that.
+        # Unbound really used mixed-case queries (0x20), and no reply made it fall back.
         perturbed = re.findall("qname perturbed to (.*)", running.log)
         assert any("customer" in name.lower() and not name.islower() for name in perturbed)

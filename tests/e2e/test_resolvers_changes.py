@@ -10,8 +10,8 @@ from support.servers.small_internet import NODES, SmallInternet, behind, small_i
 from support.waiting import wait_until
 
 NAMES = {"mx1.example.com": "primary", "mx2.corp.test": "secondary"}
-# Each question of a resolver comes from another port, by IPv4 or IPv6, and each loop has a rotation
-# of its own.
+# Each resolver query comes from a new port, over IPv4 or IPv6, so it may reach any server loop.
+# Each loop has its own round-robin position.
 LOOPS = 2 * len(os.sched_getaffinity(0))
 QUESTIONS = [(name, family) for name in NAMES for family in ("A", "AAAA")]
 
@@ -20,14 +20,14 @@ Resolvers = tuple[Resolver, Resolver]
 
 @pytest.fixture(scope="module")
 def internet(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SmallInternet]:
-    """One for all tests here: each leaves it as it was."""
+    """One simulated Internet for all tests in this file; each test restores its state."""
     with small_internet(tmp_path_factory.mktemp("internet")) as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def resolvers(internet: SmallInternet) -> Iterator[Resolvers]:
-    """Unbound and BIND."""
+    """A running Unbound and a running BIND resolver."""
     with resolver(UNBOUND, internet) as unbound, resolver(BIND, internet) as bind:
         yield unbound, bind
 
@@ -49,7 +49,7 @@ def test_a_dead_node_leaves_what_resolvers_answer_and_comes_back(
         expected = _expected(without)
         wait_until(lambda: _answers(ours.addresses) == expected, deadline_seconds, "rrdns")
         for running in resolvers:
-            # Nobody empties the cache here: the old answer goes when its second is over.
+            # The cache is not flushed here: the old answer expires with its one-second TTL.
             brief = behind("primary", "A", without=without)
             wait_until(lambda: running.addresses("brief.example.com", "A") == brief, 3, "TTL")  # noqa: B023
             running.flush()
@@ -66,7 +66,7 @@ def test_a_dead_node_leaves_what_resolvers_answer_and_comes_back(
 def test_the_users_of_resolvers_are_spread_over_the_nodes(
     resolvers: Resolvers, family: str
 ) -> None:
-    # BIND orders a set as it likes, but an answer with one address leaves it no choice.
+    # BIND reorders the records of an RRset, so test with answers that have only one address.
     for running in resolvers:
         found: Counter[str] = Counter()
         for _ in range(6 * len(NODES)):

@@ -1,4 +1,4 @@
-"""dig goes the way from the root by itself, and asks every name server of a zone."""
+"""dig follows the delegations from the root, and queries every name server of a zone."""
 
 import re
 from collections.abc import Iterator
@@ -23,7 +23,7 @@ OURS = {*NS1, *NS2}
 
 @pytest.fixture(scope="module")
 def internet(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SmallInternet]:
-    """With a resolver, which dig asks for the addresses of the name servers that it meets."""
+    """The simulated Internet, with a resolver that dig uses to look up name server addresses."""
     directory = tmp_path_factory.mktemp("internet")
     (directory / "resolv.conf").write_text(f"nameserver {RESOLVERS['unbound'][0]}\n")
     with small_internet(directory) as running, resolver(UNBOUND, running):
@@ -31,7 +31,7 @@ def internet(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SmallInternet
 
 
 def _dig(internet: SmallInternet, *words: str) -> str:
-    # A mount namespace as well: dig cannot be told another resolv.conf.
+    # Use a mount namespace, because dig has no option for a different resolv.conf.
     script = 'mount --bind "$0" /etc/resolv.conf && exec "$@"'
     own = [require_program("unshare"), "--mount", "sh", "-c", script]
     path = str(internet.directory / "resolv.conf")
@@ -61,7 +61,7 @@ def test_dig_traces_from_the_root(
     values: set[str],
 ) -> None:
     text = _dig(internet, f"@{ROOT[0]}", "+trace", way, name, rrtype)
-    # The first reply lists the servers of the root; from there on each is asked in turn.
+    # dig first fetches the list of root servers, then queries one server at each level.
     asked = re.findall(r"^;; Received \d+ bytes from ([^#]+)#53", text, re.MULTILINE)
     for server, known in zip(asked, [ROOT, ROOT, *between, OURS], strict=True):
         assert server in known, text

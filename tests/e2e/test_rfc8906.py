@@ -88,12 +88,12 @@ def test_the_answer_is_what_the_rfc_expects(dig: Dig, expected: Expected) -> Non
     assert [record[2] for record in reply.answers] == (["SOA"] if expected.soa else [])
     assert ("aa" in reply.flags) == expected.aa
     assert ("rd" in reply.flags) == expected.rd
-    # Never set by an authoritative server without DNSSEC, whatever the query has.
+    # An authoritative server without DNSSEC never sets these flags, whatever the query's flags are.
     assert not {"ra", "ad", "cd", "tc"} & reply.flags
     assert ("OPT PSEUDOSECTION" in reply.text) == expected.opt
     assert not expected.opt or "EDNS: version: 0, flags:" in reply.text
     assert ("flags: do" in reply.text) == expected.do
-    # A reserved bit that came back, and an option that nobody knows.
+    # The reply must echo neither a reserved (MBZ) bit nor an unknown EDNS option.
     assert "MBZ" not in reply.text
     assert "OPT=100" not in reply.text
 

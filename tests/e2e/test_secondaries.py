@@ -1,4 +1,4 @@
-"""Real secondaries, by the shipped configurations: they answer what rrdns does, and follow it."""
+"""Real secondaries with the shipped configurations give rrdns's answers and follow its changes."""
 
 import subprocess
 from collections.abc import Iterator
@@ -22,15 +22,15 @@ from bench.servers.secondaries import KINDS
 
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 PRIMARY = "127.0.0.1"
-# BIND listens on addresses of interfaces only. PowerDNS transfers the members of a catalog without
-# a key, so it has an address of its own.
+# BIND listens only on addresses that are assigned to an interface. PowerDNS transfers catalog
+# members without a TSIG key, so it needs its own address.
 ADDRESSES = {
     "knot": "127.0.0.61",
     "bind": PRIMARY,
     "nsd": "127.0.0.63",
     "powerdns": "127.0.0.64",
 }
-# NSD's shipped configuration has the first one.
+# The shipped NSD configuration lists the first of these domains, customer.test.
 DOMAINS = ["customer.test", *(f"customer{number}.test" for number in range(399))]
 WHOLE = """\
 @ 300 IN SOA ns.panel.test. root.panel.test. {serial} 7200 900 1209600 300
@@ -71,7 +71,7 @@ transfers:
 
 
 class Fleet:
-    """rrdns, and the four secondaries by their kinds."""
+    """An rrdns server and its four secondaries, keyed by program name."""
 
     def __init__(self, directory: Path, stack: ExitStack) -> None:
         self.directory = directory
@@ -87,7 +87,7 @@ class Fleet:
             self.places[kind] = place
             entries.append(f"    - {{address: {address}, port: {place.port}, key: fleet}}")
         entries.append(f"    - {{address: {ADDRESSES['powerdns']}, notify: false}}")
-        # The others ask from this machine's own address.
+        # Knot, BIND and NSD request transfers from the primary's own loopback address.
         entries.append(f"    - {{address: {PRIMARY}, key: fleet, notify: false}}")
         (directory / "fleet.key").write_text(SECRET)
         self.write_domains(DOMAINS)
@@ -118,7 +118,7 @@ class Fleet:
         self.server.wait_for_output("ready listen=", 60)
 
     def wait_until_settled(self) -> None:
-        """Wait until all have everything: then none has a transfer under way."""
+        """Wait until every secondary has all zones, so that no transfer is in progress."""
         self.all_answer({NODES[name] for name in NODES if self.nodes[name].process.poll() is None})
         wanted = self.place.answers(DOMAINS, "SOA")
         for kind, place in self.places.items():
@@ -126,7 +126,7 @@ class Fleet:
 
             def done(place: Place = place) -> bool:
                 nonlocal left
-                # Only what was missing is asked for again.
+                # Query again only the domains that were still out of date.
                 given = place.answers(left, "SOA")
                 left = [name for name in left if given[name] != wanted[name]]
                 return not left
@@ -188,7 +188,8 @@ def test_every_record_is_what_rrdns_answers(fleet: Fleet) -> None:
     asked = [
         (name.to_text(), dns.rdatatype.to_text(rdataset.rdtype))
         for name, rdataset in zone.iterate_rdatasets()
-        # PowerDNS gives these as proofs only: delv looks at them.
+        # Skip NSEC and RRSIG, which PowerDNS returns only as part of other answers; delv validates
+        # them.
         if rdataset.rdtype not in (dns.rdatatype.NSEC, dns.rdatatype.RRSIG)
     ]
     asked.append(("a.wild.example.com", "TXT"))
@@ -256,7 +257,7 @@ def test_clients_of_other_makes_trust_answers_to_the_right_key_alone(fleet: Flee
 
 def test_a_new_domain_reaches_those_that_read_the_catalog(fleet: Fleet) -> None:
     fleet.all_answer(set(NODES.values()))
-    # This NSD reads no catalogs.
+    # Skip NSD, because this version does not support catalog zones.
     places = {kind: place for kind, place in fleet.places.items() if kind != "nsd"}
     fleet.write_domains([*DOMAINS, "new.test"])
     assert rrdns("-c", str(fleet.path), "reload").returncode == 0
@@ -266,7 +267,8 @@ def test_a_new_domain_reaches_those_that_read_the_catalog(fleet: Fleet) -> None:
     def is_gone() -> bool:
         return not any(place.ask("new.test", "MX") for place in places.values())
 
-    # PowerDNS may find its own database locked. Then it goes by the next catalog only.
+    # PowerDNS may fail on its own database lock, and then catches up only at the next catalog
+    # change. So change the catalog several times.
     for domains in (DOMAINS, [*DOMAINS, "other.test"], DOMAINS):
         fleet.write_domains(domains)
         assert rrdns("-c", str(fleet.path), "reload").returncode == 0

@@ -1,4 +1,4 @@
-"""The shipped configuration, as it stands, with its addresses put in a namespace."""
+"""Runs the shipped configuration unchanged, in a namespace that has its addresses."""
 
 import re
 import signal
@@ -49,7 +49,7 @@ def _in_a_fresh_system(inside: Namespace) -> list[str]:
         "mount -t tmpfs none /run && mkdir /run/rrdns"
         " && mount -t tmpfs none /var/lib && mkdir /var/lib/rrdns"
     )
-    # `ip netns exec` has a mount namespace of its own, so nothing of this is seen outside.
+    # `ip netns exec` creates a private mount namespace, so these mounts do not affect the host.
     return inside.command("sh", "-c", f'{mounts} && exec "$@"', "sh")
 
 
@@ -141,13 +141,14 @@ def test_every_other_shipped_configuration_answers_for_all_its_hosts(
             assert dig(domain, "MX").values
         said = server.output.lower().splitlines()
         if config.cluster is not None:
-            # It finds no etcd here, and answers all the same.
+            # There is no etcd here, so ignore the cluster's log events; the server must answer
+            # anyway.
             said = [line for line in said if "event=cluster_" not in line]
         assert not [line for line in said if "error" in line]
 
 
 def _linked(tmp_path: Path) -> Path:
-    """Link the shipped configuration and the files beside it to where a log may be written."""
+    """Symlink the shipped configuration files into a directory where a log can be written."""
     for file in SHIPPED.parent.iterdir():
         (tmp_path / file.name).symlink_to(file)
     return tmp_path / SHIPPED.name

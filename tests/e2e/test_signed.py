@@ -1,4 +1,4 @@
-"""delv validates what a real server says of signed zones and domains."""
+"""delv validates a real server's answers for signed zones and domains."""
 
 import re
 import subprocess
@@ -43,17 +43,17 @@ QUESTIONS = {
 
 
 def _check_zone(directory: Path, port: int, zone: str) -> None:
-    """Let BIND check the whole zone, as a secondary gets it."""
+    """Transfer the zone as a secondary would, and check it with BIND's dnssec-verify."""
     dig, verify = require_program("dig"), require_program("dnssec-verify")
     command = [dig, "@127.0.0.1", "-p", str(port), zone, "AXFR", "+onesoa"]
     done = subprocess.run(command, capture_output=True, text=True, check=True)
     (directory / "zone").write_text(done.stdout)
-    # One key signs everything: its flag of a key-signing key does not count.
+    # One key signs everything, so -z tells dnssec-verify to ignore the KSK flag.
     subprocess.run([verify, "-z", "-o", zone, str(directory / "zone")], check=True)
 
 
 def _anchor(directory: Path, stem: str, zone: str) -> str:
-    # The key that was there first: the parent's DS is of that one.
+    # Use the zone's original key as the trust anchor, because the parent's DS refers to it.
     files = (directory / "keys").glob(f"K{stem}.+013+*.key")
     file = next(file for file in files if "SyncDelete" in file.read_text() or "prof" in stem)
     found = re.search(r"DNSKEY (\d+ \d+ \d+) (\S+)", file.read_text())

@@ -1,4 +1,4 @@
-"""Two name servers of one zone begin to sign, lose their keys, and end with one key."""
+"""Two name servers of one zone start signing, lose their keys, and end up sharing one key."""
 
 import shutil
 from contextlib import ExitStack
@@ -33,7 +33,8 @@ def test_two_servers_end_with_one_key(tmp_path: Path) -> None:
         stack.enter_context(serving(paths[0], prefix=prefix))
         with serving(paths[1], prefix=prefix):
             (key,) = one("example.com", "DNSKEY").values
-            # Unsigned answers would be bogus if the parent has a DS of that key.
+            # The second server lacks the first one's key and returns SERVFAIL, because unsigned
+            # answers would be bogus if the parent has a DS for that key.
             wait_until(lambda: two("example.com", "SOA").status == "SERVFAIL", 30, "no new key")
             said = rrdns("-c", str(paths[1]), "dnssec", "status").stdout
             assert "10.77.0.53 signs example.com with the key" in said

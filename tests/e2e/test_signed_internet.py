@@ -1,4 +1,4 @@
-"""A validating resolver that knows the key of a signed root, and a sender that wants DANE.
+"""A validating resolver under a signed test root, and a mail sender that requires DANE.
 
 The root and `test.` are signed by BIND's tools and served by NSD. rrdns has the zone of the MX
 names and a filtered domain.
@@ -83,7 +83,7 @@ class Node:
         self._ended: Callable[[], None] = lambda: None
 
     def start(self, certificate: trustme.LeafCert) -> None:
-        """Listen, and show this certificate."""
+        """Start listening, and present this certificate."""
         listening = self._space.open_socket(kind=socket.SOCK_STREAM)
         listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listening.bind((self._address, 25))
@@ -102,7 +102,7 @@ class Node:
             runner.get_loop().call_soon_threadsafe(ended.set)
             thread.join()
             server.close()
-            runner.close()  # and all that still speak
+            runner.close()  # Also cancels the sessions that are still open.
 
         self._ended = end
 
@@ -114,7 +114,7 @@ class Node:
 
 @dataclass(frozen=True)
 class World:
-    """The resolver's answers, the server's own, and the nodes."""
+    """The test setup: clients for the resolver and for rrdns, and the SMTP nodes."""
 
     space: Namespace
     resolver: Dig
@@ -169,7 +169,7 @@ def test_all_validates_from_the_root(world: World, name: str, rrtype: str, statu
 
 
 def test_a_sender_verifies_each_node(world: World, tmp_path: Path) -> None:
-    # Its package configures Postfix only where somebody answers the questions.
+    # Write a minimal main.cf, because a non-interactive install of Postfix creates none.
     (tmp_path / "main.cf").write_text("compatibility_level = 3.6\n")
     finger, seen = require_program("posttls-finger"), set()
     command = world.space.command(finger, "-c", "-l", "dane", "-L", "summary", "customer.test")
@@ -201,7 +201,7 @@ def test_nodes_come_and_go_without_a_bogus_answer(world: World) -> None:
         wait_until(partial(has, rest), 60, "the answer without a dead node")
         node.start(world.certificate)
         wait_until(partial(has, *NODES), 60, "the answer with both nodes")
-        # With a key that no TLSA record has, it is as good as dead.
+        # A node whose key matches no TLSA record is removed like a dead one.
         node.stop()
         node.start(issued(MX, "other.example.test"))
         wait_until(partial(has, rest), 60, "the answer without a node that senders refuse")

@@ -125,7 +125,7 @@ socket-dir={directory}
 
 def _from_bind(directory: Path, _path: Path) -> None:
     (private,) = (directory / "out").glob("*.private")
-    # A private key alone is enough.
+    # Importing a key needs only its .private file.
     (directory / "back").mkdir(mode=0o700)
     (directory / "back" / private.name).write_bytes(private.read_bytes())
     (directory / "back" / private.name).chmod(0o600)
@@ -179,7 +179,8 @@ def test_a_zone_moves_out_and_in_and_always_validates(
         with other(tmp_path, port, steps):
             there = Dig("127.0.0.1", port)
             wait_until(lambda: there(ZONE, "DNSKEY").values, 30, f"the key in {name}")
-            # The resolver has the DNSKEY records of rrdns, and gets signatures of the other server.
+            # The resolver has cached the DNSKEY records from rrdns, and now gets signatures from
+            # the other server.
             wait_until(lambda: validated("b"), 30, f"a valid answer of {name}")
             assert len(there(ZONE, "DNSKEY").values) == 1
         path.write_text(CONFIGURATION.format(port=port, keys="back", generate="false"))

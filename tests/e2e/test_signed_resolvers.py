@@ -1,6 +1,6 @@
-"""Resolvers of three makes validate every kind of answer of signed zones, from the root on.
+"""Three different resolvers validate every kind of answer from signed zones, from the root down.
 
-And the tools with which registries and operators judge zones find no error.
+The zone checkers that registries and operators use must also find no error.
 """
 
 import json
@@ -21,7 +21,7 @@ from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.model.names import from_text
 
 SERVER, OTHER = "198.18.1.1", "198.18.1.2"
-# Resolvers answer for "test." themselves.
+# The zones are not under "test.", because resolvers answer for that TLD themselves.
 CONFIGURATION = f"""\
 server:
   listen: ["{SERVER}:53", "{OTHER}:53"]
@@ -65,7 +65,7 @@ domains:
 SIGNED = ("example.de", "customer.de", "single.de")
 DELEGATED = (*SIGNED, "plain.de")
 YES, NODATA, NXDOMAIN = "answer", "no data", "NXDOMAIN"
-# Each kind of answer; a + is for one that is proved, a - for one below an unsigned delegation.
+# One query per kind of answer: + must validate as secure, - is below an unsigned delegation.
 ANSWERS = f"""
 example.de                SOA    + {YES}
 example.de                NS     + {YES}
@@ -114,7 +114,7 @@ plain.de                  MX     - {YES}
 
 @dataclass(frozen=True)
 class Tree:
-    """The signed tree of names, in a namespace: see `signed_root` for the anchor and directory."""
+    """The signed DNS hierarchy in a namespace; see `signed_root` for anchor and directory."""
 
     space: Namespace
     directory: Path
@@ -126,7 +126,8 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tree]:
     directory = tmp_path_factory.mktemp("signed")
     path = directory / "rrdns.yaml"
     path.write_text(CONFIGURATION)
-    # A key that signed already elsewhere: CDS has a first one only when all caches know it.
+    # Start with an existing key, because a new key gets its CDS record only after all caches know
+    # it.
     KeyDirectory(directory / "keys").write(make_key(from_text("example.de.")))
     with ExitStack() as stack:
         space = stack.enter_context(namespace(ADDRESS, SERVER, OTHER))
@@ -155,7 +156,7 @@ def test_a_resolver_validates_every_kind_of_answer(tree: Tree, name: str) -> Non
 def test_dnsviz_finds_no_fault(tree: Tree) -> None:
     dnsviz = require_program("dnsviz")
     lines = ANSWERS.split("\n")[1:-1]
-    # Nobody serves the zone away.example.de.
+    # Skip away.example.de, a delegated zone that no server serves.
     names = [line.split()[0] for line in lines if " + " in line and "away" not in line]
     probe = tree.directory / "probe.json"
     tree.space.run(
@@ -163,7 +164,7 @@ def test_dnsviz_finds_no_fault(tree: Tree) -> None:
         "-R", "SOA,A,MX,CDS", "-o", str(probe), *dict.fromkeys(names),
     )  # fmt: skip
     words = (dnsviz, "grok", "-r", str(probe))
-    # Without a fault, it writes nothing at this level.
+    # dnsviz prints nothing at the warning level if it finds no problem.
     assert not tree.space.run(*words, "-l", "warning"), tree.space.run(*words)
     found = json.loads(tree.space.run(*words))
     assert {found[f"{name}."]["delegation"]["status"] for name in SIGNED} == {"SECURE"}

@@ -1,4 +1,4 @@
-"""A key is replaced, and a zone becomes unsigned, while a resolver validates all the time."""
+"""A resolver validates continuously during a key rollover, and while a zone becomes unsigned."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -10,7 +10,8 @@ from support.servers.serving import rrdns, serving
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
-# The parent of the zone whose key changes is here, too: so its DS changes at the right moment.
+# rrdns also serves the parent of the zone whose key is rolled over, so the DS changes at the right
+# moment.
 CONFIGURATION = """\
 server: {{listen: ["127.0.0.1:{port}"], http: null, control: control.sock, state_directory: .}}
 health: {{check: none}}
@@ -67,7 +68,7 @@ def test_a_roll_and_a_withdrawal_never_make_a_bogus_answer(tmp_path: Path) -> No
                 return set(ask(ZONE, "DNSKEY").values)
 
             def wait_for(is_there: Callable[[], bool], what: str, flags: set[str]) -> None:
-                """Wait, and see that all answers validate until then."""
+                """Wait for a condition, asserting that all answers validate in the meantime."""
 
                 def validated() -> bool:
                     for name, rrtype in ((MX, "A"), (MX, "MX"), (f"x.{MX}", "A"), (ZONE, "DNSKEY")):

@@ -1,4 +1,4 @@
-"""Domains from a page, a program and SQLite, which come, go, fail and are emptied by mistake."""
+"""Domain lists from a URL, a command and SQLite that change, fail and are emptied by mistake."""
 
 import json
 import sqlite3
@@ -21,7 +21,7 @@ MANY = [f"customer{number}.test" for number in range(30)]
 
 
 class Panel:
-    """A page, a program's table and a database; each has its own list of domains."""
+    """Three domain sources, each with its own list: a URL, a command and a database."""
 
     def __init__(self, directory: Path) -> None:
         self.table, self.database = directory / "table", directory / "panel.db"
@@ -51,7 +51,7 @@ class Panel:
         self.url = f"http://127.0.0.1:{self.server.server_port}/domains"
 
     def put(self, kind: str, *names: str) -> None:
-        """Have one of the three list exactly these domains."""
+        """Make one of the three sources list exactly these domains."""
         if kind == "page":
             self.page = list(names)
         elif kind == "program":
@@ -67,7 +67,7 @@ class Panel:
             connection.close()
 
     def fail(self, kind: str) -> None:
-        """Have one of the three fail from now on."""
+        """Make one of the three sources fail from now on."""
         if kind == "page":
             self.status = 500
         else:
@@ -76,7 +76,7 @@ class Panel:
 
 @pytest.fixture
 def panel(path: Path) -> Iterator[Panel]:
-    """The three sources, in the configuration of a server that keeps its lists."""
+    """Add the three sources to the configuration, with a state directory to save their lists."""
     found = Panel(path.parent)
     (path.parent / "state").mkdir()
     (path.parent / "headers").write_text(f"Authorization: {SECRET}\n")
@@ -110,16 +110,16 @@ def test_the_life_of_three_lists(path: Path, port: int, panel: Panel) -> None:
         panel.put(kind, *(f"{kind}-{name}" for name in MANY), "shared.test")
     with serving(path) as server:
         for kind in names:
-            # On a quiet machine, they are in the first answers.
+            # Wait for the first fetch; on an idle machine it finishes before the first query.
             wait_until(partial(is_answered, f"{kind}-customer1.test"), SECONDS, "the first list")
         for kind in names:
             some = [f"{kind}-{name}" for name in MANY[1:]]
             panel.put(kind, *some, f"{kind}-new.test")
             wait_until(partial(is_answered, f"{kind}-new.test"), SECONDS, "a new one")
             assert not is_answered(f"{kind}-customer0.test")
-            # The other sources still have it.
+            # shared.test is served until the last source, the database, drops it.
             assert is_answered("shared.test") == (kind != "database")
-            # Emptied by mistake, then on purpose.
+            # An emptied list is held back as a likely mistake, until the operator accepts it.
             panel.put(kind)
             wait_until(partial(state, kind, "held_back"), SECONDS, "it to be held back")
             assert is_answered(f"{kind}-new.test")
@@ -134,7 +134,7 @@ def test_the_life_of_three_lists(path: Path, port: int, panel: Panel) -> None:
             assert is_answered(f"{kind}-last.test")
         words = Path(f"/proc/{server.pid}/cmdline").read_text()
         told = words + server.output + str(control.status())
-    # All three are away at a restart.
+    # After a restart with all three sources failing, the saved lists are served.
     with serving(path) as server:
         assert all(is_answered(f"{kind}-last.test") for kind in names)
         told += server.output + rrdns("-c", str(path), "status").stdout

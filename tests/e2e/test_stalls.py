@@ -1,8 +1,7 @@
-"""A server, or only its event loop, stops for some seconds with hundreds of good targets.
+"""No healthy node is removed when the server, or only its event loop, stalls for some seconds.
 
-Half of the targets stand still with it, as in a virtual machine that is paused: their answers are
-not there when somebody looks again, though nothing is wrong with them. One failure that counted
-would take a target out.
+Half of the hundreds of SMTP servers stall too, as in a paused virtual machine, so their replies are
+missing when the checks resume. With `fall: 1`, a single counted failure would remove an address.
 """
 
 import json
@@ -23,10 +22,11 @@ from support.wire.asking import Dig
 HALF = 200
 STALL_SECONDS = 9.0
 PEERS = Path(__file__).parent.parent / "support" / "smtp" / "thousands.py"
-# Shorter than the stall, and much longer than a peer takes on a busy machine.
+# The timeouts are shorter than the stall, but far longer than an SMTP reply takes on a busy
+# machine.
 HEALTH = "fall: 1, connect_timeout: 8s, banner_timeout: 8s, command_timeout: 8s"
-# Another process with the same scheduler and probes, whose loop is blocked by a call when it is
-# told to; it ends with what became of its targets.
+# A script that runs the real scheduler and health checks, and blocks its event loop on a signal. On
+# exit it prints the states of its targets.
 BLOCKED = """
 import asyncio, json, signal, sys, time
 from rrdns.prober.scheduler import Scheduler
@@ -76,7 +76,7 @@ def addresses(block: int) -> list[str]:
 
 @contextmanager
 def peers(directory: Path) -> Iterator[list[tuple[Background, int]]]:
-    """Run peers, twice, with slow greetings: then many probes are under way."""
+    """Run two SMTP server processes with slow greetings, so that many checks are in progress."""
     command = [sys.executable, str(PEERS), "0.0.0.0", "1.2"]
     with (
         background(command, directory / "one.log") as one,
@@ -137,7 +137,7 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
         with serving(path) as server, background(command, tmp_path / "blocked.log") as blocked:
             blocked.wait_for_output("before up\n", 40)
             wait_until(lambda: server.output.count("state=up") == 2 * HALF, 60, "all are up")
-            # What a stall is to hit: probes that nobody answers, and that have time left.
+            # The stall must hit checks that are waiting for a reply and have not timed out yet.
             paused.send(signal.SIGSTOP)
             wait_until(
                 lambda: min(probes_under_way(one, other) for one in (server, blocked)) > 20,
@@ -153,7 +153,7 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             assert time.monotonic() - resumed < 2
             time.sleep(0.2)
             paused.send(signal.SIGCONT)
-            # Everyone is probed again soon.
+            # After the stall, every address is soon checked again.
             wait_until(lambda: max(metric(http, "rrdns_probe_age_seconds{")) < 4, 60, "recovery")
             print(f"server: recovery after {time.monotonic() - resumed:.1f} s")  # noqa: T201
             [void] = metric(http, "rrdns_probes_void_total ")
@@ -161,7 +161,8 @@ def test_a_stall_blames_no_node(tmp_path: Path, port: int) -> None:
             assert void > 10
             assert sum(metric(http, "rrdns_probe_failures_total{")) == 0
             assert metric(http, "rrdns_node_healthy{") == [1.0] * 2 * HALF
-            # Where others keep the cores busy, a loop may still wait for its turn.
+            # On a busy machine a server loop may still be waiting for CPU time, so poll the health
+            # endpoint.
             wait_until(lambda: is_well(http), 60, "the server is well")
             changes = [line for line in server.output.splitlines() if "target_state" in line]
             assert all(" state=up was=unknown " in line for line in changes)

@@ -42,7 +42,8 @@ domains:
   - {{api: true}}
   - {{profile: default, file: domains.txt}}
 """
-# Features that make the server read all other state files. Their peers never answer.
+# Configuration for the features that read the remaining state files. The servers that it names
+# never answer.
 ALL_FEATURES = """\
   - {{profile: default, zone_files: "zones/*"}}
   - {{profile: default, names: [shop.test], primaries: [{{address: 127.0.0.1, port: {silent}}}]}}
@@ -86,7 +87,7 @@ class Site:
         self.path.write_text(BASE.format(port=port, http=self.http, directory=directory))
 
     def fill(self):
-        """Add domains one by one, so that most are appended changes, and drain a node."""
+        """Drain a node, and add domains one by one so that most are saved as appended changes."""
         for name in DOMAINS:
             assert self.add(name) == 200
         assert self.control.put("node1", "down")["kept"]
@@ -129,7 +130,8 @@ def with_every_file(filled):
     (filled.directory / "zones/whole.test").write_text(
         "$TTL 60\n@ SOA ns1.example.com. a.example.com. 1 60 60 60 60\n@ NS ns1.example.com.\n"
     )
-    # A crash may leave this log empty or cut off, so the unit tests of the guard damage it.
+    # Leave out serials.log: a crash may legitimately truncate it, and unit tests cover damage to
+    # it.
     (state / "serials.log").unlink(missing_ok=True)
     AuditFile(state).save(Report(0.0, 0.0, 0, 0, {}, []))
     JournalFile(state).save({})

@@ -1,4 +1,4 @@
-"""The status page in a real browser: with JavaScript it refreshes itself, without it is whole."""
+"""The status page in a real browser: it refreshes with JavaScript, and is complete without it."""
 
 import asyncio
 import subprocess
@@ -25,7 +25,7 @@ GROUND = "getComputedStyle(document.body).backgroundColor"
 
 
 class Server:
-    """Serves the application, and keeps what was asked of it."""
+    """Serves the HTTP application, and records the requested paths."""
 
     def __init__(self) -> None:
         self.asked: list[str] = []
@@ -68,7 +68,7 @@ def serving() -> Iterator[Server]:
 
 
 def browse(server: Server, directory: Path, *options: str) -> str:
-    """Return the document as the browser has it in the end."""
+    """Load the status page in Chromium, and return the final DOM."""
     words = [
         require_program("chromium"),
         *OPTIONS,
@@ -84,24 +84,24 @@ def browse(server: Server, directory: Path, *options: str) -> str:
 
 def test_it_refreshes_itself_and_asks_for_nothing_else(tmp_path: Path) -> None:
     with serving() as server:
-        # The browser's clock runs ahead of ours, over two refreshes.
+        # Fast-forward the browser's virtual clock past two refreshes of the page.
         found = browse(server, tmp_path, "--virtual-time-budget=11500")
     assert len(server.asked) >= 2
     assert set(server.asked) == {"/"}
-    # Each request had another generation: the last one's is shown.
+    # Each request returns a higher generation number, and the page must show the latest.
     assert f"<dd>{7 + len(server.asked)}</dd>" in found
     assert '<span id="stale"></span>' in found
 
 
 def test_it_is_whole_without_javascript(tmp_path: Path) -> None:
     with serving() as server:
-        # Only a browser with scripts prints its document: so the page's own are forbidden.
+        # Chromium needs JavaScript to dump the DOM, so block the page's scripts with a CSP instead.
         server.policy = "script-src 'none'"
         found = browse(server, tmp_path, "--virtual-time-budget=11500")
     assert server.asked == ["/"]
     assert "192.0.2.21" in found
     assert found.count("<tr>") == 1 + 5
-    # A browser without them reloads the page.
+    # A browser without JavaScript reloads the whole page.
     assert '<noscript><meta http-equiv="refresh" content="10"></noscript>' in found
 
 
@@ -122,7 +122,7 @@ async def test_it_fits_a_phone_and_a_screen(tmp_path: Path) -> None:
 
 
 def _in_trouble(count: int) -> View:
-    """Nodes with long names and addresses, all down."""
+    """Return a status view with long node names and addresses, all down."""
     members = [
         member(
             f"filter{n}.frankfurt.example.net",

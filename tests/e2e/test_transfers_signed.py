@@ -1,4 +1,4 @@
-"""The verifiers of BIND and ldns find every transferred zone signed, also those below others."""
+"""The verifiers of BIND and ldns accept every transferred signed zone, including child zones."""
 
 import subprocess
 from pathlib import Path
@@ -30,7 +30,7 @@ profiles:
 domains: [{{names: [customer.test, sub.example.com]}}, {{zone_files: "customers/*.zone"}}]
 transfers: {{secondaries: [{{address: 127.0.0.1, notify: false}}]}}
 """
-# Its owner has signed it. Those signatures do not hold for the profile's MX.
+# A zone that its owner has signed. Those signatures do not cover the MX records from the profile.
 OWNERS = """\
 $TTL 3600
 @ SOA ns.panel.test. host.panel.test. 7 3600 900 1209600 60
@@ -60,7 +60,7 @@ def test_every_transferred_zone_is_signed_whole(tmp_path: Path) -> None:
             text = subprocess.run(command, capture_output=True, text=True, check=True).stdout
             file = tmp_path / f"{zone}.zone"
             file.write_text(text)
-            # One key signs everything here: -z takes it for both kinds.
+            # One key signs everything, so -z accepts it as both KSK and ZSK.
             command = [verify, "-z", "-o", zone, str(file)]
             done = subprocess.run(command, capture_output=True, text=True, check=False)
             assert done.returncode == 0, done.stdout + done.stderr

@@ -1,4 +1,4 @@
-"""BIND, Knot and NSD behind two servers: one of these dies, a node, a key goes, and weeks pass."""
+"""BIND, Knot and NSD follow two rrdns primaries through outages, a key rollover and re-signing."""
 
 import time
 from collections.abc import Iterator
@@ -26,11 +26,11 @@ from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.keys import Timing
 from rrdns.model.names import from_text
 
-# Each machine has an address of its own: they tell each other apart by it.
+# Each server has its own address, by which the others identify it.
 OURS = ("127.0.0.51", "127.0.0.52")
 NODES = {"server1": "127.0.0.11", "server2": "127.0.0.12"}
 ZONE, HOST = "example.com.", "mx1.example.com."
-# Longer than a server waits before it outdoes the other one.
+# Longer than the time that a server waits before it raises its serial above the other server's.
 QUIET_SECONDS = 3.0
 CONFIGURATION = """\
 server: {{listen: ["{address}:{port}"], http: null, control: {own}/c.sock, state_directory: {own}}}
@@ -113,14 +113,15 @@ SECONDARIES = {
 
 
 class Fleet:
-    """Two servers, and where their secondaries listen."""
+    """Two rrdns primaries, and the addresses of their secondaries."""
 
     def __init__(self, directory: Path, stack: ExitStack) -> None:
         self.clock = Clock(directory)
         smtp = free_port(NODES["server1"])
         self.ports = {kind: free_port(entry[1]) for kind, entry in SECONDARIES.items()}
         self.own_ports = [free_port(address) for address in OURS]
-        # Two servers that start at the same moment would make a key each.
+        # Generate the key in advance, or two servers that start together would each generate their
+        # own.
         KeyDirectory(directory / "keys").generate(from_text(ZONE), ECDSAP256SHA256, Timing())
         both = dict(zip(("first", "second"), self.own_ports, strict=True))
         self.paths, self.servers = [], []
@@ -168,7 +169,7 @@ class Fleet:
         return found
 
     def all_have(self, what: str, name: str, rrtype: str, wanted: set[str] | int) -> None:
-        """Wait until every secondary answers with these data, or with so many."""
+        """Wait until every secondary returns these records, or this number of records."""
 
         def done() -> bool:
             try:
@@ -181,7 +182,7 @@ class Fleet:
         wait_until(done, 60, what)
 
     def agree(self) -> None:
-        """Wait until every secondary has the newest version of one server, and all the same."""
+        """Wait until all secondaries have the same, current version of one primary's zone."""
 
         def done() -> bool:
             newest = [self.newest(server) for server in range(2)]
@@ -221,29 +222,30 @@ def test_the_newest_change_wins_whichever_server_dies(fleet: Fleet) -> None:
     both = set(NODES.values())
     fleet.all_have("both nodes", HOST, "A", both)
     first, second = (Control(Path(path).parent / "c.sock") for path in fleet.paths)
-    # In the same second, both say something else: so both versions have the same serial.
+    # Change both servers differently within one second, so that two versions get the same serial.
     first.put("server1", "down")
     second.put("server2", "down")
     fleet.agree()
-    # The second server has more changes than the first one, so it is ahead if it counts them.
+    # Give the second server more changes, which would put it ahead if serials counted changes.
     for state in ("up", "down", "auto"):
         second.put("server2", state)
     first.put("server1", "auto")
     fleet.all_have("both nodes again", HOST, "A", both)
-    # Each had outdone the other, with the same contents in the end.
+    # Both servers raised their serials above each other's. With equal contents, that must stop.
     fleet.settle()
-    # What a server alone says of a node ends with it.
+    # An override that only one server has disappears when that server dies.
     second.put("server1", "down")
     fleet.all_have("one node", HOST, "A", {NODES["server2"]})
     fleet.servers[1].kill()
     fleet.all_have("the nodes of the living server", HOST, "A", both)
-    # Quick changes have the serials of the next seconds.
+    # Advance the clock, because the rapid changes have used up the serials of the next few seconds.
     fleet.clock.put_forward(10)
     fleet.nodes["server1"].kill()
     fleet.all_have("the living node", HOST, "A", {NODES["server2"]})
     assert rrdns("-c", fleet.paths[0], "dnssec", "roll", ZONE).returncode == 0
     fleet.all_have("both keys", ZONE, "DNSKEY", 2)
-    # Signatures last for two weeks at most, and a secondary keeps the zone for one without us.
+    # Advance 16 days in steps: signatures last at most two weeks, and a secondary's zone expires
+    # after one.
     before = fleet.newest(0)
     for _ in range(4):
         fleet.clock.put_forward(4 * 86400)

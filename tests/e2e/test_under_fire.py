@@ -1,4 +1,4 @@
-"""Under attack a node that hangs leaves the answers, operators are obeyed, and UDP answers.
+"""Under attack, failover, operator overrides and UDP answers all keep working.
 
 This relies on health checks having their own process, and untrusted clients their own threads.
 `test_hostile_nodes.py` and `test_held_up.py` have more attacks.
@@ -25,15 +25,15 @@ from bench.loads import attacking
 
 NODES = {f"server{number}": f"127.0.38.{number}" for number in (1, 2, 3)}
 ALL = set(NODES.values())
-# At the same time: an attack lasts as long as a node takes to leave and to return.
+# Attacks run in pairs to save time, because each must last until a node is removed and restored.
 PAIRS = (("pipelined", "pages"), ("bursts", "huge"))
-# A node that hangs is out after two timeouts and a pause.
+# With these settings, a hanging node is removed after two timeouts and a short pause.
 HEALTH = "interval: 500ms, fast_interval: 100ms, connect_timeout: 1s, banner_timeout: 1s"
 
 
 @dataclass(frozen=True)
 class Victim:
-    """A server with an executor, its ports and its nodes."""
+    """The server under attack, with its ports and its SMTP nodes."""
 
     server: Background
     port: int
@@ -81,14 +81,14 @@ def test_a_hanging_node_leaves_under_attack(
 
 
 def test_a_hanging_node_leaves_under_attack_in_python(tmp_path: Path) -> None:
-    """There, DNS over TCP shares the interpreter with the publisher."""
+    """With the Python executor, DNS over TCP competes with publishing for the interpreter."""
     with attacked(tmp_path, "python") as victim:
         leave_and_return(victim, ("pipelined", "huge"), tmp_path)
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
 def test_a_checker_that_dies_or_hangs_is_replaced(victim: Victim, number: int) -> None:
-    """Answers go on, the log says so, and no node is blamed."""
+    """While the health-check process is replaced, DNS works and no node is marked down."""
     dig, page = Dig("127.0.0.1", victim.port), f"http://127.0.0.1:{victim.http}/healthz"
     event = {signal.SIGKILL: "checker_lost", signal.SIGSTOP: "checker_silent"}[number]
 
@@ -101,7 +101,7 @@ def test_a_checker_that_dies_or_hangs_is_replaced(victim: Victim, number: int) -
     wait_until(lambda: dig.addresses("mx1.example.com") == ALL, 40, "all nodes")
     [checker] = victim.server.children
     os.kill(checker, number)
-    # The page may be well again before it is looked at.
+    # Check the log, because /healthz may have recovered before the test polls it.
     victim.server.wait_for_output(f"event={event} pid={checker}")
     wait_until(is_healthy, 40, "another checker")
     assert checker not in victim.server.children
@@ -127,7 +127,7 @@ def under_attack(victim: Victim, kinds: tuple[str, ...], directory: Path) -> Ite
 
 
 def leave_and_return(victim: Victim, kinds: tuple[str, ...], tmp_path: Path) -> None:
-    """Attack, let a node hang and return, and give orders meanwhile."""
+    """During an attack, hang and resume a node, and set overrides in the meantime."""
     dig, control, node = Dig("127.0.0.1", victim.port), victim.control, victim.nodes["server2"]
     wait_until(lambda: dig.addresses("mx1.example.com") == ALL, 40, "all nodes")
     with under_attack(victim, kinds, tmp_path):
@@ -135,7 +135,7 @@ def leave_and_return(victim: Victim, kinds: tuple[str, ...], tmp_path: Path) -> 
         try:
             left = ALL - {NODES["server2"]}
             wait_until(lambda: dig.addresses("mx1.example.com") == left, 40, "the node leaves")
-            # An override holds once it is answered.
+            # An override is in effect as soon as its request returns.
             assert control.put("server3", "down")["changed"]
             assert dig.addresses("mx1.example.com") == {NODES["server1"]}
             control.put("server3", "auto")

@@ -1,4 +1,4 @@
-"""`server.user`: a server that was started as root is an ordinary user once it answers."""
+"""`server.user`: a server started as root has dropped its privileges before it answers."""
 
 import os
 import pwd
@@ -20,7 +20,7 @@ USER = "nobody"
 
 @pytest.fixture
 def directory() -> Iterator[Path]:
-    """A directory that others than root can enter; pytest's own they cannot."""
+    """A directory that non-root users can enter, unlike pytest's temporary directories."""
     if os.getuid() != 0:
         missing("becoming another user needs root")
     with tempfile.TemporaryDirectory(prefix="rrdns-user-") as made:
@@ -62,18 +62,19 @@ def test_a_server_started_as_root_gives_up_all_of_it(directory: Path) -> None:
         assert status["NoNewPrivs"] == "1"
         for kind in ("CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb"):
             assert int(status[kind], 16) == 0, kind
-        # Each thread by itself: they share the address space, not the credentials.
+        # Check each thread, because Linux keeps credentials per thread.
         for task in Path(f"/proc/{server.process.pid}/task").iterdir():
             try:
                 text = (task / "status").read_text()
             except (FileNotFoundError, ProcessLookupError):
-                # This one has ended meanwhile.
+                # The thread has exited in the meantime.
                 continue
             assert f"Uid:\t{wanted.pw_uid}\t" in text
             assert "CapEff:\t0000000000000000" in text
             assert "CapBnd:\t0000000000000000" in text
             assert "NoNewPrivs:\t1" in text
-        # The verbs work, and what is written is the user's.
+        # The CLI commands work, and the files that the server creates belong to the unprivileged
+        # user.
         assert rrdns("reload", "-c", str(path)).returncode == 0
         assert (directory / "run" / "control.sock").stat().st_uid == wanted.pw_uid
         server.process.terminate()
@@ -125,7 +126,7 @@ def test_a_user_that_cannot_be_is_refused(directory: Path, user: str, said: str)
 
 def test_a_python_that_the_user_cannot_read_is_refused(directory: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="rrdns-closed-") as closed:
-        # What mkdtemp makes is root's alone.
+        # mkdtemp creates a directory that only root can enter.
         package = Path(closed) / "rrdns"
         shutil.copytree(ROOT / "rrdns", package, ignore=shutil.ignore_patterns("__pycache__"))
         path = _write(directory, free_port())

@@ -88,8 +88,8 @@ def test_the_old_server_keeps_checking_if_the_new_version_refuses_the_configurat
     machine.run("systemctl", "start", "rrdns.service")
     pid, config = main_pid(machine), machine.path("/etc/rrdns/rrdns.yaml")
     config.write_text(f"colour: red\n{CONFIGURATION}")
-    # The old server could not start a checker from these files. The second upgrade finds it still
-    # running.
+    # The old server could not start its health-check process from these packages' files. It is
+    # still running at the second upgrade.
     for version in (2, 3):
         put(machine, build(tmp_path, version, checker=False))
     assert main_pid(machine) == pid
@@ -116,7 +116,7 @@ def test_the_old_server_keeps_checking_if_the_new_version_refuses_the_configurat
 def test_the_upgrade_is_refused_under_a_server_that_cannot_keep_its_files(
     machine: Machine, tmp_path: Path
 ) -> None:
-    # Without a mount namespace of its own, a unit cannot get a private view.
+    # preinst cannot preserve the old files for a unit that has no mount namespace of its own.
     machine.run("systemd-run", "--unit=plain", "--service-type=notify", "/usr/bin/rrdns", "serve")
     machine.path("/root/new.deb").write_bytes(build(tmp_path, 2, checker=False).read_bytes())
 

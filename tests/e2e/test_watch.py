@@ -1,4 +1,4 @@
-"""`server.watch`: a change of a file is a reload."""
+"""`server.watch`: changing a file triggers a reload."""
 
 from pathlib import Path
 
@@ -25,26 +25,26 @@ def test_changes_are_taken_over_and_bad_ones_refused(tmp_path: Path, port: int) 
     with serving(path) as server:
         assert answered("one.test")
         assert not answered("two.test")
-        # In place, in two pieces.
+        # Append to the domain file in place, in two writes.
         with domains.open("a") as file:
             file.write("two.t")
             file.flush()
             file.write("est\n")
         wait_until(lambda: answered("two.test"), DEADLINE_SECONDS, "the second domain")
-        # By a new file in the old one's place.
+        # Replace the domain file atomically with a new one.
         fresh = tmp_path / ".domains.new"
         fresh.write_text("three.test\n")
         fresh.replace(domains)
         wait_until(lambda: answered("three.test"), DEADLINE_SECONDS, "the third domain")
         assert not answered("one.test")
-        # A bad line holds up no other, and is told with its place.
+        # An invalid line does not block the others, and is reported with its line number.
         domains.write_text("four.test\nnot a domain\n")
         wait_until(lambda: answered("four.test"), DEADLINE_SECONDS, "the fourth domain")
         server.wait_for_output(f"{domains}:2:1:")
-        # An export that failed changes nothing.
+        # An empty file, as from a failed export, removes no domains.
         domains.write_text("")
         server.wait_for_output("held back: all 1 domains are gone")
         assert answered("four.test")
-        # The configuration itself: it can end the watching, too.
+        # The configuration file is watched too, even for the change that turns watching off.
         path.write_text(path.read_text().replace("watch: true", "watch: false") + "# changed\n")
         wait_until(lambda: server.output.count("reloaded sha256") == 5, DEADLINE_SECONDS, "reload")

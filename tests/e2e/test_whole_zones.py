@@ -1,4 +1,4 @@
-"""A whole zone from its owner's file, with the filter in front of its mail."""
+"""A hosted zone from its owner's zone file, with its MX records pointed at the filter."""
 
 from pathlib import Path
 
@@ -52,7 +52,7 @@ def test_the_website_is_the_owners_and_the_mail_the_profiles(tmp_path: Path, por
         shown = rrdns("-c", str(path), "domain", "show", "shop.test").stdout
         assert f"current, from {shop}, written " in shown
 
-        # A changed file, and one that it includes.
+        # Changes to the zone file, and to a file that it includes, are picked up.
         shop.write_text(ZONE.replace("192.0.2.80", "192.0.2.81"))
         wait_until(
             lambda: answer("shop.test", "A") == ["192.0.2.81"], DEADLINE_SECONDS, "the new address"
@@ -62,7 +62,7 @@ def test_the_website_is_the_owners_and_the_mail_the_profiles(tmp_path: Path, por
         wait_until(
             lambda: answer("ftp.shop.test", "A") == ["192.0.2.22"], DEADLINE_SECONDS, "the include"
         )
-        # A broken file keeps its zone as it was, and holds up no new one.
+        # A broken zone file leaves its zone unchanged, and does not block a new zone.
         shop.write_text(ZONE.replace("192.0.2.25", "192.0.2.256"))
         (zones / "new.test.zone").write_text(ZONE)
         wait_until(lambda: answer("new.test", "MX") == filtered, DEADLINE_SECONDS, "a new zone")
@@ -72,7 +72,8 @@ def test_the_website_is_the_owners_and_the_mail_the_profiles(tmp_path: Path, por
         shown = rrdns("-c", str(path), "domain", "show", "shop.test").stdout
         assert f"broken, from {shop}\n  {shop}:7:1:" in shown
 
-    # A start answers what it can read, and the profile's MX for all.
+    # At start-up the server serves the zones that it can read, and the profile's MX for all of
+    # them.
     shop.write_text("")
     with serving(path):
         assert answer("shop.test", "MX") == filtered

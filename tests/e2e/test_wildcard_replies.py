@@ -1,4 +1,4 @@
-"""Wildcard sockets and two wires: a reply leaves from where it was asked for, whatever its way."""
+"""On wildcard sockets, a reply's source is the queried address, even with asymmetric routing."""
 
 import socket
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ from support.worlds.tables import rcode
 from rrdns.model.rrtypes import ANY, NOERROR
 
 DEADLINE_SECONDS = 20.0
-# The server's service addresses: asked over the first wire, by a client on the second.
+# Maps each service address, reached over the first link, to a client address on the second link.
 ASKED = {"10.9.0.1": "10.2.0.2", "fd00:9::1": "fd00:2::2"}
 LINK_LOCAL = "fe80::1"
 QUERIES = {"hit": make_query("mx1.example.com.", "A"), "miss": make_query("mx1.example.com.", ANY)}
@@ -24,10 +24,10 @@ QUERIES = {"hit": make_query("mx1.example.com.", "A"), "miss": make_query("mx1.e
 
 @contextmanager
 def two_wires() -> Iterator[tuple[Namespace, Namespace]]:
-    """Join a server and a client by two wires; what comes over the first goes back by the second.
+    """Connect a server and a client by two links: queries use the first, replies the second.
 
-    The client routes the service addresses over the first wire, the server its answers by the
-    second one, where the addresses that ask are.
+    The client routes the service addresses over the first link. The client's source addresses are
+    on the second link, so the server routes its replies there.
     """
     with namespace(*ASKED) as server, namespace() as client:
         for wire in ("1", "2"):
@@ -37,7 +37,8 @@ def two_wires() -> Iterator[tuple[Namespace, Namespace]]:
             except AssertionError as error:
                 missing(f"this kernel has no veth: {error}")
         for machine, number in ((server, "1"), (client, "2")):
-            # Without the latter two the client would be found over the other wire too.
+            # Without arp_ignore and arp_announce, ARP would find the client over the other link
+            # too.
             for setting in ("rp_filter=0", "arp_ignore=1", "arp_announce=2"):
                 for key in ("all", "default", "wire1", "wire2"):
                     machine.run("sysctl", "-q", "-w", f"net.ipv4.conf.{key}.{setting}")
@@ -56,7 +57,7 @@ def two_wires() -> Iterator[tuple[Namespace, Namespace]]:
 
 
 def reply_to(asker: socket.socket, address: str, packet: bytes, scope: int = 0) -> bytes:
-    """Ask from a connected socket, which takes a reply from no other address."""
+    """Query from a connected socket, which accepts a reply only from the queried address."""
     asker.settimeout(DEADLINE_SECONDS)
     place = (address, 53, 0, scope) if ":" in address else (address, 53)
     asker.connect(place)
@@ -83,7 +84,7 @@ def test_replies_leave_from_the_address_that_was_asked(tmp_path: Path, executor:
                 with client.open_socket(family) as asker:
                     asker.bind((source, 0))
                     assert rcode(reply_to(asker, address, packet)) == NOERROR
-        # A link-local address says nothing without its interface.
+        # A link-local address is ambiguous without its interface, so test it on both links.
         for wire in ("wire1", "wire2"):
             scope = int(client.run("cat", f"/sys/class/net/{wire}/ifindex"))
             for packet in QUERIES.values():

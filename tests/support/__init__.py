@@ -1,1 +1,1 @@
-"""What the tests share: programs, ports, waiting, network namespaces, servers to talk to."""
+"""Shared test helpers: programs, ports, waiting, network namespaces and servers."""

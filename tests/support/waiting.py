@@ -1,6 +1,6 @@
-"""Waiting for a condition instead of for a time.
+"""Helpers that wait for a condition instead of sleeping for a fixed time.
 
-The deadline is long, because a busy machine is slow: it ends a test that would wait for ever.
+The deadline is long, because a busy machine is slow. It only ends a test that would otherwise hang.
 """
 
 import asyncio
@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 T = TypeVar("T")
-# To ask costs time, of servers too: others need the cores.
+# Pause in proportion to the time that a poll took, so that polling leaves CPU for other tests.
 _PAUSE_BY_ASKING = 3
 _LONGEST_PAUSE_SECONDS = 0.5
 

@@ -1,4 +1,4 @@
-"""Many cases in one test: pytest spends more on a test of its own than most of them take."""
+"""Runs many cases in one test, because pytest's overhead per test exceeds most cases' run time."""
 
 import traceback
 from collections.abc import Callable, Mapping

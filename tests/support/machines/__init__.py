@@ -1,1 +1,1 @@
-"""Machines, networks and programs that tests make."""
+"""Helpers that give tests isolated machines, networks and background programs."""

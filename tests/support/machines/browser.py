@@ -13,13 +13,13 @@ import aiohttp
 from support.machines.processes import Background
 from support.machines.programs import require_program
 
-# What a browser of Debian's asks of its makers is kept from it: it may only see this machine.
+# Chromium options that turn off its background traffic and restrict it to this machine.
 OPTIONS = [
     "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
     "--disable-background-networking", "--disable-component-update", "--disable-sync",
     "--hide-scrollbars", "--disable-dev-shm-usage",
 ]  # fmt: skip
-# The widest part of what can be seen, and the text of the first part that sticks out.
+# A script that returns the page's content width and the text of the first element that overflows.
 _MEASURE = """\
 (() => {
   const parts = [...document.querySelectorAll("main *")];
@@ -31,7 +31,7 @@ _MEASURE = """\
 
 
 class Tab:
-    """A page in the browser, steered by the DevTools protocol."""
+    """A browser tab, controlled through the DevTools protocol."""
 
     def __init__(self, socket: aiohttp.ClientWebSocketResponse) -> None:
         self._socket = socket
@@ -48,7 +48,7 @@ class Tab:
         )
         feature = {"name": "prefers-color-scheme", "value": scheme}
         await self._order("Emulation.setEmulatedMedia", features=[feature])
-        # It answers once the new page has taken the old one's place.
+        # Page.navigate returns once the new page has replaced the old one.
         await self._order("Page.navigate", url=url)
         while await self.run("document.readyState") != "complete":
             await asyncio.sleep(0.01)
@@ -59,7 +59,7 @@ class Tab:
         return done["result"].get("value")
 
     async def width(self) -> tuple[int, str]:
-        """Return the width that the page takes, and the text of a part that sticks out."""
+        """Return the page's content width, and the text of an element that overflows."""
         width, out = json.loads(await self.run(_MEASURE))
         return width, out
 

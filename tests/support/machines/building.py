@@ -1,4 +1,4 @@
-"""Builds and installs as an operator does them, with pip and make."""
+"""Builds and installs rrdns as an operator would, with pip and make."""
 
 import os
 import re
@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 ROOT = Path(__file__).parents[3]
 _LANGUAGE = re.compile(r"pygments/lexers/(?!__init__|_mapping)")
-# Python reads it at each start.
+# A sitecustomize.py, run at each Python start, that makes new virtual environments use our pip.
 _LENDING = """\
 import pathlib, venv
 
@@ -27,7 +27,7 @@ venv.EnvBuilder._setup_pip = lend
 
 
 def run(*command: str, **words: str) -> str:
-    """Run a command to its end, which must be a good one, and return what it printed."""
+    """Run a command, assert that it succeeds, and return its output."""
     ours = {"RRDNS_NATIVE": "", "RRDNS_NATIVE_FLAGS": "", "PYTHONPATH": "", "PIP_NO_INDEX": "1"}
     done = subprocess.run(
         command,
@@ -42,7 +42,7 @@ def run(*command: str, **words: str) -> str:
 
 
 class Installed(NamedTuple):
-    """An environment with one wheel in it."""
+    """A virtual environment with one wheel installed."""
 
     bin: Path
 
@@ -55,19 +55,19 @@ class Installed(NamedTuple):
 
 
 def install(wheel: Path, directory: Path) -> Installed:
-    """Install a wheel into an environment of its own, which has its dependencies lent."""
+    """Install a wheel into a new virtual environment that borrows the tests' dependencies."""
     run(sys.executable, "-m", "venv", "--without-pip", str(directory))
     pip = [sys.executable, "-m", "pip", "--python", str(directory)]
-    # tests/tools/test_lock.py says that the dependencies fit. What runs is compiled when it does.
+    # Skip dependency resolution, which tests/tools/test_lock.py covers, and bytecode compilation.
     run(*pip, "install", "--no-deps", "--no-compile", str(wheel))
     lend(directory)
     return Installed(directory / "bin")
 
 
 def lending_pip(directory: Path) -> str:
-    """Return a PYTHONPATH with which new environments have our pip.
+    """Return a PYTHONPATH that makes new virtual environments reuse the tests' pip.
 
-    Each would unpack and compile its own, which takes longer than all else.
+    Otherwise each would unpack and compile its own pip, which is the slowest step.
     """
     lent = directory / "lent"
     lent.mkdir()
@@ -77,21 +77,22 @@ def lending_pip(directory: Path) -> str:
 
 
 def lend(environment: Path) -> None:
-    """Let an environment that has rrdns have what rrdns depends on."""
-    # The last on the path, and not before: the tests' environment has an rrdns of its own.
+    """Make the tests' installed libraries importable in another virtual environment."""
+    # A .pth file puts the tests' site-packages last on sys.path, so that their rrdns does not
+    # shadow the one under test.
     (packages,) = environment.glob("lib/python*/site-packages")
     (packages / "lent.pth").write_text(sysconfig.get_path("purelib") + "\n")
 
 
 def with_libraries(wheel: Path, directory: Path) -> Path:
-    """Return a copy of a wheel that has inside what requirements/run.txt names."""
+    """Return a copy of a wheel that bundles the libraries in requirements/run.txt."""
     directory.mkdir(exist_ok=True)
     copy = Path(shutil.copy(wheel, directory))
     names = re.findall(r"(?m)^([\w.-]+)==", (ROOT / "requirements/run.txt").read_text())
     with zipfile.ZipFile(copy, "a") as archive:
         for file in (file for name in names for file in files(name) or ()):
-            # One wheel describes one project, and programs are not needed; nor are the hundreds of
-            # languages that nobody highlights, a third of all source.
+            # Omit the libraries' metadata (a wheel describes one project), their scripts, and the
+            # hundreds of unused Pygments lexers, which are a third of all the source.
             unneeded = file.parts[0].endswith((".dist-info", "..")) or _LANGUAGE.match(str(file))
             if file.suffix != ".pyc" and not unneeded:
                 archive.write(file.locate(), str(file))

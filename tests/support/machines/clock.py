@@ -1,4 +1,4 @@
-"""A clock that a test can put forward, for all programs that have it in their environment."""
+"""A fake wall clock that a test can advance for the programs that it starts."""
 
 import struct
 import subprocess
@@ -7,7 +7,8 @@ from pathlib import Path
 
 from support.machines.programs import require_compiler
 
-# Only the time of day moves: waiting goes by the monotonic clock, and takes as long as ever.
+# A preloaded C library that shifts only the wall clock. Timeouts use the monotonic clock and are
+# not affected.
 SHIM = """
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -71,7 +72,7 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *lock,
 
 
 class Clock:
-    """The time of day of the programs that run with `env`."""
+    """A fake wall clock for the programs that are started with its `env`."""
 
     def __init__(self, directory: Path) -> None:
         self._file, library = directory / "clock", directory / "clock.so"
@@ -82,9 +83,9 @@ class Clock:
         self.env = {"LD_PRELOAD": str(library), "CLOCK": str(self._file)}
 
     def put_forward(self, seconds: int) -> None:
-        """Let the time jump."""
+        """Advance the fake clock by `seconds`."""
         self._ahead_seconds += seconds
-        # In place: the programs have mapped this file.
+        # Overwrite the clock file in place, because running programs have it memory-mapped.
         with self._file.open("r+b" if self._file.exists() else "wb") as file:
             file.write(struct.pack("l", self._ahead_seconds))
 

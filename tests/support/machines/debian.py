@@ -1,4 +1,4 @@
-"""Debian packages and the journal in a machine that runs systemd."""
+"""Installs Debian packages and reads the journal in a test machine that runs systemd."""
 
 import json
 import pickle
@@ -16,7 +16,7 @@ _AUDITED = '{"domain": "customer.test", "findings": []}'
 _EXCHANGE = Exchange(10, from_text("mx1.example.com"))
 _MX = f"c00c000f000100000e10{len(_EXCHANGE.name) + 2:04x}000a{_EXCHANGE.name.hex()}"
 _RESOLVER = Endpoint("127.0.0.1", 5300)
-# It answers MX with _EXCHANGE, and everything else without a record.
+# A fake resolver that answers MX queries with _EXCHANGE, and all others with no records.
 _RESOLVING = f"""\
 import socket
 server = socket.socket(fileno=3)
@@ -29,7 +29,7 @@ while True:
     server.sendto(head + query[12:end] + record * found, client)
 """
 _SERVICE = "/etc/systemd/system/rrdns.service.d"
-# As a server starts it, but with a share of the cores where other tests keep them busy.
+# Runs the audit subprocess at normal CPU priority, so that parallel tests cannot starve it.
 _SURVEY = """\
 import os, sys
 os.nice = os.sched_setscheduler = lambda *_: None
@@ -39,7 +39,7 @@ sys.exit(main())
 
 
 def newer(package: Path, directory: Path) -> Path:
-    """Return the same package as one of a later version."""
+    """Return a copy of a Debian package with a higher version number."""
     run("dpkg-deb", "--raw-extract", str(package), str(directory))
     control = directory / "DEBIAN/control"
     control.write_text(re.sub(r"(?m)^Version: .*$", "Version: 99.0-1", control.read_text()))
@@ -55,7 +55,7 @@ def put(machine: Machine, package: Path) -> None:
 
 
 def audit_at_start(machine: Machine) -> None:
-    """Let the service audit a domain at its next start, as it does by itself a minute later."""
+    """Make the service audit a domain as soon as it starts, not after the usual minute."""
     machine.path("/srv/resolver.py").write_text(_RESOLVING)
     listening = f"--socket-property=ListenDatagram={_RESOLVER}"
     machine.run("systemd-run", listening, "/usr/bin/python3", "/srv/resolver.py")
@@ -70,13 +70,13 @@ def audit_at_start(machine: Machine) -> None:
 
 
 def has_audited(machine: Machine) -> bool:
-    """Return whether the service has found the domain well."""
+    """Return whether the service has logged a successful audit of the domain."""
     machine.run("journalctl", "--sync")
     return _AUDITED in machine.run("journalctl", "--unit=rrdns.service", "--output=cat")
 
 
 def journal(machine: Machine) -> dict[str, dict[str, str]]:
-    """Return the server's lines in the journal by their events."""
+    """Return the server's journal entries, keyed by log event name."""
     machine.run("journalctl", "--sync")
     command = ("journalctl", "--unit=rrdns.service", "--output=json", "--no-pager")
     lines = [json.loads(line) for line in machine.run(*command).splitlines()]

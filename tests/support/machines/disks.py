@@ -18,7 +18,7 @@ class Disk:
         self._ballast = path / "ballast"
 
     def fill(self) -> None:
-        """Leave no octet free."""
+        """Fill the disk until no byte is free."""
         with (
             self._ballast.open("ab", buffering=0) as file,
             contextlib.suppress(OSError),
@@ -31,7 +31,7 @@ class Disk:
         self._ballast.unlink()
 
     def set_writable(self, writable: bool) -> None:
-        """Mount it anew; a file that is open for writing at that moment is waited for."""
+        """Remount the disk read-write or read-only, retrying while a file is open for writing."""
         option = "rw" if writable else "ro"
         command = ["mount", "-o", f"remount,{option}", str(self.path)]
         wait_until(
@@ -53,6 +53,6 @@ def disk(path: Path) -> Iterator[Disk]:
     try:
         yield Disk(path)
     finally:
-        # Whatever still uses it: nothing may be left behind.
+        # Unmount lazily, so that the mount goes away even if a process still uses it.
         subprocess.run(["umount", "--lazy", str(path)], check=True)
         os.rmdir(path)  # noqa: PTH106

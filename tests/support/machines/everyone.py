@@ -1,7 +1,7 @@
 """A view of the file system in which any user can read Python and this project.
 
-Both may be in a directory that only root can enter. In a mount namespace of its own, and for
-one command, such a directory is replaced by one that lets everybody through to what is needed.
+Both may be below a directory that only root can enter. For one command, in a private mount
+namespace, such a directory is replaced by a world-readable one that has only the needed paths.
 """
 
 import os
@@ -16,7 +16,7 @@ ROOT = Path(__file__).parents[3]
 
 
 def prefix(stash: Path) -> list[str]:
-    """Return the words to put before a command; `stash` is an empty directory to mount in."""
+    """Return a command prefix that sets up the view; `stash` is an empty directory for mounts."""
     lines = ["set -e"]
     replaced: dict[Path, Path] = {}
     for needed in dict.fromkeys(Path(p).resolve() for p in (sys.base_prefix, sys.prefix, ROOT)):
@@ -43,7 +43,7 @@ def prefix(stash: Path) -> list[str]:
 
 
 def _blocked(path: Path) -> Path | None:
-    """Return the first directory on the way to a path that not everybody can enter."""
+    """Return the first ancestor of a path, or the path itself, that not all users can enter."""
     return next((one for one in reversed([path, *path.parents]) if not _open(one)), None)
 
 

@@ -1,6 +1,6 @@
-"""An operator's machine: a network, /etc, /run, /var/lib and /opt of its own, and nodes beside it.
+"""A simulated operator's machine: private network, /etc, /run, /var/lib, /opt, and SMTP nodes.
 
-Commands of the documentation run there unchanged, without an effect outside.
+The manual's commands run there unchanged, and do not affect the host.
 """
 
 import os
@@ -16,16 +16,16 @@ from support.machines.processes import Background, background
 from support.machines.programs import require_program
 from tools.fences import ROOT
 
-# What a clone has that documentation speaks of.
+# The files of a repository clone that the manual's commands refer to.
 SOURCE = (
     *("LICENSE", "MANIFEST.in", "Makefile", "README.md", "pyproject.toml", "setup.py"),
     *("agent", "config", "deploy", "man", "rrdns", "systemd"),
 )
 SHIPPED = ROOT / "config" / "rrdns.yaml"
-# A fourth server that nobody has heard of yet, and the machine's own address.
+# A fourth mail node that the shipped configuration lacks, and the test machine's own address.
 OTHERS = {"server4": ("192.0.2.41", "192.0.2.42")}
 OWN = "198.51.100.53"
-# /opt may have the very Python that runs this: what is there stays to be seen.
+# The private /opt must still show the host's contents, which may include the running Python.
 _MOUNTS = """\
 set -e
 mount -t tmpfs none /mnt
@@ -44,7 +44,7 @@ exec sleep infinity
 """
 
 
-# What a page did, undone for the next one.
+# A script that undoes the changes made by one manual page's commands, before the next page.
 _FRESH = """\
 rm -rf /etc/rrdns /run/rrdns /var/lib/rrdns
 cp -a "$SHIPPED" /etc/rrdns
@@ -70,14 +70,14 @@ class Machine:
         program.chmod(0o755)
 
     def command(self, *words: str) -> list[str]:
-        """Return the command line that runs `words` there."""
+        """Return the command line that runs `words` inside the test machine."""
         return ["nsenter", f"--target={self._process}", "--mount", "--net", *words]
 
     def run(self, script: str, **env: str) -> subprocess.CompletedProcess[str]:
-        """Run a script with bash, ended by its first failure; output and errors are one text."""
+        """Run a bash script that stops at its first failure; stdout and stderr are merged."""
         path = f"{self.programs}:{os.environ['PATH']}:/usr/sbin:/sbin"
         return subprocess.run(
-            # nsenter leaves the directory that it was called in.
+            # Change directory explicitly, because nsenter does not keep the working directory.
             self.command("bash", "-euo", "pipefail", "-c", f"cd {self.source}\n{script}"),
             env={"PATH": path, "HOME": "/tmp", "LC_ALL": "C.UTF-8", "PYTHONPATH": str(ROOT), **env},
             stdout=subprocess.PIPE,
@@ -96,7 +96,7 @@ class Machine:
             yield
 
     def refresh(self) -> None:
-        """Undo what commands have changed."""
+        """Reset the machine's rrdns configuration and state to the shipped defaults."""
         done = self.run(_FRESH, SHIPPED=str(SHIPPED.parent))
         assert done.returncode == 0, done.stdout
 

@@ -54,7 +54,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Itera
     if report.failed and call.excinfo is not None and not is_ci():
         output = "\n".join(text for _, text in report.sections)
         if program := _missing_program(call.excinfo.value, output):
-            # The outcome of the test has been reported before its teardown.
+            # A teardown failure counts as passed, because the test's own outcome was already
+            # reported.
             report.outcome = "passed" if call.when == "teardown" else "skipped"
             place = (str(item.path), (item.location[1] or 0) + 1, not_installed(program))
             report.longrepr = place if report.skipped else None
@@ -67,7 +68,7 @@ def _record_command_line(event: str, arguments: tuple) -> None:
 
 
 def _missing_program(failure: BaseException, output: str) -> str | None:
-    # A fixture of a wider scope raises the same exception again for each of its tests.
+    # Cache the result on the exception, which a shared fixture raises again for each of its tests.
     if not hasattr(failure, "missing_program"):
         absent = (name for name in _suspects(failure, output) if find_program(name) is None)
         vars(failure)["missing_program"] = next(absent, None)

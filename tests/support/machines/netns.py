@@ -1,4 +1,4 @@
-"""A network namespace: addresses that are its own, and packets that can be dropped in it."""
+"""Network namespaces for tests, with their own addresses and rules that drop packets."""
 
 import itertools
 import os
@@ -13,7 +13,8 @@ from support.machines.programs import require_namespaces, require_program
 from support.servers.forking import enter
 
 _NUMBERS = itertools.count(1)
-# Said twice it changes nothing, but for the rules: the chain is emptied before.
+# nftables rules that drop packets to listed addresses. Loading them twice is safe, because the
+# chain is flushed first.
 _SILENT = """\
 add table inet silent
 add set inet silent four { type ipv4_addr; }
@@ -32,11 +33,11 @@ class Namespace:
         self.name = name
 
     def command(self, *words: str) -> list[str]:
-        """Return the command line that runs `words` inside."""
+        """Return the command line that runs `words` in the namespace."""
         return ["ip", "netns", "exec", self.name, *words]
 
     def run(self, *words: str, stdin: str | None = None) -> str:
-        """Run a command inside and return its output; AssertionError where it fails."""
+        """Run a command in the namespace and return its output; asserts that it succeeds."""
         done = subprocess.run(
             self.command(*words), capture_output=True, text=True, check=False, input=stdin
         )
@@ -50,14 +51,14 @@ class Namespace:
             self.run("ip", "address", "add", f"{address}/{length}", "dev", "lo", *extra)
 
     def lead_away(self, *networks: str) -> None:
-        """Give addresses that are not in the namespace a way, which ends nowhere."""
+        """Route the given networks to a dead-end interface, so that packets to them are lost."""
         self.run("ip", "link", "add", "far", "up", "type", "veth", "peer", "name", "away")
         self.run("ip", "link", "set", "away", "up")
         for network in networks:
             self.run("ip", "route", "add", network, "dev", "far")
 
     def drop(self, *addresses: str) -> None:
-        """Drop every packet to these addresses, without a word to the sender."""
+        """Silently drop every packet to these addresses."""
         require_program("nft")
         self.run("nft", "-f", "-", stdin=_SILENT + _elements("add", addresses))
 
@@ -79,7 +80,8 @@ class Namespace:
     def _socket_inside(
         self, family: socket.AddressFamily, kind: socket.SocketKind
     ) -> socket.socket:
-        # A namespace belongs to a thread: this one ends, and its socket stays inside.
+        # setns affects only the calling thread. This thread is temporary, and the socket stays in
+        # the namespace after it ends.
         enter(self.name)
         return socket.socket(family, kind)
 
@@ -91,7 +93,7 @@ def _elements(verb: str, addresses: Sequence[str]) -> str:
 
 @contextmanager
 def resolv_conf(inside: Namespace, address: str = "127.0.0.1") -> Iterator[None]:
-    """Let the programs of a namespace ask the resolver at an address, and trust it."""
+    """Make the programs in a namespace use and trust the resolver at `address`."""
     directory = Path("/etc/netns", inside.name)
     directory.mkdir(parents=True)
     file = directory / "resolv.conf"

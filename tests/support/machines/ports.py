@@ -1,9 +1,8 @@
-"""Ports that are free when asked for, and stay so until they are used.
+"""Allocates ports that stay free until the test binds them.
 
-They are below those that the kernel gives to clients, and each of several test processes that run
-side by side takes them from a range of its own. Port 0 is right only for a test that keeps its
-socket and needs nothing else of that number: the same number of the other protocol, and the port
-after it is closed, may be anybody's.
+They are below the kernel's ephemeral range, and each parallel test process has its own range. Use
+port 0 only if the test keeps its socket open: the same number may be taken for the other protocol,
+or by another process once the socket is closed.
 """
 
 import itertools
@@ -12,13 +11,13 @@ import random
 import socket
 
 _FIRST, _END = 12_000, 32_000
-# In turn, because a port that was given may not be bound yet. The start is by chance, for two runs
-# of the tests on one machine.
+# Ports are handed out in sequence, because an allocated port may not be bound yet. The start is
+# random, so that two test runs on one machine are unlikely to collide.
 _turns = itertools.count(random.SystemRandom().randrange(_END - _FIRST))
 
 
 def own_ports() -> range:
-    """Return the ports that no other process of this run of the tests takes."""
+    """Return the range of ports that is reserved for this pytest worker."""
     workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
     size = (_END - _FIRST) // workers

@@ -1,4 +1,4 @@
-"""Programs that run beside a test, with their output kept for the failure's message."""
+"""Runs programs in the background during a test, and keeps their output for failure messages."""
 
 import os
 import signal
@@ -29,7 +29,7 @@ class Background:
                 stdin=subprocess.DEVNULL,
                 stdout=file,
                 stderr=file,
-                # A session of its own: what the program started can be ended with it.
+                # Start a new session, so that the program can be killed together with its children.
                 start_new_session=True,
                 pass_fds=pass_fds,
                 env={**os.environ, "PYTHONUNBUFFERED": "1", **(env or {})},
@@ -37,7 +37,7 @@ class Background:
 
     @property
     def pid(self) -> int:
-        """The process; `ip netns exec` becomes the program, so this is the program's own."""
+        """The program's process ID; this holds under `ip netns exec` too, which execs it."""
         return self.process.pid
 
     @property
@@ -46,7 +46,7 @@ class Background:
         return self.output_path.read_text(errors="replace")
 
     def wait_for_output(self, text: str, deadline_seconds: float = 90.0) -> str:
-        """Return the output once it has `text`; AssertionError where the program ends before."""
+        """Wait until the output contains `text` and return it; fails if the program exits."""
 
         def found() -> bool:
             ended = self.process.poll()
@@ -79,13 +79,13 @@ class Background:
         return self.process.wait(deadline_seconds)
 
     def kill(self) -> None:
-        """End the program and what it started, at once."""
+        """Kill the program and its children with SIGKILL."""
         with suppress(ProcessLookupError):
             os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
 
     def stop(self) -> None:
-        """End the program as an operator would; after 10 s at once."""
+        """Stop the program with SIGTERM, and kill it if it has not exited after 10 s."""
         if self.process.poll() is None:
             self.process.terminate()
             try:

@@ -1,4 +1,4 @@
-"""The programs and privileges that a test asks for: without them it skips, or fails under CI."""
+"""Checks for programs and privileges that a test needs; without them it skips, or fails in CI."""
 
 import os
 import shutil
@@ -75,7 +75,7 @@ def find_program(name: str) -> str | None:
 
 
 def require_program(name: str) -> str:
-    """Return the path of a program, or end the test with how to install it."""
+    """Return the path of a program; if it is missing, skip the test with an install hint."""
     return find_program(name) or missing(not_installed(name))
 
 
@@ -85,7 +85,7 @@ def not_installed(name: str) -> str:
 
 
 def require_compiler() -> str:
-    """Return the path of the C compiler; end the test if it or the header files are missing."""
+    """Return the path of the C compiler; skip the test if it or the Python headers are missing."""
     compiler = require_program("cc")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
         missing("Python.h is not installed here: apt-get install libc6-dev python3-dev")
@@ -93,13 +93,13 @@ def require_compiler() -> str:
 
 
 def require_extension(module: str) -> None:
-    """End the test if a compiled extension is not built."""
+    """Skip the test (fail it under CI) if a C extension is not built."""
     if find_spec(module) is None:
         missing(f"{module} is not built: it needs gcc, libc6-dev and python3-dev")
 
 
 def is_ci() -> bool:
-    """Return whether all programs and privileges must be present."""
+    """Return whether this is a CI run, in which a missing program or privilege is a failure."""
     return os.environ.get("CI") == "true"
 
 
@@ -111,7 +111,7 @@ def require_systemd_analyze() -> str:
 
 
 def require_namespaces() -> None:
-    """End the test where network namespaces cannot be made."""
+    """Skip the test (fail it under CI) if network namespaces cannot be created."""
     require_program("ip")
     if not _can_make_namespaces():
         missing("network namespaces need root (CAP_NET_ADMIN and CAP_SYS_ADMIN)")

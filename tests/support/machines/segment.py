@@ -7,22 +7,24 @@ from contextlib import ExitStack, contextmanager
 from support.machines.netns import Namespace, namespace
 from support.machines.programs import missing
 
-# The least that IPv6 asks of a link: a reply that would need fragments on it shows.
+# The minimum MTU of IPv6, so that a reply that would need fragmentation is noticed.
 MTU_BYTES = 1280
 _NUMBERS = itertools.count(1)
 
 
 @contextmanager
 def segment(machines: Mapping[str, Sequence[str]]) -> Iterator[dict[str, Namespace]]:
-    """Join machines (name: addresses with their prefix lengths) by a bridge; all go in the end."""
+    """Connect new namespaces by a bridge; `machines` maps names to addresses in CIDR form."""
     with ExitStack() as stack:
         bridge = stack.enter_context(namespace())
-        # Without an IPv6 router snooping would hold back neighbour solicitations.
+        # Turn off multicast snooping: without an IPv6 router it would block neighbour
+        # solicitations.
         try:
             _ip(bridge, "link", "add", "bridge", "type", "bridge", "mcast_snooping", "0")
         except AssertionError as error:
             missing(f"this kernel has no bridges: {error}")
-        # Namespaces live on while a socket of a killed program lingers; their links need not.
+        # Delete the bridge explicitly: a namespace outlives the test while a killed program's
+        # socket lingers.
         stack.callback(_ip, bridge, "link", "delete", "bridge")
         _ip(bridge, "link", "set", "bridge", "up")
         joined = {}

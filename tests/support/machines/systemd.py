@@ -1,6 +1,6 @@
-"""A machine with systemd as its first process, in namespaces of its own.
+"""A container with systemd as PID 1, in its own namespaces.
 
-Its files are those of this machine, or of another root directory; what it writes is gone with it.
+It sees the files of the host or of another root directory. Its changes are discarded when it ends.
 """
 
 import os
@@ -51,7 +51,7 @@ exec env -i container=docker PATH=/usr/sbin:/usr/bin:/sbin:/bin \
 
 
 class Machine:
-    """A machine that runs; `init` is its first process, as this machine numbers it."""
+    """A running systemd container; `init` is the host's process ID of its PID 1."""
 
     def __init__(self, init: int) -> None:
         self.init = init
@@ -61,7 +61,7 @@ class Machine:
         return ["nsenter", f"--target={self.init}", "--all", *words]
 
     def run(self, *words: str, good: bool = True) -> str:
-        """Run a command and return its output; AssertionError where it fails and should not."""
+        """Run a command and return its output; if `good`, assert that it succeeds."""
         environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive"}
         done = subprocess.run(
             self.command(*words), capture_output=True, text=True, check=False, env=environment
@@ -71,7 +71,7 @@ class Machine:
         return said
 
     def path(self, path: str) -> Path:
-        """Return where this machine sees a file of that one."""
+        """Return the host path of a file in the container."""
         return Path(f"/proc/{self.init}/root{path}")
 
     def _journal(self) -> str:
@@ -96,13 +96,13 @@ def systemd_machine(directory: Path, root: Path = Path("/")) -> Iterator[Machine
         init = wait_until(lambda: _booted(outer), 60, "systemd has booted")
         yield Machine(init)
     finally:
-        # The first process ends with it, and all others with the first.
+        # Killing the outer process ends the container's PID 1, and with it all its processes.
         outer.kill()
         wait_until(lambda: _remove(group), 20, "the machine's processes have ended")
 
 
 def _booted(outer: Background) -> int:
-    """Return the machine's first process once systemd is up, and 0 before."""
+    """Return the host's process ID of the container's systemd once it has booted, else 0."""
     assert outer.process.poll() is None, outer.output
     children = Path(f"/proc/{outer.pid}/task/{outer.pid}/children").read_text().split()
     if not children:
@@ -114,7 +114,7 @@ def _booted(outer: Background) -> int:
 
 
 def _control_group() -> Path:
-    """Make a control group for the machine, in whose hierarchy systemd makes its own."""
+    """Create a cgroup for the container; its systemd creates its own cgroups below it."""
     mounts = (line.split() for line in Path("/proc/mounts").read_text().splitlines())
     found = next((Path(fields[1]) for fields in mounts if fields[2] == "cgroup2"), None)
     if found is None:

@@ -1,4 +1,4 @@
-"""A program on a terminal of its own: what a person types there, and what comes of it."""
+"""Runs a program on a pseudo-terminal, so that a test can type keys and read the screen."""
 
 import os
 import pty
@@ -14,7 +14,7 @@ DEADLINE_SECONDS = 30.0
 
 
 class Terminal:
-    """The person's side of a terminal."""
+    """The user's side of a pseudo-terminal."""
 
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
@@ -25,7 +25,7 @@ class Terminal:
         os.write(self._descriptor, text.encode())
 
     def wait_for(self, text: str) -> None:
-        """Wait until `text` was shown after what was waited for before."""
+        """Wait until `text` appears on the terminal, after the text of the previous wait."""
         end = time.monotonic() + DEADLINE_SECONDS
         while text not in self._screen:
             left = max(0.0, end - time.monotonic())
@@ -38,7 +38,7 @@ class Terminal:
 @contextmanager
 def terminal(command: Sequence[str], env: Mapping[str, str]) -> Iterator[Terminal]:
     """Run a program on a terminal while the block runs; `env` is all of its environment."""
-    # Its controlling terminal, as a login has it: job control asks for that.
+    # Make the pseudo-terminal the controlling terminal, as in a login: job control needs that.
     words = [require_program("setsid"), "--ctty", *command]
     person, program = pty.openpty()
     with os.fdopen(person, "wb", buffering=0), os.fdopen(program, "wb") as inside:

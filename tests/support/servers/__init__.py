@@ -1,1 +1,1 @@
-"""Real servers, and what is asked of them."""
+"""Helpers that start real servers for tests, and query them."""

@@ -13,7 +13,7 @@ from support.machines.ports import free_port
 
 
 class Answering(asyncio.DatagramProtocol):
-    """The server; `asked` counts the questions over UDP."""
+    """A name server for tests; `asked` counts its UDP queries."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot

@@ -1,4 +1,4 @@
-"""An Internet to audit, with a domain for each fault, and a signed root and registry.
+"""A simulated Internet for audit tests: a domain for each fault, and a signed root and TLD.
 
 Everything is in one namespace, where port 53 is free: NSD for all zones, a validating unbound, and
 a web server with an MTA-STS policy.
@@ -27,7 +27,8 @@ ALL_OURS = "@ MX 10 mx1.example.test.\n@ MX 20 mx2.example.test.\n"
 FOREIGN = "@ MX 30 mail.elsewhere.test.\n"
 WELL = 300
 
-# Domains with a hoster of their own, and the codes that the audit should find.
+# Domains on a third-party DNS host: their records, and the finding codes that the audit should
+# report.
 AT_HOSTER: dict[str, tuple[str, set[str]]] = {
     "good": (ALL_OURS, set()),
     "none": (FOREIGN, {"mx-none-of-ours"}),
@@ -52,7 +53,7 @@ AT_HOSTER: dict[str, tuple[str, set[str]]] = {
         {"mx-foreign", "mx-partial", "spf"},
     ),
 }
-# Domains that the registry delegates otherwise: its records, and the codes.
+# Domains with other delegations: their records at the registry, and the expected finding codes.
 AT_REGISTRY: dict[str, tuple[str, set[str]]] = {
     "both": ("NS ns1.example.test.|NS ns2.example.test.|NS ns.hoster.test.", {"ns-foreign"}),
     "one": ("NS ns1.example.test.", {"ns-missing"}),
@@ -63,7 +64,8 @@ AT_REGISTRY: dict[str, tuple[str, set[str]]] = {
     ),
     "signed": ("NS ns1.example.test.|NS ns2.example.test.", {"ds-missing"}),
     "silent": ("NS ns.silent.test.", {"unanswered"}),
-    # Their server fails for the first seconds, or is slow. All is well at the second look.
+    # The name server of these domains fails at first or is slow, so the audit's recheck finds
+    # nothing.
     "flapping": ("NS ns.troubled.test.", set()),
     "late": ("NS ns.troubled.test.", set()),
 }
@@ -118,14 +120,14 @@ def _ours() -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class AuditedInternet:
-    """The running Internet: `inside` runs commands in it, `environment` trusts its web server."""
+    """The simulated Internet; `inside` runs commands in it, `environment` trusts its CA."""
 
     inside: Namespace
     environment: Mapping[str, str]
     resolver_configuration: Path
 
     def questions(self) -> int:
-        """Return the number of questions that the resolver counted so far."""
+        """Return the number of queries that the resolver has received so far."""
         configuration = str(self.resolver_configuration)
         command = (require_program("unbound-control"), "-c", configuration, "stats_noreset")
         counters = dict(line.split("=") for line in self.inside.run(*command).splitlines())
@@ -134,7 +136,7 @@ class AuditedInternet:
 
 @contextmanager
 def audited_internet(directory: Path) -> Iterator[AuditedInternet]:
-    """Run it all; yields once the resolver validates."""
+    """Start all servers of the simulated Internet; yield once the resolver validates."""
     root = f"""{_START.format(server="a.root.")}@ NS a.root.
 a.root A {ROOT}
 test NS a.registry

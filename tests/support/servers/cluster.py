@@ -1,4 +1,4 @@
-"""Three servers on machines of their own, the nodes they watch, and links that can be cut."""
+"""A test cluster: three rrdns servers in namespaces, their SMTP nodes, and links to cut."""
 
 import signal
 from collections.abc import Iterable, Iterator
@@ -17,7 +17,7 @@ from support.waiting import wait_until
 MEMBERS = {"ns1": "10.62.0.1", "ns2": "10.62.0.2", "ns3": "10.62.0.3"}
 NODES = {"server1": "10.62.1.1", "server2": "10.62.1.2", "server3": "10.62.1.3"}
 STORES = ("10.62.2.1", "10.62.2.2", "10.62.2.3")
-# Dropped where they arrive: the sender hears nothing, as of a wire that is cut.
+# Packets are dropped at the receiver, so the sender gets no error, as with a cut cable.
 _CUT = """\
 table inet cut {
   set pairs { type ipv4_addr . ipv4_addr; }
@@ -30,7 +30,7 @@ table inet cut {
 
 
 class Cluster:
-    """The members' control sockets by name, and what runs beside them."""
+    """A running test cluster: the members' control sockets by name, and all its processes."""
 
     def __init__(self, directory: Path, machines: dict[str, Namespace], health: str) -> None:
         self.directory = directory
@@ -52,7 +52,7 @@ class Cluster:
         """Return a member's configuration."""
         return self.directory / member / "rrdns.yaml"
 
-    # --- what runs ----------------------------------------------------------------------------
+    # --- starting and stopping processes ----------------------------------------------------------
 
     def start(self) -> None:
         """Start all members, and wait until they answer."""
@@ -70,7 +70,7 @@ class Cluster:
             server.stop()
 
     def kill(self) -> None:
-        """End all members and nodes at once."""
+        """Kill all cluster members and SMTP nodes."""
         for program in (*self.servers.values(), *self.nodes.values()):
             program.kill()
 
@@ -80,10 +80,10 @@ class Cluster:
         prefix = self.machines["nodes"].command()
         self.nodes[name] = start_node([f"{NODES[name]}:25"], log, prefix)
 
-    # --- links --------------------------------------------------------------------------------
+    # --- cutting and restoring network links ------------------------------------------------------
 
     def cut(self, senders: Iterable[str], receivers: Iterable[str]) -> None:
-        """Drop all packets from one group of addresses to another; not those of the other way."""
+        """Drop all packets from `senders` to `receivers`, but not in the other direction."""
         for receiver in receivers:
             pairs = ", ".join(f"{sender} . {receiver}" for sender in senders)
             self._machine(receiver).run(
@@ -100,14 +100,14 @@ class Cluster:
         other = "nodes" if address in NODES.values() else "stores"
         return self.machines[names.get(address, other)]
 
-    # --- what is seen -------------------------------------------------------------------------
+    # --- observing the cluster's state ------------------------------------------------------------
 
     def cluster(self, member: str) -> dict[str, Any]:
-        """Return what a member says of the cluster."""
+        """Return the `cluster` section of a member's status."""
         return dict(self.members[member].status()["cluster"])
 
     def wait_until_well(self) -> None:
-        """Wait until every member knows the votes of all, and all of them see every node."""
+        """Wait until every member has the health votes of all, and all see every node as up."""
         every = dict.fromkeys(MEMBERS, "up")
 
         def well() -> bool:
@@ -120,7 +120,7 @@ class Cluster:
         wait_until(well, 90, "members that all see every node")
 
     def wait_until_all(self, **expected: bool) -> None:
-        """Wait until all members have just these nodes in their answers; default: in."""
+        """Wait until all members return just the expected nodes; unnamed nodes count as True."""
 
         def met() -> bool:
             return all(
@@ -134,7 +134,7 @@ class Cluster:
 
 @contextmanager
 def cluster(directory: Path, health: str) -> Iterator[Cluster]:
-    """Run three members, three etcds and three nodes; `health` is the members' key of that name."""
+    """Run three members, three etcds and three nodes; `health` is the members' `health` section."""
     addresses = {
         **{name: [f"{address}/16"] for name, address in MEMBERS.items()},
         "nodes": [f"{address}/16" for address in NODES.values()],

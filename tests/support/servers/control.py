@@ -1,4 +1,4 @@
-"""A client of a real server's control socket, without the command line's start in between."""
+"""A client for a real server's control socket, which avoids the cost of starting the CLI."""
 
 import json
 import socket
@@ -21,13 +21,13 @@ class _Connection(HTTPConnection):
 
 
 class Control:
-    """Asks the server behind a Unix socket; OSError and HTTPException where it is gone."""
+    """Sends HTTP requests to the control socket; raises OSError or HTTPException if it is gone."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     def request(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
-        """Return the status and the document of one request."""
+        """Send a request, and return the HTTP status and the JSON body."""
         connection = _Connection(self.path, 20)
         try:
             connection.request(method, path, None if body is None else json.dumps(body))
@@ -43,7 +43,7 @@ class Control:
         return False
 
     def code(self, path: str) -> int:
-        """Return the status of a request for a page."""
+        """Return the HTTP status of a GET request."""
         connection = _Connection(self.path, 20)
         try:
             connection.request("GET", path)
@@ -52,7 +52,7 @@ class Control:
             connection.close()
 
     def put(self, pattern: str, state: str, **more: Any) -> dict[str, Any]:
-        """Override, and return what the server did; AssertionError where it refused."""
+        """Override the state of matching nodes and return the reply; asserts that it succeeds."""
         status, done = self.request(
             "PUT", f"/api/v1/nodes/{quote(pattern)}", {"state": state, **more}
         )
@@ -60,7 +60,7 @@ class Control:
         return dict(done)
 
     def status(self) -> dict[str, Any]:
-        """Return the document of the status."""
+        """Return the JSON of /api/v1/status."""
         status, found = self.request("GET", "/api/v1/status")
         assert status == 200
         return dict(found)

@@ -1,4 +1,4 @@
-"""Real databases of a panel: PostgreSQL, MariaDB, MySQL, each in a directory of its own."""
+"""Real PostgreSQL, MariaDB and MySQL servers that stand in for a hosting panel's database."""
 
 import os
 import shutil
@@ -22,7 +22,7 @@ TABLE = "create table domains (name varchar(250), profile varchar(50))"
 
 
 def _as_nobody(directory: Path) -> Sequence[str]:
-    """Return what makes a command one of an ordinary user: a database refuses root."""
+    """Return a command prefix that drops root privileges, which databases refuse to run with."""
     if os.geteuid():
         return ()
     shutil.chown(directory, "nobody", "nogroup")
@@ -32,7 +32,7 @@ def _as_nobody(directory: Path) -> Sequence[str]:
 class Database:
     """A database that can be started and stopped; `url` has the user, but not the password."""
 
-    # How to lock a table, and how many queries wait for a lock.
+    # SQL that locks a table, and SQL that counts the queries waiting for a lock.
     locks: str
     waiting: str
 
@@ -61,7 +61,7 @@ class Database:
         assert done.returncode == 0, done.stdout + done.stderr
 
     def execute(self, *statements: str) -> None:
-        """Carry out statements as the panel's user."""
+        """Execute SQL statements as the hosting panel's database user."""
         with self._engine.connect() as connection:
             for statement in statements:
                 connection.exec_driver_sql(statement)
@@ -73,7 +73,7 @@ class Database:
 
     @contextmanager
     def blocked(self, table: str, order: str) -> Iterator[None]:
-        """Lock a table, give an order, and wait until somebody's query waits for the table."""
+        """Lock a table, execute the SQL in `order`, and wait until a query blocks on the lock."""
         with suppress(OperationalError), self._engine.connect() as connection:
             connection.exec_driver_sql(self.locks.format(table))
             self.execute(order)
@@ -86,7 +86,7 @@ class Database:
             yield
 
     def start(self) -> None:
-        """Start, and return when statements are carried out."""
+        """Start the database, and wait until it executes statements."""
         output = self.directory.with_suffix(".log")
         self.program = Background([*self._prefix, *self._command()], output)
 
@@ -100,16 +100,16 @@ class Database:
         wait_until(answers, 60, f"the database at port {self.port}")
 
     def stop(self) -> None:
-        """Stop, as a failure would."""
+        """Kill the database, to simulate a crash."""
         if self.program is not None:
             self.program.kill()
             self.program = None
 
 
 class Postgres(Database):
-    """PostgreSQL with passwords."""
+    """A PostgreSQL server with password authentication."""
 
-    # Without a transaction of its own, the lock would end with the statement.
+    # The lock needs an explicit transaction, or it would be released after the statement.
     locks = "begin; lock table {}"
     waiting = "select count(*) from pg_stat_activity where wait_event_type = 'Lock'"
 
@@ -122,7 +122,7 @@ class Postgres(Database):
             require_program(str(self._bin / "initdb")), "-D", f"{self.directory}/data", "--no-sync",
             "-U", USER, "--auth=scram-sha-256", f"--pwfile={password}", "-E", "UTF8", "--locale=C",
         )  # fmt: skip
-        # A database of the user's own name is made by the single-user mode, without a server.
+        # Create the database in single-user mode, which needs no running server.
         made = f"echo 'create database {DATABASE}' | {self._bin}/postgres --single"
         self.run_as_owner("sh", "-c", f"{made} -D {self.directory}/data postgres >/dev/null")
 
@@ -137,7 +137,7 @@ class Postgres(Database):
 
     @contextmanager
     def replica(self) -> Iterator[int]:
-        """Run a replica for as long as the block runs, at this port."""
+        """Run a replica during the `with` block, and yield its port."""
         self.run_as_owner(
             "env", f"PGPASSWORD={PASSWORD}", str(self._bin / "pg_basebackup"), "-h", "127.0.0.1",
             "-p", str(self.port), "-U", USER, "-D", f"{self.directory}/replica", "-R", "-c", "fast",
@@ -153,7 +153,7 @@ class Postgres(Database):
 
 
 class MariaDb(Database):
-    """MariaDB with passwords."""
+    """A MariaDB server with password authentication."""
 
     locks = "lock tables {} write"
     waiting = (
@@ -180,7 +180,7 @@ class MariaDb(Database):
 
 
 class MySql(MariaDb):
-    """MySQL with its own kind of passwords."""
+    """A MySQL server, whose password authentication differs from MariaDB's."""
 
     _PROGRAM = "/opt/mysql/bin/mysqld"
 
@@ -201,7 +201,7 @@ class MySql(MariaDb):
 
 @contextmanager
 def database(kind: str) -> Iterator[Database]:
-    """Set up a database, stopped, for as long as the block runs; `kind` is an address's scheme."""
+    """Set up a database, not yet started, for the `with` block; `kind` is its URL scheme."""
     directory = Path(tempfile.mkdtemp(prefix="rrdns-database-"))
     made: Database | None = None
     try:

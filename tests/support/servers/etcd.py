@@ -13,9 +13,9 @@ from support.waiting import wait_until
 
 
 class EtcdServer:
-    """An etcd that can be stopped, started again and asked by its own client.
+    """An etcd server that a test can stop, restart and query with etcdctl.
 
-    `prefix` runs a command where the server is to be, such as in a namespace.
+    `prefix` is put before each command, for example to run it in a namespace.
     """
 
     def __init__(self, directory: Path, *options: str, prefix: Sequence[str] = ()) -> None:
@@ -37,7 +37,8 @@ class EtcdServer:
             f"--listen-peer-urls={peer}",
             *self._cluster,
             "--log-level=warn",
-            # It elects itself, also on a slow machine.
+            # Short timeouts are safe even on a slow machine, because a single etcd member elects
+            # itself.
             "--heartbeat-interval=20",
             "--election-timeout=200",
             *options,
@@ -45,7 +46,7 @@ class EtcdServer:
 
     @contextmanager
     def running(self) -> Iterator[Background]:
-        """Run it while the block runs."""
+        """Run etcd during the `with` block."""
         output = self.directory / "etcd.log"
         with background(self.command, output) as program:
             wait_until(self._answers, 60, f"etcd at {self.endpoint}")
@@ -55,7 +56,7 @@ class EtcdServer:
         return self._run("endpoint", "health").returncode == 0
 
     def restore(self, snapshot: Path) -> None:
-        """Begin with the data of a snapshot, while it does not run."""
+        """Restore etcd's data from a snapshot; etcd must be stopped."""
         shutil.rmtree(self.data)
         self.ctl("snapshot", "restore", str(snapshot), f"--data-dir={self.data}", *self._cluster)
 

@@ -18,10 +18,10 @@ PREFIX = "/rrdns"
 
 
 class Etcds:
-    """Three etcds on addresses of one machine; `running` has each one's process by its address.
+    """Three etcds on addresses of one machine; `running` maps each address to its process.
 
-    Only who shows a certificate of ours and says the password of the user "rrdns" gets at the keys
-    below PREFIX, and at no others.
+    A client needs a certificate from the test CA and the password of the user "rrdns". It can then
+    access only the keys below PREFIX.
     """
 
     def __init__(self, directory: Path, machine: Namespace, addresses: tuple[str, ...]) -> None:
@@ -35,7 +35,8 @@ class Etcds:
         server = authority.issue_cert(*addresses)
         for name, issued in (
             ("server", server),
-            # Its name is no user of etcd: the password says who somebody is.
+            # The certificate's common name is not an etcd user, so only the password identifies a
+            # client.
             ("client", authority.issue_cert("ns.test", common_name="some machine")),
         ):
             issued.private_key_pem.write_to_path(directory / f"{name}.key")
@@ -54,7 +55,7 @@ class Etcds:
 
     @contextmanager
     def serving(self) -> Iterator[None]:
-        """Run all three while the block runs."""
+        """Run the three etcd members during the `with` block."""
         with ExitStack() as stack:
             for address in self.addresses:
                 self._start(address, stack)
@@ -75,14 +76,14 @@ class Etcds:
             f"--advertise-client-urls=https://{address}:2379",
             *(f"--cert-file={own}/server.pem", f"--key-file={own}/server.key"),
             *("--client-cert-auth", f"--trusted-ca-file={own}/ca.pem"),
-            # A test's machine may be slow.
+            # Long timeouts avoid spurious etcd elections on a slow test machine.
             *("--heartbeat-interval=250", "--election-timeout=2500"),
         ]
         program = background(command, own / f"{address}.log")
         self.running[address] = stack.enter_context(program)
 
     def _prepare(self) -> None:
-        """Make the user as docs/cluster.md says, and let nobody else in."""
+        """Create the etcd user as docs/cluster.md describes, and turn on authentication."""
         for words in (
             ("user", "add", "root:root"),
             ("user", "grant-role", "root", "root"),
@@ -96,7 +97,7 @@ class Etcds:
         (self.directory / "prepared").touch()
 
     def leader(self) -> str:
-        """Return the address of the one that leads, once there is one."""
+        """Wait until etcd has a leader, and return its address."""
         return wait_until(self._leader, 60, "an etcd that leads")
 
     def _leader(self) -> str:

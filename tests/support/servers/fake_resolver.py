@@ -1,4 +1,4 @@
-"""A resolver on loopback that answers from a list of records, and counts what it is asked."""
+"""A fake resolver on loopback that answers from a list of records, and counts its queries."""
 
 import socket
 import threading
@@ -14,11 +14,11 @@ from rrdns.model.settings import Endpoint
 
 
 class FakeResolver:
-    """Answers NOERROR with the records of a name and type, else without any.
+    """Answers NOERROR with the records that match the name and type, if there are any.
 
-    Signatures come with what they cover. Names in `missing` do not exist, those in `failing` get
-    SERVFAIL, those in `refusing` REFUSED, and to those in `silent` there is no answer. `authority`
-    has the records of that section.
+    RRSIGs are returned with the records that they cover. Names in `missing` get NXDOMAIN, in
+    `failing` SERVFAIL, in `refusing` REFUSED, and in `silent` no reply. `authority` holds the
+    records of the authority section.
     """
 
     def __init__(self, records: Sequence[str]) -> None:

@@ -1,9 +1,9 @@
-"""Runs commands of rrdns, and SMTP nodes, in forks of a process that has imported everything.
+"""Runs rrdns commands and SMTP nodes in forks of a process that has imported everything.
 
-Most of a start's CPU time are imports, and the tests start hundreds of servers and commands. A fork
-behaves as the program does, but for what OpenSSL and Python read when they start: such commands,
-and those for which these have other settings, start as usual. At its end it does not take apart
-the modules, which would copy the memory that it shares.
+Imports take most of the start-up CPU time, and the tests start hundreds of servers and commands. A
+fork behaves like the real program, except for settings that OpenSSL and Python read at start-up.
+Commands that depend on those settings, or change them, are started normally. On exit a fork skips
+module teardown, which would copy the memory that it shares.
 """
 
 import asyncio
@@ -22,7 +22,7 @@ import threading
 from functools import cache
 from pathlib import Path
 
-# The programs, as the tests start them.
+# The command lines with which tests start rrdns and an SMTP node.
 RRDNS = [sys.executable, "-m", "rrdns"]
 SMTP_NODE = [sys.executable, str(Path(__file__).parents[1] / "smtp" / "node.py")]
 IMPORTED = (
@@ -35,7 +35,8 @@ IMPORTED = (
     "rrdns.service.service",
     "support.smtp.node",
 )
-# These read OpenSSL's settings from the environment, or measure a start.
+# Commands that are never forked: they read OpenSSL's settings from the environment, or their
+# start-up time is measured.
 OTHERS = {"audit", "demo", "probe", "tlsa", "--version"}
 _STARTED_WITH = ("PYTHON", "LANG", "LC_", "LD_", "OPENSSL")
 _IN_NAMESPACE = ["ip", "netns", "exec"]
@@ -43,12 +44,12 @@ _CLONE_NEWNET = 0x40000000
 
 
 def _fixed(environment):
-    """Return what a fork cannot change, because it was read at the start."""
+    """Return the environment variables that are read at start-up, which a fork cannot change."""
     return {key: value for key, value in environment.items() if key.startswith(_STARTED_WITH)}
 
 
 class _Origin:
-    """The process that forks, started when the first command needs it."""
+    """The preloaded parent process of all forks, started when the first command needs it."""
 
     def __init__(self):
         self.environment = _fixed(os.environ)
@@ -62,7 +63,7 @@ class _Origin:
             )
 
     def close(self):
-        """End it."""
+        """Stop the preloaded parent process."""
         self._link.close()
         self._process.wait()
 
@@ -80,7 +81,7 @@ def _origin():
 
 
 def forked(command, output, errors, env=None):
-    """Run a command line in a fork; None if it is another one, or does something else there."""
+    """Run a command line in a fork; return None if it must be started normally instead."""
     command, namespace = list(map(str, command)), None
     if command[:3] == _IN_NAMESPACE:
         namespace, command = command[3], command[4:]
@@ -136,7 +137,7 @@ class Forked:
 
 
 def enter(namespace):
-    """Have the network of a namespace from now on, in this thread; it is named."""
+    """Move the calling thread into the named network namespace."""
     with Path("/run/netns", namespace).open() as file:
         if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), _CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), "setns")
@@ -185,14 +186,14 @@ def _run(program):
 
 
 def _end(status):
-    """End as Python does: after all threads and what is to run at the end."""
+    """Exit as Python does: join all threads and run the atexit handlers first."""
     threading._shutdown()
     atexit._run_exitfuncs()
     try:
         sys.stdout.flush()
         sys.stderr.flush()
     except OSError:
-        # Python has words and a status for it.
+        # Flushing the output failed: exit normally, so that Python reports the error.
         sys.exit(status)
     os._exit(status)
 

@@ -1,4 +1,4 @@
-"""systemd's part: `python held_sockets.py DESCRIPTOR... -- COMMAND` passes sockets to it."""
+"""Imitates systemd's socket activation: `python held_sockets.py DESCRIPTOR... -- COMMAND`."""
 
 import fcntl
 import os
@@ -8,9 +8,9 @@ FIRST = 3
 
 
 def main(words: list[str]) -> None:
-    """Move the descriptors to where sd_listen_fds(3) says, and become the command."""
+    """Renumber the descriptors as sd_listen_fds(3) expects, then exec the command."""
     end = words.index("--")
-    # To places that none of them has to go to.
+    # First duplicate the descriptors above the target range, so that dup2 overwrites none of them.
     above = [fcntl.fcntl(int(word), fcntl.F_DUPFD, FIRST + end) for word in words[:end]]
     for place, descriptor in enumerate(above, start=FIRST):
         os.dup2(descriptor, place)

@@ -1,4 +1,4 @@
-"""The expressions that the shipped dashboard and alerts ask Prometheus."""
+"""Collects the PromQL expressions of the shipped dashboard and alert rules."""
 
 import json
 from collections.abc import Iterator
@@ -8,14 +8,14 @@ import yaml
 
 DEPLOY = Path(__file__).parents[3] / "deploy"
 PROMETHEUS = DEPLOY / "prometheus"
-# What each alert is tested with; numbers are texts.
+# The promtool test cases of all alerts, with numbers loaded as strings.
 ALERT_CASES = [
     case
     for path in sorted(PROMETHEUS.glob("*_test.yml"))
     for case in yaml.load(path.read_text(), yaml.BaseLoader)["tests"]
 ]
 DASHBOARD = DEPLOY / "grafana" / "dashboards" / "rrdns.json"
-# A collapsed row holds its panels.
+# All dashboard panels, including those nested in collapsed rows.
 PANELS = [
     panel
     for top in json.loads(DASHBOARD.read_text())["panels"]

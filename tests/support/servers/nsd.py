@@ -1,4 +1,4 @@
-"""NSD with zones of a test's, in a namespace."""
+"""Runs NSD with a test's zones in a network namespace."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

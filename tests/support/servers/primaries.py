@@ -14,7 +14,7 @@ from support.machines.programs import require_program
 SHIPPED = Path(__file__).parents[3] / "config/primaries"
 
 
-# What panels write into a database, though no name server would take it from a zone file.
+# SQL for records that hosting panels write to a database, but that would be invalid in a zone file.
 BY_PANEL = """\
 INSERT INTO records (domain_id, name, type, content, ttl)
   SELECT id, 'ns1.hoster.example', 'A', '192.0.2.66', 60 FROM domains WHERE name = '{zone}';
@@ -47,7 +47,7 @@ class Primary:
 
     @property
     def words(self) -> Mapping[str, str]:
-        """What the shipped files leave open, and the names that they have for an example."""
+        """Values for the placeholders and example names in the shipped configuration files."""
         return {
             "SECRET": self.secret,
             "shop.test": self.zone,
@@ -61,7 +61,7 @@ class Primary:
         subprocess.run(command, input=text, text=True, check=True, timeout=60)
 
     def insert(self, line: str) -> None:
-        """Add an address to the database of PowerDNS, as a panel does, and count the serial up."""
+        """Add an address to PowerDNS's database, as a hosting panel does, and raise the serial."""
         name, ttl, _, rrtype, data = line.split(" ", 4)
         _sql(
             self,
@@ -84,7 +84,7 @@ def _bind(place: Primary) -> list[str]:
     (place.directory / f"{place.zone}.zone").write_text(place.text)
     return [require_program("named"), *shipped.bind(SHIPPED / "named.conf", place, {
         "198.51.100.53 port 53": place.notified.replace(":", " port "),
-        # Its negative answers to SOA have a TTL of 0 otherwise.
+        # Without zero-no-soa-ttl no, BIND gives negative answers to SOA queries a TTL of 0.
         "recursion no;": "recursion no; zero-no-soa-ttl no;",
         "type primary;": 'type primary; allow-update { key "panel"; };',
     })]  # fmt: skip
@@ -96,7 +96,7 @@ def _powerdns(place: Primary) -> list[str]:
     zone_file = place.directory / f"{place.zone}.zone"
     zone_file.write_text(place.text)
     command = [require_program("pdnsutil"), f"--config-dir={place.directory}"]
-    # Without the second one, names in between would not exist.
+    # PowerDNS needs rectify-zone to create the empty non-terminals.
     for words in (["load-zone", place.zone, str(zone_file)], ["rectify-zone", place.zone]):
         subprocess.run([*command, *words], check=True, capture_output=True, timeout=60)
     _sql(place, BY_PANEL.format(zone=place.zone))

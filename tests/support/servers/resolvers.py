@@ -1,4 +1,4 @@
-"""Real resolvers, at their strictest, that know nothing but the root of a small Internet."""
+"""Real resolvers with strict settings, whose root hints point to the simulated Internet."""
 
 import itertools
 import re
@@ -16,9 +16,9 @@ from support.wire.asking import Dig, Reply, parse
 
 @dataclass(frozen=True, slots=True)
 class Variant:
-    """How a resolver asks: over `family` (ipv4, ipv6), with more words in its configuration.
+    """A resolver setup: its IP `family` (ipv4, ipv6) and extra configuration options.
 
-    `truncated` are the names whose TXT does not fit its UDP; `tcp` means TCP and nothing else.
+    `truncated` are the names whose TXT records exceed its UDP size; `tcp` means TCP only.
     """
 
     program: str
@@ -49,8 +49,9 @@ VARIANTS = (
     Variant("bind", "no-edns", options=_NO_EDNS, truncated=_BOTH),
 )
 
-# What unbound says of a server that it finds fault with, or had to treat more gently. What it
-# logs as `extraneous` is the rest of an alias' answer: it asks for that again, whoever said it.
+# Matches Unbound's log lines about a faulty name server or a fallback that it needed. "Removing
+# extraneous answer" is harmless: Unbound always drops the rest of a CNAME chain and queries it
+# again.
 _UNBOUND_FAULTS = re.compile(
     r"capsforid|0x20 fallback|wrong 0x20|throwaway|lame|edns fails|without edns|formerr|servfail|"
     r"refused|timeouts|error:|warning:|sanitize(?!: removing extraneous answer)"
@@ -68,7 +69,7 @@ _NAMED_COUNTS = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Resolver:
-    """A running resolver: ask it, empty its cache, read what it finds fault with."""
+    """A running resolver; a test can query it, flush its cache and read its complaints."""
 
     variant: Variant
     internet: SmallInternet
@@ -78,12 +79,12 @@ class Resolver:
     control: Sequence[str]
 
     def ask(self, name: str, rrtype: str) -> Reply:
-        """Ask for a name; a resolver may need some referrals for it."""
+        """Query the resolver for a name and type."""
         (reply,) = self.ask_all([(name, rrtype)])
         return reply
 
     def ask_all(self, questions: Sequence[tuple[str, str]]) -> list[Reply]:
-        """Ask in turn, in one run of dig: much faster than one run for each question."""
+        """Send several queries in one run of dig, which is much faster than one run each."""
         text = self.dig("+time=10", *itertools.chain.from_iterable(questions)).text
         replies = [parse(part) for part in text.split(";; Got answer:")[1:]]
         assert len(replies) == len(questions), text
@@ -94,7 +95,7 @@ class Resolver:
         return set(self.ask(name, rrtype).values)
 
     def flush(self) -> None:
-        """Forget every record; unbound also what it learnt about servers, as BIND does."""
+        """Flush the resolver's cache, including its knowledge of name servers."""
         if self.variant.program == "bind":
             self._do("flush")
         else:
@@ -103,11 +104,11 @@ class Resolver:
 
     @property
     def log(self) -> str:
-        """Everything it logged."""
+        """The resolver's log so far."""
         return self.program.output
 
     def faults(self) -> list[str]:
-        """Return the log's lines, and the counters, that find fault with a server."""
+        """Return the resolver's log lines and counters that indicate a faulty name server."""
         if self.variant.program == "bind":
             self._do("stats")
             counts = (self.directory / "named.stats").read_text()
@@ -120,7 +121,7 @@ class Resolver:
 
 
 def _faulty(faults: re.Pattern[str], log: str) -> list[str]:
-    # The second line of named's log repeats the compiler's options, -Werror among them.
+    # Skip named's "built with" line, whose -Werror option would match as an error.
     lines = log.lower().splitlines()
     return [line for line in lines if faults.search(line) and "built with" not in line]
 
@@ -145,7 +146,7 @@ def _unbound(
     control = require_program("unbound-control")
     path = directory / "unbound.conf"
     yes_no = ("no", "yes") if variant.family == "ipv6" else ("yes", "no")
-    # rrset-roundrobin is off: the order that it answers with is the order that it was given.
+    # rrset-roundrobin is off, so that Unbound returns records in the order that it received them.
     path.write_text(f"""\
 server:
     interface: {address}

@@ -18,10 +18,10 @@ _AT_ONCE = 20
 
 
 class Place(secondaries.Place):
-    """Where a secondary listens, and what it answers."""
+    """The address of a secondary, with methods to query it."""
 
     def ask(self, name: str, rrtype: str) -> set[str]:
-        """Return the data of an answer; nothing while there is none."""
+        """Return the RDATA of the secondary's answer; empty if it has none yet."""
         query = dns.message.make_query(name, rrtype)
         try:
             reply = dns.query.udp(query, self.address, timeout=2, port=self.port)
@@ -30,12 +30,12 @@ class Place(secondaries.Place):
         return {rdata.to_text() for rrset in reply.answer for rdata in rrset}
 
     def answers(self, names: Sequence[str], rrtype: str) -> dict[str, frozenset[str]]:
-        """Ask for many names at a time, and return the data of each answer.
+        """Query many names at once, and return the RDATA of each answer.
 
-        The name itself is ``@`` there, so that the domains of a profile have equal answers.
+        The queried name is replaced by ``@``, so that domains of one profile have equal answers.
         """
         given = dict.fromkeys(names, frozenset[str]())
-        # To read thousands of replies takes long, and most differ in the name alone.
+        # Cache parsed replies: parsing thousands is slow, and most differ only in the name.
         read: dict[tuple[int, bytes], frozenset[str]] = {}
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:
             asking.settimeout(5)
@@ -65,7 +65,7 @@ def _data(reply: bytes, name: str) -> frozenset[str]:
 
 
 class Secondaries:
-    """The four secondaries as their shipped configurations say; each can end and start again."""
+    """Knot, BIND, NSD and PowerDNS as secondaries; each can be stopped and restarted."""
 
     def __init__(self, places: Mapping[str, Place]) -> None:
         self.places = places
@@ -76,15 +76,15 @@ class Secondaries:
         self._running: dict[str, Background] = {}
 
     def start(self, kind: str) -> None:
-        """Start one of them, with what it knows from before."""
+        """Start one secondary, keeping the zone data from its previous run."""
         log = self.places[kind].directory / f"{kind}.log"
         self._running[kind] = Background(self._commands[kind], log)
 
     def stop(self, kind: str) -> None:
-        """Stop one of them."""
+        """Stop one secondary."""
         self._running[kind].stop()
 
     def kill(self) -> None:
-        """End all at once."""
+        """Kill all secondaries."""
         for program in self._running.values():
             program.kill()

@@ -23,7 +23,7 @@ def configuration(
 ) -> str:
     """Return a configuration: mx1 and mx2 over the nodes' primary addresses, and a domain.
 
-    `server` are more lines of that key, indented by two.
+    `server` holds extra lines for the `server` section, indented by two spaces.
     """
     listed = "".join(f"  {name}: {{primary: {address}}}\n" for name, address in nodes.items())
     places = ", ".join(f'"{place}"' for place in listen)
@@ -64,13 +64,13 @@ def serving(
     """Run `rrdns serve` with a configuration until it says ready; stop it after the block."""
     command = [*prefix, *RRDNS, "-c", str(path), "serve"]
     with background(command, path.with_suffix(".log"), env) as server:
-        # Not "already", which a remark of check-config may have.
+        # The ready marker must not match the word "already" in a configuration warning.
         server.wait_for_output(ready)
         yield server
 
 
 def rrdns(*words: str, prefix: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
-    """Run the command line with some words to its end."""
+    """Run `rrdns` with the given arguments, and wait for it to exit."""
     command = [*prefix, *RRDNS, *words]
     with TemporaryFile("w+") as output, TemporaryFile("w+") as errors:
         running = forked(command, output, errors)
@@ -82,12 +82,12 @@ def rrdns(*words: str, prefix: Sequence[str] = ()) -> subprocess.CompletedProces
 
 
 def complaints(done: subprocess.CompletedProcess[str]) -> list[str]:
-    """Return what a program wrote to stderr, without the line about loops that are not built."""
+    """Return a program's stderr lines, except the notice that the C extensions are not built."""
     return [line for line in done.stderr.splitlines() if line and "event=executor" not in line]
 
 
 def start_node(places: Sequence[str], output: Path, prefix: Sequence[str] = ()) -> Background:
-    """Start one SMTP node on places written ADDRESS:PORT; returns once it listens."""
+    """Start an SMTP node on the given ADDRESS:PORT endpoints, and wait until it listens."""
     node = Background([*prefix, *SMTP_NODE, *places], output)
     node.wait_for_output("serving")
     return node

@@ -1,7 +1,7 @@
-"""A small Internet: root, registry and hoster with NSD, and a cluster whose MX rrdns answers.
+"""A simulated Internet: root, TLDs and a DNS host on NSD, and a mail cluster served by rrdns.
 
-`com.` and `test.` delegate to rrdns the zone of the MX names and the filtered domains. The zone
-corp.test stays with its hoster, who delegates to rrdns nothing but the names mx1 to mx4.
+`com.` and `test.` delegate the zone of the MX hosts and the filtered domains to rrdns. The zone
+corp.test stays with its DNS host, which delegates only the names mx1 to mx4 to rrdns.
 """
 
 import http.client
@@ -80,7 +80,8 @@ HOSTER_ZONES = {
 }
 HINTS = ". 3600 NS a.rootserver.\n" + _addresses("a.rootserver. 3600", ROOT)
 
-# With a cookie `large` has 1232 bytes, the most that goes over UDP by default; `huge` never goes.
+# With a cookie, the TXT reply for `large` has 1232 bytes, the default UDP limit. The reply for
+# `huge` never fits in UDP.
 LARGE, HUGE = "l" * 1141, "h" * 3000
 
 
@@ -143,7 +144,7 @@ def behind(role: str, family: str, *, without: str = "") -> set[str]:
 
 @dataclass
 class SmallInternet:
-    """The running Internet; `users` is where resolvers and their clients are."""
+    """The simulated Internet; `users` is the namespace of the resolvers and their clients."""
 
     directory: Path
     cluster: Namespace
@@ -166,11 +167,11 @@ class SmallInternet:
             return reply.read().decode()
 
     def ours(self, address: str = NS1[0]) -> Dig:
-        """Return what asks rrdns itself."""
+        """Return a dig wrapper that queries rrdns directly."""
         return Dig(address, prefix=self.users.command())
 
     def revive(self, server: str) -> None:
-        """Start a server's SMTP again."""
+        """Restart a mail node's SMTP server."""
         output = self.directory / f"{server}.again.log"
         self.nodes[server] = start_node(_places(server), output, self.cluster.command())
 
@@ -181,7 +182,7 @@ def _places(server: str) -> list[str]:
 
 @contextmanager
 def small_internet(directory: Path) -> Iterator[SmallInternet]:
-    """Run it all; yields once everything answers."""
+    """Start all servers of the simulated Internet; yield once they all answer."""
     (directory / "root.hints").write_text(HINTS)
     path = directory / "rrdns.yaml"
     path.write_text(_configuration(directory))

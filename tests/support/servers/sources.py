@@ -1,4 +1,4 @@
-"""What a source of the documentation lists, fetched as a server would."""
+"""Fetches the domains of a domain source from the manual, as the server would."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -17,7 +17,7 @@ profiles: {default: {nameservers: [ns1.example.com], mx: [10 mx1.example.com]}}
 
 
 async def listed(directory: Path, item: Mapping[str, Any]) -> list[str]:
-    """Return the lines of an item of `domains`, which a configuration in `directory` has."""
+    """Return the lines that one `domains` item yields; its configuration goes in `directory`."""
     path = directory / "rrdns.yaml"
     path.write_text(REST + yaml.safe_dump({"domains": [{"profile": "default", **item}]}))
     (source,) = load(path).config.sources.others

@@ -1,4 +1,4 @@
-"""Resolvers that validate, from the trust anchor of a test's own root on."""
+"""DNSSEC-validating resolvers that use a test's own root zone as their trust anchor."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -89,7 +89,7 @@ def validator(
 ) -> Iterator[Dig]:
     """Run one of VALIDATORS in a namespace; `directory` and `anchor` are those of `signed_root`.
 
-    Yields what asks it, once it answers.
+    Yields a client for querying the resolver, once it answers.
     """
     own = directory / name
     own.mkdir()

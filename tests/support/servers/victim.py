@@ -1,4 +1,4 @@
-"""A real server that a test abuses: its metrics, its memory, floods, and a client beside them."""
+"""A real server for overload tests, with helpers for metrics, memory, floods and normal clients."""
 
 import contextlib
 import itertools
@@ -41,7 +41,7 @@ class Victim:
         )
 
     def memory_bytes(self) -> int:
-        """Return what is resident."""
+        """Return the server's resident memory in bytes."""
         return resident_bytes(self.running.pid)
 
     def connect(self, source: str = "127.0.0.1", *, receive_octets: int = 0) -> socket.socket:
@@ -78,17 +78,18 @@ def victim(
     )
     with serving(path, prefix=prefix) as running:
         made = Victim(port, http, running)
-        # The pages are loaded for their first client, and are no memory that an attack takes.
+        # Fetch the metrics once now: the HTTP code loads on first use, and that must not count as
+        # memory growth under load.
         made.metric("rrdns_dns_requests_total")
         yield made
         assert "Traceback" not in running.output
 
 
-# --- over UDP ---------------------------------------------------------------------------------
+# --- UDP clients and floods -----------------------------------------------------------------------
 
 
 def udp(port: int, source: str = "127.0.0.1") -> socket.socket:
-    """Return a UDP socket that asks a port of loopback from an address of loopback."""
+    """Return a UDP socket connected to a loopback port, from the loopback address `source`."""
     made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
     made.bind((source, 0))
@@ -97,14 +98,14 @@ def udp(port: int, source: str = "127.0.0.1") -> socket.socket:
 
 
 def burst(asker: socket.socket, packet: bytes, count: int) -> list[bytes]:
-    """Send a query so often, and return the replies that came until it was silent for a second."""
+    """Send a query `count` times; return the replies received until a second of silence."""
     for ident in range(count):
         asker.send(struct.pack("!H", ident) + packet[2:])
     return silence(asker)
 
 
 def silence(asker: socket.socket) -> list[bytes]:
-    """Return the replies that come until none came for a second."""
+    """Return the replies received until a second passes without one."""
     asker.settimeout(1.0)
     found = []
     with contextlib.suppress(TimeoutError):
@@ -145,7 +146,7 @@ class Flood:
 
 
 def steady(port: int, count: int, per_second: int, source: str = "127.0.0.1") -> list[float]:
-    """Ask for mx1 at a steady rate; return how long each answer took, none lost, in seconds."""
+    """Query mx1 at a steady rate; return each answer's latency in seconds. None may be lost."""
     asked: list[float] = []
     took: dict[int, float] = {}
 
@@ -176,7 +177,7 @@ def are_soon(took: list[float]) -> bool:
     return quantiles(took, n=10)[-1] < 1.0
 
 
-# --- over TCP ---------------------------------------------------------------------------------
+# --- TCP clients ----------------------------------------------------------------------------------
 
 
 def framed(*packets: bytes) -> bytes:
@@ -185,7 +186,7 @@ def framed(*packets: bytes) -> bytes:
 
 
 def message(connection: socket.socket) -> bytes:
-    """Return the next message."""
+    """Read the next length-prefixed DNS message from a TCP connection."""
     return _exactly(connection, int.from_bytes(_exactly(connection, 2), "big"))
 
 

@@ -1,1 +1,1 @@
-"""SMTP peers, good and bad."""
+"""SMTP servers for tests, both well-behaved and faulty."""

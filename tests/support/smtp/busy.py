@@ -1,7 +1,7 @@
 """An SMTP node that is busy for a moment: `python busy.py ADDRESS:PORT FILE`.
 
-Once the file is there, the next connection of each client that was served gets a 421. A time would
-not do: on a slow machine, some client would come twice within it.
+Once FILE exists, each known client gets a 421 on its next connection. A time window would not work:
+on a slow machine, some client would connect twice within it.
 """
 
 import asyncio

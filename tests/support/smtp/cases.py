@@ -1,4 +1,4 @@
-"""Conversations of a peer with the SMTP dialogue, and how each must end."""
+"""Scripted SMTP server replies for the health check's dialogue, with the expected results."""
 
 from dataclasses import dataclass
 
@@ -14,7 +14,7 @@ LONGEST = b"220 " + b"x" * (MAX_LINE_OCTETS - 5) + b"\r\n"
 
 @dataclass(frozen=True)
 class Case:
-    """What the peer says at each of its turns, and how we take it."""
+    """The server's replies in order (`turns`), and the expected result of the health check."""
 
     name: str
     turns: tuple[bytes, ...]
@@ -30,7 +30,7 @@ def ok(code: int, text: str) -> ProbeResult:
 
 
 CASES = [
-    # --- a good peer
+    # Well-behaved servers.
     Case("good", (b"220 mx ready\r\n", b"250 mx\r\n", b"221 bye\r\n"), ok(250, "mx"), (EHLO, QUIT)),
     Case(
         "multi-line",
@@ -67,7 +67,7 @@ CASES = [
         (EHLO, QUIT),
     ),
     Case("banner", (b"220 mx\r\n", b"221\r\n"), ok(220, "mx"), (QUIT,), check=Check.BANNER),
-    # --- what follows QUIT does not count
+    # Nothing after QUIT affects the result.
     Case("closed at QUIT", (b"220 a\r\n", b"250 mx\r\n", EOF), ok(250, "mx"), (EHLO, QUIT)),
     Case(
         "error at QUIT", (b"220 a\r\n", b"250 mx\r\n", b"500 what\r\n"), ok(250, "mx"), (EHLO, QUIT)
@@ -82,7 +82,7 @@ CASES = [
     Case(
         "silent at QUIT", (b"220 a\r\n", b"250 mx\r\n"), ok(250, "mx"), (EHLO, QUIT), finished=False
     ),
-    # --- a peer that does not want us
+    # Servers that defer or reject the connection or EHLO.
     Case(
         "421 greeting",
         (b"421 busy\r\n", b"221\r\n"),
@@ -130,7 +130,7 @@ CASES = [
         ProbeResult(REJECTED, "ehlo", 550, "never"),
         (EHLO, HELO, QUIT),
     ),
-    # --- not SMTP
+    # Servers that do not speak SMTP.
     Case(
         "ssh",
         (b"SSH-2.0-OpenSSH_9.2\r\n",),
@@ -201,7 +201,7 @@ CASES = [
         (EHLO, QUIT),
         "this is not an SMTP reply",
     ),
-    # --- too long
+    # Lines and replies that are too long.
     Case(
         "endless line",
         (b"220 " + b"x" * MAX_LINE_OCTETS,),
@@ -223,7 +223,7 @@ CASES = [
         (),
         "a reply is too long",
     ),
-    # --- closed in the middle
+    # Servers that close the connection in mid-dialogue.
     Case(
         "closed",
         (EOF,),
@@ -252,12 +252,13 @@ CASES = [
         (EHLO,),
         "the peer closed the connection during the SMTP session",
     ),
-    # --- not yet an end
+    # Incomplete replies, for which there is no result yet.
     Case("nothing yet", (b"220-mx\r\n220",), None, (), finished=False),
     Case("nothing at EHLO yet", (b"220 mx\r\n", b"250-mx\r\n"), None, (EHLO,), finished=False),
 ]
 
-# A peer that speaks before its turn is only seen when its bytes come together.
+# Servers that reply before they get the command. This is detected only if both replies arrive in
+# one read.
 EARLY = [
     Case(
         "two greetings",

@@ -1,4 +1,4 @@
-"""SMTP peers that serve again and again, in a thread of their own, and count who comes."""
+"""SMTP servers that run in a background thread and record each connection."""
 
 import asyncio
 import threading
@@ -13,7 +13,7 @@ from support.wire.accepting import accepting
 
 @dataclass
 class Served:
-    """One peer of a crowd: its port on 127.0.0.1, and who came when."""
+    """One SMTP test server: its port on 127.0.0.1, and a record of its connections."""
 
     handler: Handler
     port: int = 0

@@ -1,4 +1,4 @@
-"""Conversations of the deeper checks: STARTTLS, and a recipient."""
+"""Scripted SMTP dialogues for the `starttls` and `rcpt` health checks."""
 
 from rrdns.model.targets import Check, ProbeResult, Reason
 from support.smtp.cases import BUSY, EHLO, EOF, HELO, PROTOCOL, QUIT, REJECTED, Case, ok
@@ -6,7 +6,7 @@ from support.smtp.cases import BUSY, EHLO, EOF, HELO, PROTOCOL, QUIT, REJECTED, 
 TLS = Reason.TLS
 STARTTLS, MAIL, RSET = "STARTTLS", "MAIL FROM:<>", "RSET"
 RCPT = "RCPT TO:<postmaster@customer.test>"
-# Stand among the turns for what the handshake came to.
+# Markers that stand for the result of the TLS handshake in a list of server replies.
 SECURED, FAILED = b"<secured>", b"<failed>"
 
 GREETING, OFFER, PLAIN, GO = (
@@ -22,14 +22,14 @@ EARLY_DETAIL = "the peer sent data out of turn"
 
 
 def tls(name: str, *turns: bytes, result: ProbeResult, said: str = "", detail: str = "") -> Case:
-    """A case of the check starttls; `said` are our commands by their first letters."""
+    """Return a case of the `starttls` check; `said` has one letter per expected command."""
     commands = {"E": EHLO, "H": HELO, "S": STARTTLS, "Q": QUIT}
     words = tuple(commands[letter] for letter in said)
     return Case("starttls, " + name, turns, result, words, detail, Check.STARTTLS)
 
 
 def rcpt(name: str, *turns: bytes, result: ProbeResult, said: str, detail: str = "") -> Case:
-    """A case of the check rcpt, likewise."""
+    """Return a case of the `rcpt` check; `said` has one letter per expected command."""
     commands = {"E": EHLO, "H": HELO, "M": MAIL, "R": RCPT, "X": RSET, "Q": QUIT}
     words = tuple(commands[letter] for letter in said)
     return Case("rcpt, " + name, turns, result, words, detail, Check.RCPT)
@@ -38,7 +38,7 @@ def rcpt(name: str, *turns: bytes, result: ProbeResult, said: str, detail: str =
 NOT_OFFERED = ProbeResult(TLS, "starttls", 250, "mx")
 
 DEEP = [
-    # --- STARTTLS
+    # Replies to EHLO and STARTTLS before the TLS handshake.
     tls("good", GREETING, OFFER, GO, SECURED, b"250 inside\r\n", BYE,
         result=ok(250, "inside"), said="ESEQ"),
     tls("in lower case", GREETING, b"250-mx\n250-starttls\n250 SIZE\n", GO, SECURED, PLAIN, BYE,
@@ -71,7 +71,7 @@ DEEP = [
         result=ProbeResult(PROTOCOL, "starttls"), detail=CLOSED),
     tls("busy at EHLO", GREETING, b"450 no\r\n", BYE,
         result=ProbeResult(BUSY, "ehlo", 450, "no"), said="EQ"),
-    # --- inside TLS
+    # Failures during and after the TLS handshake.
     tls("no handshake", GREETING, OFFER, GO, FAILED, said="ES",
         result=ProbeResult(TLS, "tls", None, "no shared cipher"), detail="no shared cipher"),
     tls("alert at EHLO", GREETING, OFFER, GO, SECURED, FAILED, said="ESE",
@@ -88,7 +88,7 @@ DEEP = [
         result=ProbeResult(PROTOCOL, "ehlo", 220, "mx"), detail="220 is not valid here"),
     tls("junk inside", GREETING, OFFER, GO, SECURED, b"what\r\n", BYE, said="ESEQ",
         result=ProbeResult(PROTOCOL, "ehlo", None, "what"), detail=NO_REPLY),
-    # --- a recipient
+    # Replies to MAIL FROM and RCPT TO.
     rcpt("good", GREETING, OFFER, b"250 sender\r\n", b"250 taken\r\n", b"250 reset\r\n", BYE,
          result=ok(250, "taken"), said="EMRXQ"),
     rcpt("251", GREETING, OFFER, PLAIN, b"251 forwarded\r\n", PLAIN, BYE,
@@ -113,7 +113,7 @@ DEEP = [
          result=ProbeResult(REJECTED, "mail", 530, "TLS first"), said="EMQ"),
     rcpt("251 to MAIL", GREETING, PLAIN, b"251 no\r\n", BYE, said="EMQ",
          result=ProbeResult(PROTOCOL, "mail", 251, "no"), detail="251 is not valid here"),
-    # --- what follows the verdict does not count
+    # Replies after RCPT TO do not affect the result.
     rcpt("RSET refused", GREETING, PLAIN, PLAIN, PLAIN, b"502 no\r\n", BYE,
          result=ok(250, "mx"), said="EMRXQ"),
     rcpt("junk at RSET", GREETING, PLAIN, PLAIN, PLAIN, b"what\r\n", BYE,

@@ -1,6 +1,6 @@
-"""A farm of small SMTP servers, a process each: one can be killed, stopped, or turn mail away.
+"""Many small SMTP servers, one process each, that can be killed, paused or made to refuse mail.
 
-`python farm.py PLACE...` is the farm itself; `Farm` drives it.
+`python farm.py PLACE...` runs the servers; the class `Farm` controls them from a test.
 """
 
 import asyncio
@@ -17,9 +17,9 @@ _PR_SET_PDEATHSIG = 1
 
 
 class Farm:
-    """SMTP servers by their places, each a process of its own.
+    """Controls SMTP servers, each in its own process, by their listening addresses ("places").
 
-    A place is written ADDRESS:PORT, several for one process with commas.
+    A place is ADDRESS:PORT, or several of those joined by commas for one process.
     """
 
     def __init__(self, places: Sequence[str], prefix: Sequence[str]) -> None:
@@ -44,17 +44,17 @@ class Farm:
         self.pids[place] = int(pid)
 
     def send(self, place: str, number: signal.Signals) -> None:
-        """Send a signal to one: SIGKILL, SIGSTOP, SIGCONT; SIGUSR1 makes it busy, SIGUSR2 not."""
+        """Signal one SMTP server; SIGUSR1 makes it refuse clients, and SIGUSR2 undoes that."""
         os.kill(self.pids[place], number)
 
     def start_again(self, place: str) -> None:
-        """Put another in the place of one that was killed; returns once it listens."""
+        """Restart an SMTP server that was killed, and wait until it listens."""
         assert self.process.stdin is not None
         self.process.stdin.write(f"{place}\n")
         self._learn()
 
     def close(self) -> None:
-        """End all: none of them outlives the farm."""
+        """Kill the parent process, and with it all SMTP servers."""
         self.process.kill()
         self.process.communicate()
 
@@ -69,7 +69,7 @@ def farm(places: Sequence[str], prefix: Sequence[str] = ()) -> Iterator[Farm]:
         made.close()
 
 
-# --- the program --------------------------------------------------------------------------------
+# --- the server processes, when this file runs as a script ----------------------------------------
 
 
 class _Busy(asyncio.Protocol):
@@ -100,7 +100,7 @@ async def _serve(place: str) -> None:
     for one in place.split(","):
         address, port = one.rsplit(":", 1)
         await loop.create_server(protocol, address, int(port))
-    # One write: the others share the pipe.
+    # Write the line in one call, because all server processes share the pipe.
     os.write(sys.stdout.fileno(), f"{place} {os.getpid()}\n".encode())
     await loop.create_future()
 
@@ -108,7 +108,7 @@ async def _serve(place: str) -> None:
 def _fork(place: str) -> None:
     farm = os.getpid()
     if os.fork() == 0:
-        # Whatever becomes of the test, nobody outlives the farm.
+        # Have the kernel kill this server when its parent dies, however the test ends.
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
         if os.getppid() == farm:
             asyncio.run(_serve(place))
@@ -116,11 +116,11 @@ def _fork(place: str) -> None:
 
 
 def main(places: list[str]) -> None:
-    """Serve until killed; a line with a place on standard input starts it again."""
-    # Imported once, before the processes part.
+    """Serve until killed; an ADDRESS:PORT line on stdin restarts that server."""
+    # Import aiosmtpd once, before forking the servers.
     import aiosmtpd.smtp  # noqa: F401
 
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # nobody asks how they ended
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # Reap exited servers automatically.
     for place in places:
         _fork(place)
     for line in sys.stdin:

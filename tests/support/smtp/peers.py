@@ -1,4 +1,4 @@
-"""SMTP peers on loopback, good and bad, and one way to probe them."""
+"""Well-behaved and faulty SMTP servers on loopback, and a helper to health-check them."""
 
 import asyncio
 import queue
@@ -22,7 +22,7 @@ Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]
 
 @asynccontextmanager
 async def peer(handler: Handler, address: str = "127.0.0.1") -> AsyncIterator[int]:
-    """Serve `handler` on a free port; its errors are its own business, peers do go away."""
+    """Serve `handler` on a free port, ignoring its errors, since clients may disconnect."""
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
@@ -42,7 +42,7 @@ async def peer(handler: Handler, address: str = "127.0.0.1") -> AsyncIterator[in
 
 
 def script(*turns: bytes, pause: float = 0.0, piece: int = 65536) -> Handler:
-    """Say `turns`, a command of the peer's before each but the first, in pieces."""
+    """Return a handler that sends `turns` in chunks, reading a command between them."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         for number, turn in enumerate(turns):
@@ -59,7 +59,7 @@ def script(*turns: bytes, pause: float = 0.0, piece: int = 65536) -> Handler:
 
 
 async def silent(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Say nothing until the peer goes."""
+    """Send nothing until the client disconnects."""
     await reader.read()
 
 
@@ -89,7 +89,7 @@ GOOD = (b"220-mx\r\n220 ready\r\n", b"250-mx hello\r\n250 SIZE\r\n", b"221 bye\r
 
 @contextmanager
 def peer_in_a_thread(handler: Handler, address: str = "127.0.0.1") -> Iterator[int]:
-    """Serve `handler` for somebody with a loop of their own; it has to come before the end."""
+    """Serve `handler` in a thread, for a client with its own event loop; it must connect."""
     ports: queue.Queue[int] = queue.Queue()
 
     async def serve() -> None:

@@ -1,6 +1,6 @@
-"""Thousands of good SMTP servers for the price of one: `python thousands.py ADDRESS SECONDS`.
+"""One process that acts as thousands of healthy SMTP servers: `thousands.py ADDRESS SECONDS`.
 
-It listens on a free port of an address (0.0.0.0: every one of loopback), prints the port, and
+It listens on a free port of ADDRESS (0.0.0.0 covers all loopback addresses), prints the port, and
 greets each client after SECONDS.
 """
 

@@ -1,4 +1,4 @@
-"""Certificates, and SMTP peers that take STARTTLS: well, badly, and not at all."""
+"""Test certificates, and SMTP servers with working, broken or missing STARTTLS."""
 
 import asyncio
 import datetime
@@ -35,12 +35,12 @@ SOON = datetime.datetime(2100, 1, 1, tzinfo=datetime.UTC)
 
 @cache
 def authority() -> trustme.CA:
-    """The authority that a probe trusts where SSL_CERT_FILE names `trusted`'s file."""
+    """The test CA; health checks trust it if SSL_CERT_FILE names the file from `trusted`."""
     return trustme.CA()
 
 
 def trusted(directory: Path) -> str:
-    """Write the authority's certificate to a file and return its path."""
+    """Write the test CA's certificate to a file and return its path."""
     path = directory / "authority.pem"
     authority().cert_pem.write_to_path(path)
     return str(path)
@@ -48,13 +48,13 @@ def trusted(directory: Path) -> str:
 
 @cache
 def issued(*names: str, not_after: datetime.datetime = SOON, ours: bool = True) -> trustme.LeafCert:
-    """Issue a certificate, by way of an authority in between; not `ours`: by a stranger."""
+    """Issue a certificate through an intermediate CA; the root is untrusted unless `ours`."""
     between = (authority() if ours else trustme.CA()).create_child_ca()
     return between.issue_cert(*names, not_before=LONG_AGO, not_after=not_after)
 
 
 def issued_without_names(common_name: str) -> trustme.LeafCert:
-    """Issue a certificate as they were before alternative names: it has a common name alone."""
+    """Issue a legacy certificate that has a common name but no subject alternative names."""
     pair = ec.generate_private_key(ec.SECP256R1())
     above = x509.load_pem_x509_certificate(authority().cert_pem.bytes())
     signer = load_pem_private_key(authority().private_key_pem.bytes(), None)
@@ -102,7 +102,7 @@ def old_context() -> ssl.SSLContext:
 
 
 class TlsByHand:
-    """The server's side of TLS with every octet in our hands."""
+    """The server side of a TLS connection, with control over every byte sent."""
 
     def __init__(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, made: ssl.SSLContext
@@ -112,7 +112,7 @@ class TlsByHand:
         self.server = made.wrap_bio(self.incoming, self.outgoing, server_side=True)
 
     async def do(self, call: Callable[[], T]) -> T:
-        """Call until it wants nothing more from the wire."""
+        """Retry a TLS operation, feeding it data from the socket, until it completes."""
         while True:
             try:
                 return call()
@@ -127,7 +127,7 @@ class TlsByHand:
 async def until_go(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, go: bytes = GO
 ) -> None:
-    """Talk until STARTTLS was taken."""
+    """Play the server's part of the SMTP dialogue up to and including the reply to STARTTLS."""
     for turn in (GOOD[0], OFFER, go):
         if turn is not GOOD[0]:
             await reader.readuntil(b"\r\n")
@@ -138,7 +138,7 @@ async def until_go(
 def secured(
     make: Callable[[], ssl.SSLContext] = context, *inside: bytes, ends: bool = False
 ) -> Handler:
-    """Take STARTTLS, and say `inside` to one command after the other; then read on, or end."""
+    """Accept STARTTLS, answer commands with `inside` in order, then keep reading or close."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await until_go(reader, writer)
@@ -156,7 +156,7 @@ def secured(
 
 
 def unshaken(*pieces: bytes, pause: float = 0.0, go: bytes = GO, ends: bool = True) -> Handler:
-    """Take STARTTLS, wait for the handshake to begin, and say something else."""
+    """Accept STARTTLS, then answer the client's TLS hello with `pieces` instead of TLS."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await until_go(reader, writer, go)
@@ -172,7 +172,7 @@ def unshaken(*pieces: bytes, pause: float = 0.0, go: bytes = GO, ends: bool = Tr
 
 
 def trickling(octets: int, pause: float = 0.0, after: Handler = silent) -> Handler:
-    """Take STARTTLS and say that many octets of our side of the handshake, one by one."""
+    """Accept STARTTLS, then send the first `octets` bytes of the handshake one at a time."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await until_go(reader, writer)

@@ -1,4 +1,4 @@
-"""The zoo: SMTP peers over real sockets, good and bad, and what a probe must say of each."""
+"""Well-behaved and faulty SMTP servers on real sockets, with the expected health check results."""
 
 import asyncio
 import socket
@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from rrdns.model.targets import Check, ProbeSettings, Reason
 from support.smtp.peers import GOOD, PATIENT, Handler, script, silent
 
-# Deadlines are short only where one is to pass: nothing else here depends on speed.
+# Short timeouts are used only by cases that expect a timeout, so no other case depends on speed.
 SHORT_SECONDS = 0.7
 SHORT_BANNER = replace(PATIENT, banner_timeout_seconds=SHORT_SECONDS)
 SHORT_COMMAND = replace(PATIENT, command_timeout_seconds=SHORT_SECONDS)
@@ -24,7 +24,7 @@ LINE = b"220-" + b"x" * 96 + b"\r\n"
 
 @dataclass(frozen=True)
 class Animal:
-    """A peer, how it is probed, and how that must end."""
+    """One test case: an SMTP server, the health check settings, and the expected result."""
 
     name: str
     handler: Handler
@@ -37,7 +37,7 @@ def ok(text: str, code: int = 250) -> Outcome:
 
 
 def then(*turns: bytes, after: Handler) -> Handler:
-    """Say `turns`, a command before each but the first and before what comes `after`."""
+    """Return a handler that sends `turns`, reads a command after each, then runs `after`."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         for turn in turns:
@@ -50,34 +50,34 @@ def then(*turns: bytes, after: Handler) -> Handler:
 
 
 async def reset(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Go away with a reset: that is a close which lingers for no time."""
+    """Close the connection with a TCP reset, by setting a linger time of zero."""
     linger = b"\x01\x00\x00\x00\x00\x00\x00\x00"
     writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
 
 
 async def half_closed(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Greet, say that nothing more comes, and listen."""
+    """Send the greeting, shut down the sending side, and keep reading."""
     writer.write(HELLO)
     writer.write_eof()
     await reader.read()
 
 
 async def endless(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Send lines until the other side goes."""
+    """Send reply lines until the client disconnects."""
     while True:
         writer.write(LINE * 100)
         await writer.drain()
 
 
 async def deaf(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Answer what comes next, say goodbye, and never close."""
+    """Answer the next command with 221, but never close the connection."""
     await reader.readuntil(b"\r\n")
     writer.write(BYE)
     await reader.read()
 
 
 PLAIN_ANIMALS = [
-    # --- good ones
+    # Well-behaved servers.
     Animal("good", script(*GOOD), GOOD_OUTCOME),
     Animal("in small pieces", script(*GOOD, piece=1, pause=0.001), GOOD_OUTCOME),
     Animal("greets late, in two parts", script(*GOOD, piece=8, pause=0.1), GOOD_OUTCOME),
@@ -98,7 +98,7 @@ PLAIN_ANIMALS = [
     Animal("greets, and no more is asked", script(HELLO, BYE), ok("mx", 220), BANNER),
     Animal("only accepts", silent, (Reason.OK, None, None, None), TCP),
     Animal("floods who only connects", endless, (Reason.OK, None, None, None), TCP),
-    # --- silence
+    # Servers that are silent or too slow.
     Animal("silent", silent, (Reason.TIMEOUT, "banner", None, None), SHORT_BANNER),
     Animal("an octet a second", script(b"220 mx ready when you are\r\n", piece=1, pause=1.0),
            (Reason.TIMEOUT, "banner", None, None), SHORT_BANNER),
@@ -108,7 +108,7 @@ PLAIN_ANIMALS = [
            (Reason.TIMEOUT, "ehlo", None, None), SHORT_COMMAND),
     Animal("tarpit", then(HELLO, after=script(b"250-mx\r\n" * 10, piece=1, pause=0.2)),
            (Reason.TIMEOUT, "ehlo", None, None), SHORT_COMMAND),
-    # --- those that do not want us
+    # Servers that defer or reject the client.
     Animal("421", script(b"421 busy\r\n", BYE), (Reason.BUSY, "banner", 421, "busy")),
     Animal("421 and gone", script(b"421 busy\r\n"), (Reason.BUSY, "banner", 421, "busy")),
     Animal("450", script(b"450-a\r\n450 b\r\n", BYE), (Reason.BUSY, "banner", 450, "a")),
@@ -119,7 +119,7 @@ PLAIN_ANIMALS = [
     Animal("421 to EHLO", script(HELLO, b"421 bye\r\n"), (Reason.BUSY, "ehlo", 421, "bye")),
     Animal("refuses EHLO and HELO", script(HELLO, b"500 a\r\n", b"550 b\r\n", BYE),
            (Reason.REJECTED, "ehlo", 550, "b")),
-    # --- those that are not SMTP
+    # Servers that do not speak SMTP.
     Animal("ssh", script(b"SSH-2.0-x\r\n"), (Reason.PROTOCOL, "banner", None, "SSH-2.0-x")),
     Animal("pop3", script(b"+OK ready\r\n"), (Reason.PROTOCOL, "banner", None, "+OK ready")),
     Animal("http", script(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
@@ -140,7 +140,7 @@ PLAIN_ANIMALS = [
            (Reason.PROTOCOL, "banner", None, "250 b")),
     Animal("asks for data", script(HELLO, b"354 go\r\n", BYE),
            (Reason.PROTOCOL, "ehlo", 354, "go")),
-    # --- those that go
+    # Servers that close or reset the connection early.
     Animal("gone at once", script(b""), (Reason.PROTOCOL, "banner", None, None)),
     Animal("gone in a line", script(b"220 mx"), (Reason.PROTOCOL, "banner", None, "220 mx")),
     Animal("gone in a reply", script(b"220-mx\r\n"), (Reason.PROTOCOL, "banner", 220, "mx")),
@@ -148,7 +148,7 @@ PLAIN_ANIMALS = [
     Animal("half closed", half_closed, (Reason.PROTOCOL, "ehlo", None, None)),
     Animal("reset at once", reset, (Reason.UNREACHABLE, "banner", None, None)),
     Animal("reset at EHLO", then(HELLO, after=reset), (Reason.UNREACHABLE, "ehlo", None, None)),
-    # --- about a recipient
+    # Cases for the `rcpt` health check.
     Animal("takes the recipient", script(HELLO, MX, MX, b"250 taken\r\n", MX, BYE), ok("taken"),
            RCPT),
     Animal("forwards the recipient", script(HELLO, MX, MX, b"251 there\r\n", MX, BYE),

@@ -1,4 +1,4 @@
-"""The part of the zoo that is asked for STARTTLS."""
+"""SMTP servers for the `starttls` health check, with the expected results."""
 
 import asyncio
 import ssl
@@ -29,7 +29,7 @@ from support.smtp.zoo import BYE, HELLO, SHORT_SECONDS, Animal, Outcome, ok, res
 
 STARTTLS = replace(PATIENT, check=Check.STARTTLS)
 SHORT = replace(STARTTLS, command_timeout_seconds=SHORT_SECONDS)
-# These are probed under the name NAME.
+# Settings that verify the server's certificate against the host name NAME.
 VERIFIED = replace(STARTTLS, verify=True)
 
 SECURED: Outcome = ok("inside")
@@ -37,12 +37,12 @@ TLS12, TLS13 = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
 
 
 def tls(phase: str, text: str, code: int | None = None) -> Outcome:
-    """The reason tls; what OpenSSL says changes with its versions, so `text` may be ANY."""
+    """Return an expected TLS failure; `text` may be ANY, as OpenSSL's messages vary by version."""
     return Reason.TLS, phase, code, text
 
 
 async def one_by_one(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Put every octet of an endless reply into a TLS record of its own."""
+    """Send an endless reply, each byte in its own TLS record."""
     await until_go(reader, writer)
     await writer.start_tls(context(version=TLS12))
     await reader.readuntil(b"\r\n")
@@ -53,7 +53,7 @@ async def one_by_one(reader: asyncio.StreamReader, writer: asyncio.StreamWriter)
 
 
 def by_hand(make: Callable[[], ssl.SSLContext]) -> Handler:
-    """Do the handshake, read a command, end TLS or say what is wrong with it, and stay."""
+    """Return a handler that ends TLS after one command or a TLS error, but keeps TCP open."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await until_go(reader, writer)
@@ -69,7 +69,7 @@ def by_hand(make: Callable[[], ssl.SSLContext]) -> Handler:
 
 
 TLS_ANIMALS = [
-    # --- good ones
+    # Servers with working STARTTLS.
     Animal("takes STARTTLS", secured(), SECURED, STARTTLS),
     Animal("TLS 1.2", secured(lambda: context(version=TLS12)), SECURED, STARTTLS),
     Animal("TLS 1.3", secured(lambda: context(version=TLS13)), SECURED, STARTTLS),
@@ -84,7 +84,7 @@ TLS_ANIMALS = [
     Animal("closes inside instead of QUIT", secured(context, INSIDE[0], ends=True), SECURED,
            STARTTLS),
     Animal("never answers QUIT inside", secured(context, INSIDE[0]), SECURED, STARTTLS),
-    # --- no TLS
+    # Servers that do not offer or do not accept STARTTLS.
     Animal("offers no TLS", script(*GOOD), tls("starttls", "mx hello", 250), STARTTLS),
     Animal("no TLS for HELO", script(GOOD[0], b"502 what\r\n", b"250 old\r\n", BYE),
            tls("starttls", "old", 250), STARTTLS),
@@ -100,12 +100,12 @@ TLS_ANIMALS = [
            (Reason.PROTOCOL, "starttls", None, None), STARTTLS),
     Animal("silent at STARTTLS", then(GOOD[0], OFFER, after=silent),
            (Reason.TIMEOUT, "starttls", None, None), SHORT),
-    # --- plain text that wants to count as protected (CVE-2011-0411)
+    # Plaintext injected before the handshake, which must not count as protected (CVE-2011-0411).
     Animal("injects a reply", unshaken(go=GO + b"250 inside\r\n"),
            (Reason.PROTOCOL, "starttls", None, "250 inside"), STARTTLS),
     Animal("injects replies later", unshaken(b"250 inside\r\n", b"221 bye\r\n", pause=0.1),
            tls("tls", ANY), STARTTLS),
-    # --- handshakes that fail
+    # Servers whose TLS handshake fails.
     Animal("says 500 to the handshake", unshaken(b"500 what is this\r\n"), tls("tls", ANY),
            STARTTLS),
     Animal("binary handshake", unshaken(bytes(range(256)) * 4), tls("tls", ANY), STARTTLS),
@@ -131,14 +131,14 @@ TLS_ANIMALS = [
     Animal("wants a certificate in TLS 1.3",
            by_hand(lambda: context(version=TLS13, asks_for_certificate=True)), tls("ehlo", ANY),
            STARTTLS),
-    # --- verification
+    # Certificates that fail verification.
     Animal("expired", secured(lambda: context(issued(NAME, not_after=EXPIRED))),
            tls("tls", "certificate has expired"), VERIFIED),
     Animal("unknown", secured(lambda: context(issued(NAME, ours=False))), tls("tls", ANY),
            VERIFIED),
     Animal("named otherwise", secured(lambda: context(issued("mx9.example.com"))),
            tls("tls", ANY), VERIFIED),
-    # --- inside TLS
+    # Failures after a successful TLS handshake.
     Animal("gone after the handshake", secured(context, b"", ends=True),
            (Reason.PROTOCOL, "ehlo", None, None), STARTTLS),
     Animal("ends TLS and stays", by_hand(context), (Reason.PROTOCOL, "ehlo", None, None), STARTTLS),

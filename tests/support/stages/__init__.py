@@ -1,1 +1,1 @@
-"""Parts of the server, each run in the process of a test."""
+"""Harnesses that run parts of the server inside the test process."""

@@ -1,4 +1,4 @@
-"""A stub of the control socket: answers what a test says, and remembers what it was asked."""
+"""A stub of the control socket that sends the replies a test sets, and records the requests."""
 
 import json
 import threading
@@ -10,7 +10,7 @@ from typing import Any
 
 
 class ControlStub(ThreadingMixIn, UnixStreamServer):
-    """`replies` are status and document by method and path; `bodies` are those of PUT requests."""
+    """`replies` maps (method, path) to (status, JSON); `bodies` records the PUT request bodies."""
 
     daemon_threads = True
     replies: dict[tuple[str, str], tuple[int, Any]]
@@ -24,7 +24,7 @@ class _Handler(BaseHTTPRequestHandler):
         self._answer()
 
     def do_POST(self) -> None:
-        # A client that still writes when the connection ends sees an error.
+        # Read the whole body first, or a client that is still sending would get a connection error.
         self.rfile.read(int(self.headers.get("Content-Length", "0")))
         self._answer()
 

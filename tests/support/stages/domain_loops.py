@@ -1,4 +1,4 @@
-"""The loops over domains, in Python and compiled: the same tests are for both."""
+"""Selects the Python or C code that processes domain lists, so that tests cover both."""
 
 import pytest
 
@@ -18,7 +18,7 @@ KINDS = ("python", "compiled")
 
 
 def use_loops(kind: str, patch: pytest.MonkeyPatch) -> None:
-    """Have the domain map and the reader of domain files use one kind until `patch` ends."""
+    """Make the domain map and the domain file reader use the Python or the C implementation."""
     if kind == "compiled" and _domains is None:
         missing("rrdns.model._domain_loops is not built: RRDNS_NATIVE=require pip install -e .")
     lines, maps = (_domains, _domains) if kind == "compiled" else (domains, domainloops)

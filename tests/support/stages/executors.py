@@ -1,4 +1,4 @@
-"""Both executors, for tests that hold each of them to the same."""
+"""The Python and C executors (answer table lookups), for tests that run against both."""
 
 from collections.abc import Callable, Mapping
 
@@ -12,18 +12,18 @@ except ImportError:  # pragma: no cover  (where no compiler was)
     NativeExecutor = None  # type: ignore[assignment,misc]
 
 Executor = PythonExecutor | NativeExecutor
-# What makes one: a table, and the step at which rotations begin (0).
+# An executor factory; it takes an answer table and the initial round-robin position (default 0).
 Maker = Callable[..., Executor]
 
 
 def require_native() -> None:
-    """End the test where the compiled executor is not built."""
+    """Skip the test (fail it under CI) if the C executor is not built."""
     if NativeExecutor is None:
         missing("the compiled executor is not built here: RRDNS_NATIVE=require pip install -e .")
 
 
 def require_executor(name: str) -> None:
-    """End the test where this executor is not built."""
+    """Skip the test (fail it under CI) if the named executor is not built."""
     if name == "native":
         require_native()
 
@@ -35,8 +35,8 @@ def make_native(table: Table, stagger: int = 0) -> Executor:
 
 
 MAKERS: Mapping[str, Maker] = {"python": PythonExecutor, "native": make_native}
-# Those that are here, for tests whose inputs cost more than trying each executor with them. That
-# one is missing is told by the tests that run once for each.
+# The executors that are built, for tests that generate expensive inputs once and try all executors.
+# A missing C executor is reported by the tests that are parametrized by executor.
 BUILT: tuple[Maker, ...] = (
     (PythonExecutor,) if NativeExecutor is None else (PythonExecutor, NativeExecutor)
 )

@@ -1,4 +1,4 @@
-"""What limits the rate of responses, in Python or compiled."""
+"""The Python and C response rate limiters behind one interface."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -13,11 +13,11 @@ class Limiter(Protocol):
     """Limits replies; see `RateLimiter`."""
 
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
-        """Return what to send in place of a reply."""
+        """Return the reply to send after rate limiting, or None to drop it."""
 
 
 class NativeLimiter:
-    """The compiled executor, as far as it limits."""
+    """Exposes the C executor's rate limiting through the `Limiter` interface."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class NativeLimiter:
         self._counts = Counter() if counts is None else counts
 
     def limit(self, client: bytes, packet: bytes, reply: bytes, now: int) -> bytes | None:
-        """Return what to send in place of a reply."""
+        """Return the reply to send after rate limiting, or None to drop it."""
         found = self._executor.limit(client, packet, reply, now)
         self._counts.clear()
         self._counts.update(self._executor.limited())

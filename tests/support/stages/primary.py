@@ -1,4 +1,4 @@
-"""A primary in this process, which answers over TCP with the messages that a test says."""
+"""An in-process primary name server that answers over TCP with scripted messages."""
 
 import asyncio
 import time
@@ -16,7 +16,7 @@ from rrdns.model.names import from_text
 
 KEY = TsigKey(from_text("panel"), "hmac-sha256", b"0123456789abcdef")
 
-# From a question to the messages of the answer; None stands for silence from there on.
+# Maps a query to its response messages; a None among them means that the server stops responding.
 Answers = Callable[[dns.message.Message], Sequence[bytes | None]]
 
 
@@ -35,7 +35,7 @@ def message(*lines: str, question: str = "shop.test.", ident: int = 7, rcode: in
 
 
 class Scripted:
-    """A primary; `answers` says what it does now, and `asked` has the types that were asked for."""
+    """A scripted primary; `answers` sets its responses, and `asked` records the query types."""
 
     def __init__(self, answers: Answers) -> None:
         self.answers = answers
@@ -43,7 +43,7 @@ class Scripted:
         self.port = 0
 
     def at(self, key: TsigKey | None = None) -> Primary:
-        """Return the primary as rrdns knows it."""
+        """Return the `Primary` setting that points rrdns at this server."""
         return Primary("127.0.0.1", self.port, key)
 
     async def talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -64,7 +64,7 @@ class Scripted:
 
 
 def plainly(*lines: str) -> Answers:
-    """Return what answers every question with one message of these records."""
+    """Return a script that answers every query with one message of these records."""
 
     def answers(query: dns.message.Message) -> Iterator[bytes | None]:
         yield message(*lines, question=str(query.question[0].name), ident=query.id)
@@ -75,9 +75,9 @@ def plainly(*lines: str) -> Answers:
 def signed(
     *messages: Sequence[str] | None, keys: Mapping[int, TsigKey | None] | None = None
 ) -> Answers:
-    """Return what answers with messages of these records, signed with `KEY`, and then silence.
+    """Return a script that sends messages of these records signed with `KEY`; None stalls.
 
-    `keys` has those of messages that are signed otherwise, by their number, or not at all.
+    `keys` maps a message's index to a different key, or to None for an unsigned message.
     """
 
     def answers(query: dns.message.Message) -> Iterator[bytes | None]:

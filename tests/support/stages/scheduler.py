@@ -1,4 +1,4 @@
-"""A scheduler for tests: virtual time and simulated peers."""
+"""Runs the health check scheduler in tests, with virtual time and simulated SMTP servers."""
 
 import asyncio
 import selectors
@@ -13,7 +13,7 @@ ADDRESS = "192.0.2.1"
 
 
 class VirtualSelector(selectors.DefaultSelector):
-    """Waits for nothing: the time to wait passes at once."""
+    """A selector that advances the virtual clock instead of waiting."""
 
     now = 0.0
 
@@ -50,7 +50,7 @@ VIRTUAL_TIME = ("asyncio", {"loop_factory": VirtualLoop})
 
 @dataclass
 class Peers:
-    """What is at each address.
+    """Simulated SMTP servers; `modes` sets the behaviour of each address.
 
     ``ok``, ``refused``, ``silent``, ``mute`` (no greeting), ``local``, ``broken``, ``cancelled``,
     ``hung`` or ``late``;
@@ -153,7 +153,7 @@ class Stage:
         return now() - started
 
     async def first_round(self, limit: float = 5.0) -> None:
-        """Return when every target has a verdict, or when the limit has passed."""
+        """Wait until every address has a known health state, or `limit` seconds have passed."""
         end = now() + limit
         while now() < end and any(
             state.verdict is Verdict.UNKNOWN for state in self.scheduler.states.values()

@@ -1,4 +1,4 @@
-"""A snapshot whose zones loopback may transfer, and signed questions for it."""
+"""Helpers for zone transfer tests: snapshots that allow loopback, and TSIG-signed queries."""
 
 import ipaddress
 from dataclasses import replace

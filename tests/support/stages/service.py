@@ -1,4 +1,4 @@
-"""A service in this process: its file, its SMTP peers on loopback, and a client."""
+"""An in-process rrdns service with its configuration file, SMTP servers and a DNS client."""
 
 import asyncio
 import socket
@@ -47,7 +47,7 @@ domains:
 
 
 class Told(SystemdNotifier):
-    """Keeps what would be told to systemd."""
+    """Records the notifications that would be sent to systemd."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -80,7 +80,7 @@ class Peers:
 
 
 class Stage:
-    """A service on a free port, its file, its peers, and a client that asks it."""
+    """An rrdns service on a free port, with its configuration, SMTP servers and a DNS client."""
 
     def __init__(self, directory: Path, peers: Peers) -> None:
         self.path = directory / "rrdns.yaml"
@@ -111,7 +111,7 @@ class Stage:
         self.path.write_text(text)
 
     def loaded(self, **server: Any) -> Loaded:
-        """The file's configuration, to listen on a free port."""
+        """Load the configuration file, and make it listen on a free port."""
         loaded = load(self.path)
         settings = replace(
             loaded.config.server, **{"listen": (Endpoint("127.0.0.1", 0),), **server}
@@ -142,14 +142,14 @@ class Stage:
             return await loop.sock_recv(asker, 4096)
 
     async def addresses(self) -> set[str]:
-        """Who leads the answers for mx1, asked often enough to see all."""
+        """Query mx1 for a full rotation; return the addresses that were listed first."""
         packed = [first_address(await self.ask()) for _ in range(6)]
         return {socket.inet_ntoa(address) for address in packed}
 
 
 @asynccontextmanager
 async def set_up(directory: Path) -> AsyncIterator[Stage]:
-    """Make a stage whose files are in `directory`."""
+    """Set up a test service whose files are in `directory`."""
     peers = Peers()
     try:
         yield Stage(directory, peers)

@@ -1,4 +1,4 @@
-"""A publisher that signs, over a state directory and a clock of the test's own."""
+"""A `Publisher` with DNSSEC signing, a temporary state directory and a fake clock."""
 
 import time
 from contextlib import AsyncExitStack
@@ -27,7 +27,7 @@ zones:
 
 
 class SigningStage:
-    """A publisher that signs, over a state directory; `now` is the clock's time."""
+    """A `Publisher` with DNSSEC signing and a state directory; `now` is the fake time."""
 
     def __init__(self, directory: Path, stack: AsyncExitStack) -> None:
         self.path = directory / "rrdns.yaml"

@@ -1,4 +1,4 @@
-"""A TCP server on loopback, and clients that are closed at its end."""
+"""A DNS-over-TCP server on loopback, with clients that are closed when it stops."""
 
 import asyncio
 import socket
@@ -32,7 +32,7 @@ Peer = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 class Stage:
-    """A server on a free port of loopback, and clients that are closed at its end."""
+    """A TCP server on a free loopback port, with clients that are closed when it stops."""
 
     def __init__(self, server: Any, place: tuple[str, int]) -> None:
         self.server = server
@@ -63,7 +63,7 @@ class Stage:
 
 
 def make_server(kind: str, limits: Limits, table: Table, threads: int = 2) -> Any:
-    """A server of a kind, python or native, that is not started."""
+    """Return a TCP server, not yet started; `kind` is "python" or "native"."""
     if kind == "python":
         return TcpServer(limits, PythonExecutor(table))
     require_native()

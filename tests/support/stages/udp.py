@@ -1,4 +1,4 @@
-"""UDP loops of both kinds on loopback, and sockets to ask them with."""
+"""The Python and C UDP server loops on loopback, and client sockets to query them."""
 
 import select
 import socket
@@ -26,44 +26,44 @@ BY_DEFAULT = Limits()
 
 
 class Staged(Protocol):
-    """A loop on a free port, not yet started; tables and limits have no kind's form."""
+    """A common interface to the Python and C UDP loops, on a free port and not yet started."""
 
     port: int
 
     @property
     def loop(self) -> Any:
-        """The loop itself, for tests of one kind."""
+        """The underlying UDP loop, for tests of one implementation."""
 
     @property
     def executor(self) -> Executor:
-        """What executes the table."""
+        """The executor, which looks up precompiled answers."""
 
     @property
     def misses(self) -> Misses:
-        """Who answers the misses."""
+        """The handler of queries that have no precompiled answer."""
 
     def start(self) -> None:
-        """Let it answer by itself, misses too."""
+        """Start answering all queries in the background."""
 
     def stop(self) -> None:
-        """Let it answer what has arrived, and end."""
+        """Answer the queries already received, then stop the loop."""
 
     def publish(self, table: Table) -> None:
-        """Answer from a table."""
+        """Switch the loop to a new answer table."""
 
     def set_limits(self, limits: Limits) -> None:
         """Limit the rate of responses."""
 
     def turn(self, now: float | None = None) -> None:
-        """Answer what has arrived, at most a batch of it, and one miss that waits."""
+        """Run one loop iteration: one batch of queries, and one without a precompiled answer."""
 
     @property
     def waiting(self) -> int:
-        """The number of misses that wait."""
+        """The number of queued queries that have no precompiled answer."""
 
     @property
     def progress(self) -> int:
-        """The number of turns."""
+        """The number of loop iterations so far."""
 
     @property
     def runs(self) -> bool:
@@ -75,11 +75,11 @@ class Staged(Protocol):
 
     @property
     def limited(self) -> dict[str, int]:
-        """What rate limiting did."""
+        """The rate limiter's counters."""
 
 
 class _Either:
-    """What both kinds have in common."""
+    """Code shared by the harnesses of the Python and C UDP loops."""
 
     def __init__(self, kind: Kind, address: str, port: int, limits: Limits, table: Table) -> None:
         (pair,) = bind_all([Endpoint(address, port)])
@@ -130,10 +130,10 @@ class _Either:
 
 
 class PythonStaged(_Either):
-    """The loop in Python, which answers its misses itself."""
+    """The Python UDP loop, which also answers queries that have no precompiled answer."""
 
     def turn(self, now: float | None = None) -> None:
-        # Its clock is that of rrdns.server.udp, which a test replaces.
+        # `now` is ignored: the Python loop reads the clock of rrdns.server.udp, which tests patch.
         self.loop._turn(MSG_DONTWAIT)
 
     @property
@@ -142,7 +142,7 @@ class PythonStaged(_Either):
 
 
 class NativeStaged(_Either):
-    """The compiled loop; a thread answers its misses, as the control side does in a server."""
+    """The C UDP loop; a second thread handles queries that have no precompiled answer."""
 
     def __init__(self, kind: Kind, address: str, port: int, limits: Limits, table: Table) -> None:
         super().__init__(kind, address, port, limits, table)
@@ -154,7 +154,7 @@ class NativeStaged(_Either):
         self._control.start()
 
     def stop(self) -> None:
-        # As the service does it: nobody answers misses when the loop is stopped.
+        # Stop the helper thread before the loop, in the same order as the real service.
         if self._control.is_alive():
             self._end.send(b"x")
             self._control.join()
@@ -188,7 +188,7 @@ def staged(
     limits: Limits = BY_DEFAULT,
     table: Table = TABLE,
 ) -> PythonStaged | NativeStaged:
-    """Return a loop of a kind, not yet started; the test is skipped where that is not built."""
+    """Return a Python or C UDP loop, not yet started; skip the test if it is not built."""
     if kind == "python":
         return PythonStaged(PythonKind(), address, port, limits, table)
     require_native()
@@ -200,7 +200,7 @@ MakeLoop = Callable[..., tuple[Staged, int]]
 
 @contextmanager
 def loops(kind: str) -> Iterator[MakeLoop]:
-    """Give what makes loops of a kind on free ports; they are stopped in the end."""
+    """Yield a factory of UDP loops on free ports; all are stopped after the `with` block."""
     with ExitStack() as stack:
 
         def make(*place: Any, **more: Any) -> tuple[Staged, int]:
@@ -213,7 +213,7 @@ def loops(kind: str) -> Iterator[MakeLoop]:
 
 
 def client(port: int, address: str = "127.0.0.1") -> socket.socket:
-    """Return a connected socket: it takes replies from nobody but the address that it asks."""
+    """Return a connected UDP socket, which accepts replies only from the queried address."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     made = socket.socket(family, socket.SOCK_DGRAM)
     made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * 1024 * 1024)

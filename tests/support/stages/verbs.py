@@ -1,4 +1,4 @@
-"""What the command line is tried with: a configuration, an SMTP node, the type of a runner."""
+"""Helpers for command-line tests: a configuration, an SMTP node, and the runner's type."""
 
 import subprocess
 import sys

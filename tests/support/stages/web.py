@@ -1,4 +1,4 @@
-"""The HTTP application over a server that a test decides on, and clients of its two sockets."""
+"""The HTTP application on a fake backend, with clients for its two sockets."""
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -26,7 +26,7 @@ from rrdns.web.view import Reloaded, View
 
 
 class FakeDomains:
-    """The domains of a server: the test decides on the lists and on what orders come to."""
+    """A fake domain backend; the test sets its domain lists and the results of changes."""
 
     def __init__(self) -> None:
         self.lists: Lists = {}
@@ -58,7 +58,7 @@ class FakeDomains:
 
 
 class FakeBackend:
-    """A server whose moment the test decides on."""
+    """A fake server backend whose current state the test sets."""
 
     def __init__(self, view: View, errors: list[str] | None = None) -> None:
         self.now = view
@@ -109,7 +109,7 @@ class FakeBackend:
 
 
 class FakeSignedZones:
-    """One signed zone, whose key can be replaced and not withdrawn."""
+    """A fake with one signed zone, whose key can be rolled over but not withdrawn."""
 
     def describe(self) -> list[dict[str, Any]]:
         return [self.describe_one("example.com")]

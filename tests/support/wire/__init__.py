@@ -1,1 +1,1 @@
-"""What is sent and received."""
+"""Helpers that build, send and check DNS messages and other network traffic."""

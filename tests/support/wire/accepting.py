@@ -1,4 +1,4 @@
-"""Servers of tests that leave no connection open, however suddenly they end."""
+"""A helper for test servers that closes every connection, however abruptly they stop."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -7,9 +7,9 @@ Serve = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Coroutine[None, N
 
 
 def accepting(serve: Serve) -> Callable[[asyncio.StreamReader, asyncio.StreamWriter], None]:
-    """Return what `asyncio.start_server` takes: each connection ends with its task.
+    """Return an `asyncio.start_server` callback that closes each connection when its task ends.
 
-    A task that is cancelled before its first step could not close anything itself.
+    A task that is cancelled before it first runs could not close the connection itself.
     """
     tasks: set[asyncio.Task[None]] = set()
 

@@ -1,4 +1,4 @@
-"""Watching the answers of a server at a fine pace: when an address left them, when it came back."""
+"""Polls a server's answers rapidly, to record when each address disappears and returns."""
 
 import ipaddress
 import struct
@@ -15,9 +15,9 @@ _RECORD = struct.Struct("!xxHxxxxxxH")
 
 
 class AnswersSeen:
-    """What the answers for one name held: `at` has, for each address, the times of its changes.
+    """The history of one name's answers; `changes` has the times at which each address changed.
 
-    Times are monotonic seconds. An address begins absent. `took` has the seconds of each answer.
+    Times are monotonic seconds. An address starts as absent. `took` has the latency of each answer.
     """
 
     def __init__(self, name: str, pause_seconds: float = _PAUSE_SECONDS) -> None:
@@ -37,11 +37,11 @@ class AnswersSeen:
         return self._present[0] | self._present[1]
 
     def gone_after(self, address: str, since: float) -> float | None:
-        """Return the seconds from a time until the address was last seen to go, None if not."""
+        """Return the seconds from `since` until the address disappeared; None if it did not."""
         return self._after(address, since, False)
 
     def back_after(self, address: str, since: float) -> float | None:
-        """Return the seconds from a time until the address was seen to come back, None if not."""
+        """Return the seconds from `since` until the address returned; None if it did not."""
         return self._after(address, since, True)
 
     def _after(self, address: str, since: float, present: bool) -> float | None:
@@ -51,7 +51,7 @@ class AnswersSeen:
         return None
 
     def ask_until(self, stop: threading.Event, ask: Callable[[bytes], bytes | None]) -> None:
-        """Ask both types, again and again, until told to stop."""
+        """Query A and AAAA repeatedly until `stop` is set."""
         while not stop.wait(self._pause_seconds):
             for index, query in enumerate(self._queries):
                 began = time.monotonic()
@@ -98,7 +98,7 @@ def watching(
         def ask(query: bytes) -> bytes | None:
             asker.send(query)
             try:
-                # An answer that was given up may still come: it is none to this query.
+                # Skip late replies to earlier queries that timed out.
                 while (reply := asker.recv(4096))[:2] != query[:2]:
                     pass
             except TimeoutError:

@@ -1,4 +1,4 @@
-"""Asking a server with dig, as an operator would."""
+"""Queries a server with dig, as an operator would."""
 
 import re
 import subprocess
@@ -29,7 +29,7 @@ class Reply:
 
 
 class Dig:
-    """Asks one server; `prefix` is what runs dig elsewhere (`ip netns exec ...`)."""
+    """Queries one server with dig; `prefix` goes before the command (`ip netns exec ...`)."""
 
     def __init__(self, address: str, port: int = 53, prefix: Sequence[str] = ()) -> None:
         self.address = address
@@ -38,7 +38,7 @@ class Dig:
         self.program = require_program("dig")
 
     def __call__(self, *words: str, check: bool = True) -> Reply:
-        """Ask once, waiting 2 s; AssertionError where no answer comes, unless told otherwise."""
+        """Run dig once with a 2 s timeout; if `check`, assert that there is a reply."""
         done = subprocess.run(
             [
                 *self.prefix,
@@ -55,7 +55,7 @@ class Dig:
         return parse(done.stdout)
 
     def addresses(self, name: str, rrtype: str = "A") -> set[str]:
-        """Return the addresses that a name has now; asked without dig, as many tests look often."""
+        """Return a name's current addresses, without dig if possible, since tests poll this."""
         if self.prefix:
             return set(self(name, rrtype).values)
         query = dns.message.make_query(name, rrtype, use_edns=True)
@@ -67,7 +67,7 @@ class Dig:
 
 
 def parse(text: str) -> Reply:
-    """Read dig's long form."""
+    """Parse dig's full output."""
     status = re.search(r"status: (\w+)", text)
     flags = re.search(r";; flags: ([\w ]*);", text)
     return Reply(

@@ -1,4 +1,4 @@
-"""The metrics page of a View or a server, and what a metric says on it."""
+"""Renders or parses Prometheus metrics, and extracts the values of one metric."""
 
 import re
 from collections.abc import Iterator
@@ -27,7 +27,7 @@ def samples(view: View, name: str) -> dict[str, float]:
 
 
 def samples_of(name: str, text: str) -> Iterator[Sample]:
-    """Yield a metric's samples on a page; the parser is slow, and a page is long."""
+    """Yield one metric's samples; only its lines are parsed, because the parser is slow."""
     lines = "".join(line for line in text.splitlines(keepends=True) if line.startswith(name))
     for family in text_string_to_metric_families(lines):
         yield from (sample for sample in family.samples if sample.name == name)

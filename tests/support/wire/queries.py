@@ -1,6 +1,6 @@
-"""Queries as octets, good ones and broken ones: every test makes its packets here.
+"""Builds valid and malformed DNS query packets for all tests.
 
-Names and types are read by dnspython, so that nothing of the server's own codec is in a packet.
+Names and types are encoded by dnspython, so that no packet depends on the server's own codec.
 """
 
 import struct
@@ -14,7 +14,7 @@ RD = 0x0100
 
 
 def wire_name(name: str | bytes) -> bytes:
-    """Return a name as a client sends it; bytes are one already."""
+    """Return a name in wire format; bytes are returned unchanged."""
     return name if isinstance(name, bytes) else dns.name.from_text(name).to_wire() or b""
 
 

@@ -1,6 +1,6 @@
-"""A validator of replies: signatures by dnspython, proofs of what is missing by our own reading.
+"""A DNSSEC validator for tests: dnspython checks signatures, and this module the NSEC proofs.
 
-It knows all zones of a world, so it also sees where a proof comes from the wrong zone.
+It knows all zones of the test, so it also detects a proof that comes from the wrong zone.
 """
 
 import struct
@@ -18,7 +18,7 @@ import dns.rrset
 from dns.rdatatype import ANY, CNAME, DNAME, DS, NS, NSEC, RRSIG, SOA
 
 with warnings.catch_warnings():
-    # Deprecated algorithms that nothing here uses.
+    # Silence import warnings about deprecated algorithms, which these tests do not use.
     warnings.simplefilter("ignore")
     import dns.dnssec
 
@@ -27,13 +27,13 @@ Names = dns.name.Name
 
 @dataclass(frozen=True)
 class Trust:
-    """All apexes of a world, each with its DNSKEY RRset; None where a zone is unsigned."""
+    """The apexes of all test zones, each with its DNSKEY RRset, or None if it is unsigned."""
 
     keys: Mapping[Names, dns.rrset.RRset | None]
     now: float
 
     def zone_of(self, name: Names, rrtype: int) -> Names | None:
-        """Return the apex that answers for a name; DS is the parent's, where there is one."""
+        """Return the apex of the zone that answers for a name; for DS, the parent if known."""
         above = [apex for apex in self.keys if name.is_subdomain(apex)]
         above.sort(key=len)
         if rrtype == DS and len(above) > 1 and above[-1] == name:
@@ -42,7 +42,7 @@ class Trust:
 
 
 class Reading:
-    """One reply, whose every statement is checked; raises AssertionError or ValidationFailure."""
+    """Validates all parts of one reply; raises AssertionError or ValidationFailure."""
 
     def __init__(self, reply: dns.message.Message, trust: Trust) -> None:
         self.reply = reply
@@ -50,7 +50,7 @@ class Reading:
         self.question = reply.question[0]
 
     def check(self) -> None:
-        """Follow the chain of the answer, and check what proves each step."""
+        """Follow the answer's CNAME chain, and validate each step."""
         name, rrtype = self.question.name, self.question.rdtype
         seen: set[Names] = set()
         while name not in seen:
@@ -98,7 +98,7 @@ class Reading:
         return next((each for each in sections if (each.name, each.rdtype) == (name, rrtype)), None)
 
     def _verify(self, zone: Names, rrset: dns.rrset.RRset) -> int:
-        """Check a signature; return the number of labels that it says the owner has."""
+        """Verify an RRset's signature; return the RRSIG's Labels field."""
         keys = self.trust.keys[zone]
         assert keys is not None
         sections = (*self.reply.answer, *self.reply.authority, *self.reply.additional)
@@ -112,13 +112,14 @@ class Reading:
         assert signature.ttl == rrset.ttl
         labels = int(signature[0].labels)
         if rrset.name.is_wild() and labels < len(rrset.name) - 2:
-            # dnspython refuses a QNAME with an asterisk that another wildcard answers.
+            # Work around dnspython, which rejects a literal `*` QNAME that is answered by a higher
+            # wildcard.
             rrset = dns.rrset.from_rdata_list(_plain(rrset.name), rrset.ttl, list(rrset))
             signature = dns.rrset.from_rdata_list(rrset.name, signature.ttl, list(signature))
         dns.dnssec.validate(rrset, signature, {zone: keys}, now=self.trust.now)
         return labels
 
-    # --- what is missing ----------------------------------------------------------------------
+    # --- proofs of nonexistence -------------------------------------------------------------------
 
     def _links(self, zone: Names) -> Iterator[dns.rrset.RRset]:
         for rrset in self.reply.authority:
@@ -139,7 +140,8 @@ class Reading:
         links = list(self._links(zone))
         soa = self._get(zone, SOA)
         if soa is None:
-            # A chain may end where another zone begins, and the resolver follows it.
+            # An answer without an SOA may be a CNAME chain that leads into another zone, where the
+            # resolver continues.
             if name == self.question.name or any(
                 each.rdtype == NS for each in self.reply.authority
             ):
@@ -176,7 +178,7 @@ class Reading:
         following = link[0].next
         is_last = following <= link.name
         if following.is_subdomain(name) and not is_last:
-            return False  # it is there, if only as an empty non-terminal
+            return False  # The name exists, at least as an empty non-terminal.
         types = _types(link)
         if name.is_subdomain(link.name) and name != link.name:
             # RFC 6840, section 4.1: a delegation proves nothing about names below it.
@@ -201,7 +203,8 @@ class Reading:
         for link in links:
             types = _types(link)
             if link.name == name:
-                # DS is asked of the parent, whose link has no SOA, unless we have no parent.
+                # A DS denial must use the parent's NSEC, which has no SOA bit, unless we do not
+                # serve the parent.
                 assert rrtype != DS or is_apex or SOA not in types
                 return rrtype not in types and CNAME not in types
             if link.name < name and link[0].next.is_subdomain(name):
@@ -224,7 +227,7 @@ def _types(link: dns.rrset.RRset) -> set[int]:
 
 
 def check_reply(wire: bytes, trust: Trust) -> None:
-    """Check that a reply to a query with DO proves all that it says."""
+    """Assert that a reply to a query with the DO bit passes DNSSEC validation."""
     reply = dns.message.from_wire(wire)
     assert reply.flags & dns.flags.QR
     Reading(reply, trust).check()

@@ -1,1 +1,1 @@
-"""Small worlds of zones, hosts and verdicts, as values."""
+"""Builders of small in-memory test data: zones, hosts and health states."""

@@ -16,7 +16,7 @@ zones:
       mx1: {role: [secondary, primary], min_healthy: 50%, ttl: 2m, max_answers: 3}
       sub.mx2: {addresses: [203.0.113.10], health: {check: tcp, port: 26}}
 """
-# One host and one profile; the domains follow.
+# A configuration with one host and one profile; tests append the domains.
 FILTERED = """\
 nodes: {server1: {primary: 192.0.2.11}}
 zones:
@@ -35,7 +35,7 @@ OF_FILES = f"""\
 
 
 def load_text(directory: Path, text: str) -> Config:
-    """Return the configuration that `text` writes, with its other files in `directory`."""
+    """Write `text` as the configuration file in `directory`, and load it."""
     path = directory / "rrdns.yaml"
     path.write_text(text)
     return load(path).config

@@ -1,4 +1,4 @@
-"""Hosts and their healths in a few letters, for tests of selection."""
+"""A compact notation for MX hosts and their health states, for tests of address selection."""
 
 import re
 
@@ -14,7 +14,10 @@ LETTERS = {"u": Health.UP, "d": Health.DOWN, "?": Health.UNKNOWN, "p": Health.PE
 def make_host(
     v4: str, v6: str = "", min_healthy: MinHealthy = ONE
 ) -> tuple[Host, dict[TargetKey, Health]]:
-    """Return a host and its healths from words such as ``u d 2u``: a tier (1) and a state each."""
+    """Return a host and its health states from words such as ``u d 2u``.
+
+    Each word is one address: an optional tier (default 1) and a letter for its state.
+    """
     members: list[Member] = []
     healths: dict[TargetKey, Health] = {}
     for form, words in (("192.0.2.{}", v4), ("2001:db8::{}", v6)):
@@ -40,13 +43,13 @@ def percent(value: int) -> MinHealthy:
 
 
 _DEFERS = Condition(Response.DEFERS)
-# The letters of `situation`, beside those of LETTERS.
+# The letters that `situation` accepts in addition to those in LETTERS.
 CONDITIONS = {
-    "t": (Health.DOWN, _DEFERS),  # talks
+    "t": (Health.DOWN, _DEFERS),  # Speaks SMTP, but defers mail.
     "r": (Health.DOWN, Condition(Response.REJECTS)),
     "a": (Health.DOWN, Condition(Response.ACCEPTS, is_draining=True)),  # drained by its agent
     "x": (Health.UNFIT, ORDINARY),
-    "l": (Health.UNKNOWN, Condition(is_unchecked=True)),  # a local error
+    "l": (Health.UNKNOWN, Condition(is_unchecked=True)),  # Not checked because of a local error.
     "b": (Health.UP, Condition(was_busy=True)),
     "f": (Health.DOWN, _DEFERS._replace(is_full=True)),
     "F": (Health.DOWN, _DEFERS._replace(is_full=True, was_busy=True)),
@@ -57,7 +60,7 @@ CONDITIONS = {
 
 
 def situation(v4, v6="", min_healthy=ONE):
-    """Return a host, its healths and its conditions from words such as ``u t 2h``."""
+    """Return a host, its health states and SMTP conditions from words such as ``u t 2h``."""
     plain = (re.sub("[^0-9 ]", "u", words) for words in (v4, v6))
     host, healths = make_host(*plain, min_healthy)
     conditions = {}

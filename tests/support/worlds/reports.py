@@ -1,4 +1,4 @@
-"""Reports on small configurations, for tests of single checks."""
+"""Creates `Report` objects for small configurations, to test single validation rules."""
 
 from collections.abc import Iterable
 
@@ -7,7 +7,7 @@ from rrdns.config.report import Report
 
 
 def make_report(text: str = "{}", unsure: Iterable[str] = ()) -> Report:
-    """Return the report on a configuration's text; there are no problems yet."""
+    """Return an empty `Report` for a configuration's text."""
     document, problems = read_document("rrdns.yaml", text)
     assert problems == []
     return Report(document, unsure)

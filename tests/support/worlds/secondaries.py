@@ -1,4 +1,4 @@
-"""A world with secondaries, and what they ask; dnspython checks what they get."""
+"""Test zones with secondaries, and helpers to send their requests; dnspython checks replies."""
 
 import ipaddress
 import time
@@ -36,7 +36,7 @@ ADDRESS = "198.51.100.54"
 
 
 def listing() -> Listing:
-    """Return a catalog with the serial 9 that had one member less at 8."""
+    """Return a catalog zone at serial 9, whose journal adds one member since serial 8."""
     before, after = (catalog.soa(serial).rdatas[0] for serial in (8, 9))
     added = tuple(catalog.member(from_text("customer.test"), None))
     return Listing(CATALOG, 9, 0, Journal((Change(before, after, (), added),), 1))

@@ -1,4 +1,4 @@
-"""A seeded simulation of senders, resolvers, sick and full nodes, and their health checks.
+"""A seeded simulation of senders, resolvers, faulty and busy nodes, and their health checks.
 
 The state machine, the conditions and the selection are the real ones. Time is simulated. Senders
 act as Postfix does: they shuffle an answer and go on to the next address after a failure.
@@ -30,7 +30,7 @@ RESULTS = {
 
 @dataclass
 class Node:
-    """`illness` returns a key of RESULTS for a time and a random number."""
+    """A simulated node; `illness` maps a time and a random number to a key of RESULTS."""
 
     illness: object = lambda now, chance: "ok"
     limit: int = 1000
@@ -43,7 +43,7 @@ class Node:
 
 @dataclass
 class Outcome:
-    """`answers` has the node numbers of each second, `delays` the seconds of each mail."""
+    """Simulation results: the nodes in DNS at each second, and each mail's delay in seconds."""
 
     answers: list = field(default_factory=list)
     delays: list = field(default_factory=list)
@@ -75,7 +75,7 @@ class Simulation:
         self.outcome, self.now, self._events, self._order = Outcome(), 0.0, [], itertools.count()
 
     def run(self, start=60, end=600):
-        """Return what happened between two times; before `start`, caches still have old answers."""
+        """Simulate until `end`; results count from `start`, when cached answers have expired."""
         self.start = start
         for number in range(len(self.nodes)):
             self._start(self._check(number))

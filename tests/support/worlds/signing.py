@@ -1,4 +1,4 @@
-"""Worlds that are signed with keys made for tests."""
+"""Signs test zones with deterministic DNSSEC keys."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -29,7 +29,7 @@ def make_key(
 
 
 def world_of(snapshot: Snapshot) -> World:
-    """Return the zones and domains of a snapshot as signing takes them."""
+    """Return a snapshot's zones and domains as the `World` that the signing code takes."""
     apexes = (*snapshot.zones, *snapshot.domains)
     above = {apex[offset:] for apex in apexes for offset in list(suffix_offsets(apex))[1:]}
     return World(snapshot.zones, snapshot.profiles, snapshot.domains, above)
@@ -42,9 +42,9 @@ def signed(
     before: Snapshot | None = None,
     timing: Timing = USED,
 ) -> Snapshot:
-    """Return a snapshot with all zones and profiles signed, but for those in `unsigned`.
+    """Return a snapshot with all zones and profiles signed, except those in `unsigned`.
 
-    Of `before`, another snapshot, the signatures are kept that still hold.
+    Signatures from the snapshot `before` are reused if they are still valid.
     """
     known = None if before is None else before.signed
     holders: list[Holder] = [*snapshot.zones]

@@ -44,7 +44,7 @@ def host(name: str, *addresses: str, ttl_seconds: int = 60) -> Host:
 
 
 def host_answers(found: Host) -> dict[tuple[Name, int], HostAnswer]:
-    """Return answers with every address in, turned by one at each step."""
+    """Return a host's answers with all addresses, one variant per round-robin position."""
     answers = {}
     for family in Family:
         members = found.considered(family)

@@ -1,6 +1,6 @@
-"""Hypothesis strategies: small worlds of zones, profiles and hosts, and packets about them.
+"""Hypothesis strategies for small sets of zones, profiles and hosts, and for queries to them.
 
-Names are made of a few labels, so that zones, delegations, wildcards and aliases meet often.
+Names are drawn from a few labels, so that zones, delegations, wildcards and aliases often overlap.
 """
 
 from collections.abc import Mapping
@@ -52,7 +52,7 @@ needs: SearchStrategy[MinHealthy] = st.one_of(
 
 @st.composite
 def names(draw: DrawFn) -> Name:
-    """A name at, below or beside the worlds' apexes."""
+    """Draw a name at, below or outside the generated zones' apexes."""
     return draw(prefixes) + draw(st.one_of(apexes, st.just(b"\5other\0"), st.just(ROOT)))
 
 
@@ -103,7 +103,7 @@ def _contents(draw: DrawFn, hosts: Mapping[Prefix, Host]) -> Contents:
 def _uncovered(
     hosts: Mapping[Prefix, Host], rrsets: Mapping[Prefix, Mapping[int, RRset]]
 ) -> dict[Prefix, Host]:
-    # A configuration refuses a host at or below a delegation.
+    # Drop hosts at or below a delegation, which a real configuration would reject.
     cuts = {owner for owner, types in rrsets.items() if owner and NS in types}
     return {
         prefix: host
@@ -149,7 +149,7 @@ def _hosts(draw: DrawFn, apex: Name, hidden_by: frozenset[Name]) -> dict[Prefix,
 
 @st.composite
 def _with_fallbacks(draw: DrawFn, zones: Mapping[Name, Zone]) -> dict[Name, Zone]:
-    """The zones with hosts that fall back to some host before them, so that none does to itself."""
+    """Give hosts random fallbacks, always to an earlier host, so that there are no cycles."""
     before: list[Name] = []
     found = {}
     for apex, zone in zones.items():
@@ -166,7 +166,7 @@ def _with_fallbacks(draw: DrawFn, zones: Mapping[Name, Zone]) -> dict[Name, Zone
 def _with_whole(
     draw: DrawFn, zones: Mapping[Name, Zone], profiles: Mapping[str, Profile]
 ) -> Mapping[Name, Zone]:
-    """The zones, of which some without hosts are those of filtered domains under their profile."""
+    """Turn some zones without MX hosts into hosted zones of filtered domains with a profile."""
     found = {}
     for apex, zone in zones.items():
         if not zone.contents.hosts and draw(st.booleans()):
@@ -179,7 +179,7 @@ def _with_whole(
 
 @st.composite
 def configs(draw: DrawFn) -> Config:
-    """A configuration as the checks let it pass, in what decides answers."""
+    """Draw a configuration that is valid in all the settings that affect answers."""
     taken = draw(st.lists(apexes, min_size=1, max_size=4, unique=True))
     cut = draw(st.integers(0, len(taken)))
     zones = {
@@ -212,13 +212,13 @@ def configs(draw: DrawFn) -> Config:
 
 
 def healths(config: Config) -> SearchStrategy[Mapping[TargetKey, Health]]:
-    """Any state of every target."""
+    """Draw a health state for every checked address."""
     keys = [target.key for target in targets_of(config)]
     return st.fixed_dictionaries({key: st.sampled_from(list(Health)) for key in keys})
 
 
 def overrides() -> SearchStrategy[Overrides]:
-    """What operators may have said of the nodes and their roles."""
+    """Draw operator overrides for nodes and their roles."""
     said = st.builds(Override, st.sampled_from((Verdict.UP, Verdict.DOWN)), st.just(float(NOW)))
     places = st.tuples(st.sampled_from(NODES), st.sampled_from((None, *ROLES)))
     return st.dictionaries(places, said, max_size=3)
@@ -236,7 +236,7 @@ class Asked:
 
 @st.composite
 def _cookies(draw: DrawFn, client: bytes) -> bytes:
-    """The data of a COOKIE option: valid ones of all ages, of others, and rubbish."""
+    """Draw COOKIE option data: valid cookies of any age, other clients' cookies, or garbage."""
     client_cookie = draw(st.sampled_from((b"clientck", b"\0" * 8)))
     how = draw(st.sampled_from(("client", "made", "made", "junk")))
     if how == "client":

@@ -58,7 +58,7 @@ domains:
 
 
 def configure(text: str = CONFIGURATION, files: Mapping[str, str] | None = None) -> Config:
-    """Return the configuration that `text` writes, with other files beside it."""
+    """Load `text` as a configuration; `files` are written to the same directory."""
     with tempfile.TemporaryDirectory() as directory:
         for name, content in (files or {}).items():
             Path(directory, name).write_text(content)
@@ -76,14 +76,14 @@ def snapshot_of(
 
 @cache
 def usual() -> tuple[Config, Snapshot, Table]:
-    """Return CONFIGURATION, its snapshot and its table; all who ask share them."""
+    """Return the default test configuration, its snapshot and its table, shared by all callers."""
     config = configure()
     snapshot = make_snapshot(config, {})
     return config, snapshot, compile_table(snapshot, 1)
 
 
 def expected(packet: bytes, snapshot: Snapshot, slot: int = UDP4, turn: int = 0) -> bytes | None:
-    """Return what the responder says when each rotation has made `turn` steps."""
+    """Return the responder's reply at round-robin position `turn`."""
     return respond(
         packet,
         snapshot,
@@ -99,7 +99,7 @@ def rcode(reply: bytes | None) -> int:
 
 
 def first_address(reply: bytes | None, rrtype: int = 1) -> bytes:
-    """Return the packed address that leads the answer of a reply without compression in RDATA."""
+    """Return the packed first address in a reply's answer; RDATA must be uncompressed."""
     assert reply is not None
     assert int.from_bytes(reply[6:8], "big") > 0
     record = reply.index(0, 12) + 5

@@ -63,7 +63,7 @@ def state(
 
 
 def answer(of: Host, family: Family, out: Mapping[str, Health], failopen: bool) -> HostAnswer:
-    """Answer with the members that are not in `out`, or with all of them."""
+    """Return a host's answer without the addresses in `out`, or with all if `failopen`."""
     choices = tuple(
         Choice(
             one,

@@ -1,4 +1,4 @@
-"""The contents of whole zones: a plain one, and one with everything that is read differently."""
+"""Sample hosted zones: a plain one, and one with all the special cases of zone file syntax."""
 
 from dataclasses import replace
 

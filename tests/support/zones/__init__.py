@@ -1,1 +1,1 @@
-"""Zone files of many makes."""
+"""Generators of zone files in the styles of many programs."""

@@ -1,10 +1,10 @@
-"""Zones as owners may have them: names of all shapes, each in a place of its own, at random."""
+"""Generates random customer zones with many kinds of names, each in its own subtree."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from random import Random
 
-# What one place has; {n} is its number. The second part has names to ask for beside the owners.
+# Templates for one subtree, with {n} as its number: the zone file lines, and extra names to query.
 _PLACES = (
     ("host{n} A 192.0.2.{n}\nhost{n} AAAA 2001:db8::{n}", "x.host{n}"),
     ("to{n} CNAME target{n}\ntarget{n} A 192.0.2.{n}", "x.to{n}"),
@@ -23,7 +23,7 @@ _PLACES = (
     ("p{n} PTR Host.elsewhere.example.\np{n} TYPE65280 \\# 2 0a0b", ""),
     ('n{n} NAPTR 10 20 "S" "SIP+D2U" "" _sip._udp.n{n}', "_udp.n{n}"),
 )
-# What only some servers take. BIND and Knot redirect by DNAME, and leave out what is elsewhere.
+# Templates that only some servers accept, such as DNAME for BIND and Knot.
 _OTHERS = {
     "bind": ("old{n} DNAME new{n}\nx.new{n} A 192.0.2.{n}", "x.old{n} y.old{n}"),
     "knot": ("old{n} DNAME new{n}\nx.new{n} A 192.0.2.{n}", "x.old{n} y.old{n}"),
@@ -40,7 +40,7 @@ class Owned:
 
 
 def owned(kind: str, places: int, seed: int) -> Owned:
-    """Return a zone that a kind of server takes; the same seed makes the same one."""
+    """Return a random zone that the server `kind` accepts; deterministic for each seed."""
     random = Random(f"{kind} {seed}")
     lines: list[str] = []
     names: dict[str, None] = {}

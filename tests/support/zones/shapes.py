@@ -1,7 +1,7 @@
-"""Zone files as panels, name servers and providers write them: shapes of many makes.
+"""Generates zone files in the styles of hosting panels, name servers and DNS providers.
 
-Each maker gets a domain and a source of randomness, and returns the text of one file. All have a
-website at `www` with the address that `address_of` returns, so that a test can say what was read.
+Each generator takes a domain and a random source, and returns the text of one file. Every file has
+`www` with the address from `address_of`, so that a test can check what was read.
 """
 
 from collections.abc import Callable, Mapping
@@ -26,7 +26,7 @@ def _dkim(random: Random, at_once: int = 250) -> str:
 
 
 def cpanel(domain: str, random: Random) -> str:
-    """cPanel: a comment ahead, TTLs everywhere, names in both forms."""
+    """cPanel style: a leading comment, explicit TTLs, and both relative and absolute names."""
     ttl = random.choice((14400, 3600, 86400))
     services = ("cpanel", "webdisk", "whm", "webmail", "cpcontacts", "cpcalendars")
     lines = [
@@ -198,7 +198,7 @@ www                     A\t{address_of(domain)}
 
 
 def tinydns(domain: str, random: Random) -> str:
-    """What converters make of tinydns-data: no `$TTL`, seconds of djbdns's defaults."""
+    """Converted tinydns-data: no `$TTL`, and djbdns's default TTLs and timers."""
     timers = f"{_serial(random)} 16384 2048 1048576 2560"
     return f"""{domain}. 2560 IN SOA a.ns.{domain}. hostmaster.{domain}. {timers}
 {domain}. 259200 IN NS a.ns.{domain}.
@@ -269,7 +269,7 @@ MAKERS: Final[Mapping[str, Maker]] = {
 
 
 def changed(text: str, random: Random) -> str:
-    """Return a text with an accident: cut, a line lost or twice, characters turned or put in."""
+    """Return the text with random damage: truncation, a lost or repeated line, or typos."""
     at = random.randrange(len(text))
     lines = text.splitlines(keepends=True)
     number = random.randrange(len(lines))
