@@ -68,7 +68,7 @@ def status(path: str, name: str | None, as_json: bool) -> None:
     for trouble in (*report.get("troubles", ()), *report.get("others", ())):
         click.echo(trouble)
     if not zones and not report.get("troubles"):
-        click.echo("no zone is signed: set dnssec: true at a zone or profile")
+        click.echo("no zone is signed: set dnssec: true for a zone or profile")
     for zone in zones:
         for line in _lines(zone):
             click.echo(line)
@@ -90,7 +90,7 @@ def ds(path: str, name: str | None, digest: str, form: str, as_json: bool) -> No
     report = client.fetch_signed(server, name)
     kind = "dnskey" if form == "dnskey" else digest
     if name is not None and kind not in report["records"]:
-        raise click.UsageError("each domain of a profile has a DS of its own: name the domain")
+        raise click.UsageError("each domain of a profile has its own DS: give a domain name")
     zones = report["zones"] if name is None else [report]
     _warn(report)
     records = [
@@ -221,7 +221,9 @@ def export(path: str, name: str, directory: str, as_json: bool) -> None:
     source = _directory(load(path, tolerant=True).config)
     now, apex = int(time.time()), holder_of(name)
     if isinstance(apex, str):
-        raise click.UsageError("a profile's key is exported for one domain at a time: name it")
+        raise click.UsageError(
+            "a profile's key is exported for one domain at a time: give a domain name"
+        )
     owner = apex
     if not source.read([apex])[apex]:
         # The domain uses its profile's key. Only the server has all domain lists to look it up in.
@@ -232,7 +234,9 @@ def export(path: str, name: str, directory: str, as_json: bool) -> None:
     if not keys:
         raise RrdnsError(f"{source.path} has no key of {name}")
     if (state := phase(keys, now)) is not Phase.SIGNED:
-        raise UnsafeError(f"a change is under way ({state}): wait until it ends, see dnssec status")
+        raise UnsafeError(
+            f"a key change is in progress ({state}): wait until it ends; see rrdns dnssec status"
+        )
     target = KeyDirectory(Path(directory))
     for key in keys:
         target.write(key, state_text(key, now, is_single=have_no_zsk(keys)))
@@ -258,7 +262,7 @@ def _holder(config: Config, name: str) -> Holder:
 
 def _directory(config: Config) -> KeyDirectory:
     if config.dnssec.keys is None:
-        raise click.UsageError("there is no place for keys: set dnssec.keys")
+        raise click.UsageError("no place for keys is configured: set dnssec.keys")
     return KeyDirectory(Path(config.dnssec.keys))
 
 

@@ -50,7 +50,10 @@ def about_keys(path: str, config: Config) -> Iterator[Problem]:
                 yield Problem(path, 1, 1, "dnssec.keys", line, Severity.WARNING)
             continue
         if keys is None and is_zone and (strangers := sorted(map(to_text, owners - signed))):
-            text = f"there is a key of {strangers[0]} and none of {name}, which gets a new one"
+            text = (
+                f"found a key for {strangers[0]} but none for {name}, so a new key will be"
+                " generated"
+            )
             yield Problem(path, 1, 1, "dnssec.keys", f"{directory}: {text}", Severity.WARNING)
     for remark in (*key_files.remarks.values(), *key_files.exposed):
         yield Problem(path, 1, 1, "dnssec.keys", remark, Severity.WARNING)

@@ -23,7 +23,8 @@ def read_settings(
     keys = default_keys if model.keys is None else posixpath.join(directory, model.keys)
     if model.validity - model.refresh <= INCEPTION_SECONDS:
         message = (
-            "must be more than an hour shorter than validity: signatures begin an hour in the past"
+            "must be more than an hour shorter than validity, because signatures are backdated by"
+            " an hour"
         )
         report.error(report.at("dnssec", "refresh"), message)
     for section, models in (("zones", root.zones), ("profiles", root.profiles)):
@@ -36,8 +37,8 @@ def read_settings(
             is_long = "expire" in signed.soa.model_fields_set and signed.soa.expire > model.refresh
             if signed.dnssec and root.transfers.secondaries and is_long:
                 message = (
-                    "without this server, secondaries would answer with expired signatures:"
-                    " at most dnssec.refresh is safe"
+                    "if this server is down that long, secondaries serve expired signatures: set"
+                    " it no higher than dnssec.refresh"
                 )
                 report.warning(report.at(section, key, "soa", "expire"), message)
     return DnssecSettings(
@@ -59,8 +60,8 @@ def lint_signatures(
         holder = each.path[1] if each.apex is None else each.apex
         if holder in signed and each.contents.soa.expire_seconds > settings.refresh_seconds:
             message = (
-                "soa.expire is over dnssec.refresh: without this server, secondaries answer with"
-                " expired signatures until the zone expires, and resolvers reject those"
+                "soa.expire is longer than dnssec.refresh: if this server stays down, secondaries"
+                " serve expired signatures, which resolvers reject, until the zone expires"
             )
             report.warning(report.at(*each.path, "soa", "expire"), message)
 
@@ -87,9 +88,9 @@ def still_signed(
             section, key = paths[holder]
             name = key if section == "zones" else f"profile:{key}"
             message = (
-                "this was signed, and without signatures it is bogus while the parent has a DS:"
-                f" set it to true, run rrdns dnssec withdraw {name}, and wait until that has"
-                " finished"
+                "this was signed: turning DNSSEC off breaks validation while the parent has a DS."
+                f" Set dnssec: true again, run rrdns dnssec withdraw {name}, and wait until that"
+                " has finished"
             )
             place = report.at(section, key, "dnssec")
             problems.append(Problem(place.file, place.line, place.column, place.path, message))

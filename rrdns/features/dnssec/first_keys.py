@@ -73,7 +73,7 @@ def first_keys(
     for holder, each in asked.items():
         profile = profile_of(config, holder)
         if profile is not None and profile not in found:
-            text = f"profile:{profile} has no key yet, and its whole zones begin with that one"
+            text = f"profile:{profile} has no key yet, and its hosted zones need that key"
             refusals[holder] = refusals.get(profile) or OtherKeyError(text)
         if holder in refusals or (each.apex is None and each.others):
             continue
@@ -150,7 +150,7 @@ def _query_peers(
             if holder not in refusals and (each.place or (is_late and silent[holder]))
         }
         if is_start:
-            text = "is not signed yet: its other name servers are asked for their keys first"
+            text = "is not signed yet: rrdns first checks whether its other name servers have a key"
             refusals |= {each: UndecidedError(f"{holder_text(each)} {text}") for each in asked}
             break
         if asked:
@@ -206,8 +206,8 @@ def unasked(holder: Holder, found: Company) -> str | None:
         return None
     names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
     return (
-        f"the addresses of {names} are unknown here, so their keys cannot be checked: each name"
-        f" server of {holder_text(holder)} needs the same one. Name the others in other_servers"
+        f"the addresses of {names} are unknown here, so their keys cannot be checked. All name"
+        f" servers of {holder_text(holder)} need the same key: list them in other_servers"
     )
 
 
@@ -223,7 +223,7 @@ def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) ->
             text = "without signatures: sign it there, with the same keys, before the parent has"
             return f"{server.address} answers {name} {text} the DS"
         if old := theirs & ended:
-            text = "which is retired here: copy the key files there, and reload"
+            text = "which is retired here: copy the key files to that server, and reload it"
             return f"{server.address} has the key {tag_of(min(old))} of {name}, {text}"
         if ours & theirs:
             return _partial_mismatch_message(
@@ -261,7 +261,7 @@ def _partial_mismatch_message(
         return f"{server.address} has the key {tag_of(rdata)} of {name}, {where}"
     key = min((key for key in known if key.dnskey in ours), key=lambda key: key.tag)
     if key.timing.sync_delete is not None:
-        text = "is retired: copy the key files of that server here, and reload"
+        text = "is retired: copy that server's key files to this one, and reload"
         return f"at {server.address}, the key {key.tag} of {name} {text}"
     text = f"copy {key.file_stem}.* there, and reload"
     return f"{server.address} lacks the key {key.tag} of {name}: {text}"

@@ -96,7 +96,7 @@ class KeyDirectory:
         if private.stat().st_mode & _OF_OTHERS:
             # Only warn about loose file permissions: copies and restored backups often have them,
             # and the key is needed.
-            text = "group or others may use this file: run chmod 600"
+            text = "group or others may access this file: run chmod 600"
             self.exposed.append(f"{private}: {text} {private}")
 
     def _is_over(self, stem: str, now: int) -> bool:
@@ -124,12 +124,12 @@ class KeyDirectory:
         early, found = too_early(read, now), lasting(read, now)
         if early is not None:
             since, at = (_clock(each) for each in (early.timing.activate or 0, now))
-            text = f"signs from {since}, and this machine's clock says {at}"
-            hint = f"if that is right, {self._activation_hint(name, early)}"
+            text = f"is not active until {since}, but this machine's clock says {at}"
+            hint = f"if the clock is right, {self._activation_hint(name, early)}"
             self.remarks[holder] = f"the key {early.tag} of {name} {text}: {hint}"
         if any(key.is_active(now) for key in found):
             if not any(key.is_entry_point for key in found):
-                text = f"the key {found[0].tag} of {name} is a ZSK, and no DS belongs to it"
+                text = f"the key {found[0].tag} of {name} is only a ZSK, which has no DS"
                 self.remarks[holder] = f"{self.path}: {text}: copy the KSK of {name}, too"
             return found
         if found and all((key.timing.delete or math.inf) <= now for key in found):
@@ -144,7 +144,9 @@ class KeyDirectory:
                 )
             raise KeyFileError(f"{self.path}: {message}")
         if was_signed:
-            message = f"the key of {name} is gone: put its files back, the zone is bogus without it"
+            message = (
+                f"the key of {name} is missing: restore its files, or the zone fails validation"
+            )
             message += ". If the key files are lost, see rrdns dnssec generate --help"
             raise KeyFileError(f"{self.path}: {message}")
         stray = self._strays.why_not(owner, name)
@@ -156,7 +158,10 @@ class KeyDirectory:
 
     def lacks(self, name: str) -> KeyFileError:
         """Return the error for a zone or profile that has no key and may not generate one."""
-        message = f"there is no key of {name}: put its files there, or set dnssec.generate"
+        message = (
+            f"there is no key of {name}: copy its key files into this directory, or set"
+            " dnssec.generate"
+        )
         return KeyFileError(f"{self.path}: {message}")
 
     def _activation_hint(self, name: str, key: Key) -> str:
@@ -223,7 +228,7 @@ class KeyDirectory:
         with suppress(OSError, ValueError):
             other = read_private(KeyFileName(key.owner, key.algorithm, key.tag), start_of(private))
             if other.private != key.private:
-                text = f"another key has the tag {key.tag}, too, and so the name of this file"
+                text = f"another key has the same tag ({key.tag}), and so the same file name"
                 message = f"{private}: {text}: roll one of them over on the old server first"
                 raise KeyFileError(message)
         texts = {"private": key.private_text(), "key": key.public_text()}
@@ -293,7 +298,7 @@ def _why_unreadable(error: OSError, command: str = "chown") -> str:
         # This runs in the server, so the current user is the one who needs access.
         return f"cannot be read: {error.strerror}: run {command} {_user()} {error.filename}"
     if isinstance(error, FileNotFoundError):
-        return f"cannot be read: {error.strerror}: copy it, too, or take it from the backup"
+        return f"cannot be read: {error.strerror}: copy this file too, or restore it from a backup"
     return f"cannot be read: {error.strerror}"
 
 

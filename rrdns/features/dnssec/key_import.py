@@ -57,10 +57,10 @@ def read_key(public: bytes, private: bytes) -> Key:
     check_algorithm(algorithm)
     fields_found = _private_fields(_text(private))
     if _algorithm(fields_found) != algorithm:
-        raise ValueError("the .private file has another algorithm than the .key file")
+        raise ValueError("the .private file and the .key file have different algorithms")
     key = Key(owner, flags, algorithm, _private_octets(fields_found), _timing(fields_found))
     if key.dnskey[4:] != octets:
-        text = "the .key and the .private file are not of the same key, or damaged"
+        text = "the .key and .private files belong to different keys, or are damaged"
         raise ValueError(f"{text}: copy both again")
     return key
 
@@ -94,7 +94,9 @@ def read_private(key_name: KeyFileName, private: bytes) -> Key:
         key = Key(key_name.owner, flags, algorithm, octets, timing)
         if key.tag == key_name.tag:
             return key
-    raise ValueError("its .key file is missing, and the name is not that of this key: copy both")
+    raise ValueError(
+        "its .key file is missing, and the file name does not match the key: copy both files"
+    )
 
 
 def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:

@@ -229,8 +229,8 @@ def _save(file: PresignatureFile, presignatures: Presignatures) -> None:
 def _tell_unsigned(names: Sequence[Name]) -> None:
     if names:
         _log.warning(
-            "event=domains_changed_key count=%d: resolvers that validate refuse their answers while"
-            " the parent has the old DS: %s",
+            "event=domains_changed_key count=%d: these domains fail DNSSEC validation while the"
+            " parent has the old DS: %s",
             len(names),
             abridged([to_text(name) for name in names[:_SHOWN]], _SHOWN, len(names)),
         )

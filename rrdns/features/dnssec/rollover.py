@@ -129,7 +129,7 @@ def begin_roll(keys: Sequence[Key], old_seconds: int, now: int) -> tuple[Timing,
     """
     if (current := phase(keys, now)) is not Phase.SIGNED:
         raise UnsafeError(
-            f"a change is under way ({current}): wait until it has finished, see dnssec status"
+            f"a key change is in progress ({current}): wait until it ends; see rrdns dnssec status"
         )
     ready = now + old_seconds + PUBLISH_SECONDS
     new_timing = Timing(created=now, publish=now, activate=now, sync_publish=ready)
@@ -159,7 +159,7 @@ def begin_withdrawal(keys: Sequence[Key], now: int) -> list[Key]:
     """Start a withdrawal: return the keys, updated so that CDS requests removal (RFC 8078)."""
     if (current := phase(keys, now)) is not Phase.SIGNED:
         raise UnsafeError(
-            f"a change is under way ({current}): wait until it has finished, see dnssec status"
+            f"a key change is in progress ({current}): wait until it ends; see rrdns dnssec status"
         )
     return [_with(key, sync_delete=now) for key in keys if key.is_active(now)]
 
@@ -174,10 +174,14 @@ def note_ds_seen(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
         return []
     if current is Phase.NEW_KEY:
         ready = max(key.timing.sync_delete or 0 for key in keys)
-        message = f"the new key is not in all caches yet: wait {ready - now} s, and then for the DS"
+        message = (
+            f"the new key is not in all caches yet: wait {ready - now} s, then submit the new DS"
+        )
         raise UnsafeError(message)
     if current is not Phase.NEW_DS:
-        raise UnsafeError(f"no key waits for its DS ({current}): begin with dnssec roll")
+        raise UnsafeError(
+            f"no rollover is waiting for a new DS ({current}): start one with dnssec roll"
+        )
     changed, end = [], now + ttl_seconds + PUBLISH_SECONDS
     for key in keys:
         if key.timing.sync_delete is not None and key.is_active(now):
@@ -241,7 +245,9 @@ def next_step(keys: Sequence[Key], now: int) -> tuple[str, int | None]:
         ready = max(key.timing.sync_delete or 0 for key in keys)
         return "the new key is offered to the parent once it is in all caches", ready
     if current is Phase.NEW_DS:
-        return "give the parent the new DS alone (dnssec ds), then: dnssec roll --ds-seen", None
+        return (
+            "replace the DS at the parent with the new one (dnssec ds), then: dnssec roll --ds-seen"
+        ), None
     if current is Phase.OLD_KEY:
         return "the old key is removed once its DS has expired from caches", end
     if current is Phase.WITHDRAWING:
@@ -255,7 +261,7 @@ def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None
     """Return advice about the DS at the parent for a zone outside a rollover, or None."""
     hand_in = "submit the DS (dnssec ds) once all name servers sign with this key"
     if state is ParentState.FOREIGN:
-        return "the parent has the DS of another key: replace it by this one's (dnssec ds)"
+        return "the parent has the DS of another key: replace it with the output of dnssec ds"
     if state is ParentState.MISSING:
         return hand_in
     is_new = any((key.timing.activate or 0) > now - NEW_SECONDS for key in keys)

@@ -79,8 +79,8 @@ class Rollovers(Component):
     def unusable(self) -> list[str]:
         """Describe the zones that should be signed but are not, which no other report lists."""
         ended = [
-            f"{name} was withdrawn, and has no signatures: set dnssec: false there. To sign it"
-            f" again, run rrdns dnssec generate {name}, and reload"
+            f"{name} is unsigned because DNSSEC was withdrawn: set dnssec: false for it. To sign"
+            f" it again, run rrdns dnssec generate {name}, and reload"
             for name in map(holder_text, self._signing.current.ended)
         ]
         return [*self._signing.troubles(), *ended]

@@ -37,7 +37,7 @@ class StrayKeys:
             key_name = None if usual is None else read_file_name(usual)
             if key_name is None:
                 what = f"{file}: the file name does not say which zone this key belongs to"
-                return f"{what}: run rrdns dnssec import {name} FILE, and remove it here"
+                return f"{what}: run rrdns dnssec import {name} FILE, then delete this file"
             if key_name.owner == owner:
                 what = f"{file}: this key of {name} is in the wrong place"
                 return f"{what}: move it to {self._path / str(usual)}"

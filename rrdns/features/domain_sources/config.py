@@ -38,7 +38,7 @@ class Here(NamedTuple):
     def warn_of_password(self, url: str, file: str) -> None:
         """Warn if `url` contains a password, and suggest the configuration key `file` instead."""
         if urls.has_password(url):
-            message = f"the URL contains a password: put it into a file, and name that as {file}"
+            message = f"the URL contains a password: move it to a file, and give its path as {file}"
             self.report.warning(self.report.at(*self.path, "url"), message)
 
 

@@ -49,7 +49,7 @@ def unpacked(body: bytes, codings: str) -> bytes:
     """
     for coding in reversed(codings.lower().split(",")):
         if coding.strip() in _NOT_ASKED_FOR:
-            text = f"the response is compressed with {coding.strip()}, and only gzip was asked for"
+            text = f"the response is compressed with {coding.strip()}, but only gzip was requested"
             raise FetchError(Trouble.INVALID, text)
         if coding.strip() == "deflate" and body:
             # Some servers send raw deflate data without the zlib header (RFC 9110, section

@@ -37,20 +37,22 @@ def find(document: Any, written: str) -> Iterator[Any]:
     """
     if document is None or isinstance(document, bool):
         # PHP scripts return null or false when their database query fails.
-        raise ValueError(f"the page is {str(document).lower().replace('none', 'null')} and no list")
+        raise ValueError(
+            f"the response is {str(document).lower().replace('none', 'null')}, not a list"
+        )
     selected = [document]
     for step in _steps(written):
         following = [each for value in selected for each in _next(value, step)]
         if following and all(value is None for value in following):
             raise ValueError(
-                f"the page has no {_wanted(step)} where the path {written} has it"
-                f"{_advice(document)}"
+                f"the response has no {_wanted(step)} where the path {written} expects"
+                f" it{_advice(document)}"
             )
         selected = following
     names = [each for value in selected for each in _items(value, [value])]
     if names and all(isinstance(name, dict | list) for name in names):
-        where = f"where the path {written} ends" if written else "in the page"
-        raise ValueError(f"there are objects and no names {where}{_advice(document)}")
+        where = f"where the path {written} ends" if written else "in the response"
+        raise ValueError(f"found objects instead of names {where}{_advice(document)}")
     yield from names
 
 
@@ -84,7 +86,9 @@ def _steps(written: str) -> list[Step]:
         match = _STEP.match(written, place)
         # A dot is allowed only between two keys.
         if match is None or bool(match[1]) != bool((match[2] or match[4]) and place):
-            raise ValueError(f"{shown(written)} is no path such as data[*].name")
+            raise ValueError(
+                f"{shown(written)} is not a valid path: use a form such as data[*].name"
+            )
         number = match[3]
         if match[4]:
             steps.append(KEYS)

@@ -205,7 +205,7 @@ class SqlFetcher(Fetcher):
         connection = connection.execution_options(no_parameters=not some, stream_results=True)
         result = connection.exec_driver_sql(query, (list(some),) if some else None)
         if not result.returns_rows:
-            raise FetchError(Trouble.INVALID, "the query returns no rows: write a SELECT")
+            raise FetchError(Trouble.INVALID, "the statement has no result set: use a SELECT")
         buffers, total = dict[str | None, BytesIO](), 0
         # Read in batches: a million Python strings take many times the memory of their bytes.
         for rows in result.partitions(_ROWS):

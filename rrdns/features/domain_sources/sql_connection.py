@@ -33,8 +33,8 @@ _LIVELINESS = {
 _TOO_LONG = frozenset({"57014", 1969, 3024, 1205})
 # Advice appended to PostgreSQL errors, by SQLSTATE.
 _WAYS_OUT = {
-    "42601": "; the query has to be one SELECT",
-    "22021": "; if the database has no encoding, write client_encoding=latin1 in its address",
+    "42601": "; the query must be a single SELECT",
+    "22021": "; if the database has no encoding, add client_encoding=latin1 to its URL",
 }
 _SQLITE_STEPS = 100_000
 # The offset of the journal mode in an SQLite file header, and its value for WAL.
@@ -98,7 +98,7 @@ def read_address(written: str, password_file: str | None) -> "URL":
 def _for_mysql(host: str | None, query: dict[str, Any]) -> tuple[str | None, dict[str, Any]]:
     """Translate a host and URL options for PyMySQL; raises FetchError for unsupported ones."""
     if words := sorted(_TLS & query.keys()):
-        text = f"for TLS with MySQL, write ssl_ca=FILE in its address instead of {words[0]}"
+        text = f"for TLS with MySQL, use ssl_ca=FILE in the URL instead of {words[0]}"
         raise FetchError(Trouble.LOCAL, text)
     if "charset" in query:
         # The driver spells UTF-8 as "utf8".

@@ -73,8 +73,8 @@ async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) 
                 break
     if not heard:
         text = (
-            "no notification arrives: a pooler such as pgbouncer has to have pool_mode=session, or"
-            " give the address of the database itself"
+            "no notification arrives: a pooler such as pgbouncer needs pool_mode=session. Set"
+            " that, or connect directly to the database"
         )
         raise FetchError(Trouble.REFUSED, text)
     await connection.execute(f"UNLISTEN {channel}")

@@ -89,7 +89,7 @@ class WebPage(Kind):
         """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "headers_file")
         if self.path and self.format == "text":
-            here.error("path", "a path is for format: json")
+            here.error("path", "path requires format: json")
         return self.model_copy(update={"headers_file": here.absolute(self.headers_file)})
 
     def fetcher(self) -> Fetcher:
@@ -150,7 +150,7 @@ class WebFetcher(Fetcher):
                 return lines
             self._settled = digest
             lines = b"\n".join(await self._pages(session))
-        raise FetchError(Trouble.INVALID, "the list changes while its pages are read")
+        raise FetchError(Trouble.INVALID, "the list kept changing while its pages were read")
 
     async def _pages(self, session: "ClientSession") -> list[bytes]:
         """Return the domains of each page; empty if the first page has not changed."""
@@ -197,7 +197,7 @@ class WebFetcher(Fetcher):
         where = ", a part of the page" if response.status == 206 else ""
         if 300 <= response.status < 400 and "Location" in response.headers:
             leads = urls.shown(urljoin(str(response.url), response.headers["Location"]))
-            where = f" and leads to {leads}: write the address of the list itself"
+            where = f" and redirects to {leads}: configure the final URL of the list"
         wait = again_after(response.headers)
         if wait is None and response.status == 429:
             wait = self.refresh_seconds
@@ -282,7 +282,8 @@ def _check_whole(pages: list[_Page]) -> None:
     if last.is_more or more_pages or last.total > items > 0:
         has = f"{items} of {last.total} items" if last.total > items else f"{items} items"
         text = (
-            f"the page has {has}, and no link to the others: use a URL that returns the whole list"
+            f"the response has {has}, but no link to the next page: use a URL that returns the"
+            " whole list"
         )
         raise FetchError(Trouble.INVALID, text)
 
@@ -290,7 +291,7 @@ def _check_whole(pages: list[_Page]) -> None:
 def _from_json(body: bytes, path: str, headers: Mapping[str, str]) -> _Page:
     octets = sum(body.count(mark) * octets for mark, octets in _MARKS.items())
     if len(body) * (1 if body.isascii() else 4) + octets > _JSON_OCTETS:
-        text = "the JSON is too large: let the page have fewer fields, or several pages"
+        text = "the JSON is too large: request fewer fields, or use pagination"
         raise FetchError(Trouble.INVALID, text)
     try:
         document = _document(body)
@@ -334,6 +335,6 @@ def about_tls(error: Exception) -> str:
     """Return why TLS failed, and what to do."""
     why = getattr(getattr(error, "certificate_error", error), "verify_message", None)
     if why:
-        return f"{why}; if it is right, add its CA to this machine's trust store"
+        return f"{why}; if you trust the certificate, add its CA to this machine's trust store"
     reason = reason_of(error)
     return "the port has no TLS: write http://" if "WRONG_VERSION_NUMBER" in reason else reason

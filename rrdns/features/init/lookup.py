@@ -49,7 +49,7 @@ class Lookup:
         names = await self._own_exchanges(domain)
         hosts = [host for name in names if (host := await self._host(name, domain))]
         if not any(host.addresses for host in hosts):
-            problem = f"{to_text(domain)} has no MX host with an address that can be delegated"
+            problem = f"{to_text(domain)} has no MX host that has an address and can be delegated"
             raise RrdnsError("\n".join([*self._warnings, problem]))
         parents = dict.fromkeys(host.parent for host in hosts)
         signed = [parent for parent in parents if await self._rdatas(parent, DNSKEY)]

@@ -77,7 +77,7 @@ def announce(
             )
             report.warning(place, message)
         if missing := [part for part in (MX_OF_APEX, RECORDS) if part not in models[name].overlay]:
-            message = f"whole zones get no MTA-STS records: overlay lacks {' and '.join(missing)}"
+            message = f"hosted zones get no MTA-STS records: overlay lacks {' and '.join(missing)}"
             report.info(place, message)
         if model.mode == "enforce" and (unchecked := set(exchanges) - _checked(zones)):
             message = (

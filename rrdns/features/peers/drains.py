@@ -126,7 +126,8 @@ class Drains:
         report = _report(servers if cluster is None else [*servers, etcd])
         if cluster is None and not peers and (names := name_servers(self._config)):
             report["warnings"].append(
-                f"no peers are configured: each name server needs this ({abridged(names, 4)})"
+                "no peers are configured: run this command on each name server"
+                f" ({abridged(names, 4)})"
             )
         return report
 

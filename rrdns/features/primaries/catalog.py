@@ -50,7 +50,7 @@ def listing_of(catalog: Version) -> Listing:
             raise ValueError("a member of the catalog has several PTR records")
         name = rrset.rdatas[0].lower()
         if name in labels:
-            raise ValueError("the catalog has a member twice")
+            raise ValueError("the catalog lists a member zone twice")
         labels[name] = label
     members = labels.items() if handed else ()
     return Listing(

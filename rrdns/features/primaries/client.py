@@ -125,7 +125,9 @@ async def _ask(
                 )
                 # Read the first message straight from the socket. A small change fits in one
                 # message, and setting up an asyncio stream would take longer.
-                first = await _next(partial(_read, connection), "it does not answer the question")
+                first = await _next(
+                    partial(_read, connection), "it does not respond to the transfer request"
+                )
                 if not incoming.take(_checked(first, chain)):
                     await _take_rest(connection, incoming, chain)
     except TimeoutError:
@@ -207,7 +209,10 @@ def _checked(message: bytes, chain: Chain | None) -> bytes:
         return plain
     key = to_text(chain.key.name).removesuffix(".")
     if len(message) > 3 and message[3] & 15 == NOTAUTH:
-        text = f"it refuses the key {key}: name, algorithm, secret or clock are others there"
+        text = (
+            f"it refuses the key {key}: check that the key name, algorithm, secret and clock match"
+            " on both servers"
+        )
     else:
         text = f"a message is not signed with the key {key}, or was changed"
     raise TransferError(Fault.KEY, text)

@@ -173,7 +173,9 @@ class PrimaryTransfer:
         if rrclass != CLASS_IN:
             raise _invalid(f"{self._shown(owner, rrtype)} is of class {rrclass}, not IN")
         if rrtype in META_TYPES:
-            raise _invalid(f"{self._shown(owner, rrtype)} is of a type that no zone can hold")
+            raise _invalid(
+                f"{self._shown(owner, rrtype)} has a record type that is not allowed in a zone"
+            )
         rdata = unpacked(message, at + 10, end, rrtype)
         if rdata is None:
             raise _invalid(f"the data of {self._shown(owner, rrtype)} is malformed")
@@ -268,8 +270,8 @@ class PrimaryTransfer:
             self._phase = _Phase.END
         elif not is_newer(serial, known.serial):
             text = (
-                f"its serial {serial} is older than {known.serial}, the local serial: it is"
-                " accepted if all primaries keep it for some seconds"
+                f"its serial {serial} is older than {known.serial}, the local serial: rrdns"
+                " accepts it once all primaries have reported it for some seconds"
             )
             raise TransferError(Fault.SERIAL, text, serial)
 

@@ -83,7 +83,7 @@ def _key(report: Report, written: str, model: TsigKeyModel, file: SourceFile) ->
         return None
     secret = next((each for each in found if wanted in each.names or not each.names), None)
     if secret is None:
-        message = f"{file.shown} has no key of this name: both sides must call it the same"
+        message = f"{file.shown} has no key of this name: use the same key name on both servers"
         report.error(place, message)
         return None
     algorithm = secret.algorithm or model.algorithm
@@ -115,7 +115,7 @@ def _secondary(report: Report, place: Place, model: SecondaryModel, keys: Keys) 
     if model.key is not None and key is None:
         return None
     if (model.address is None) == (model.network is None):
-        message = "a secondary has either an address or a network"
+        message = "a secondary needs either address or network, but not both"
         report.error(place, message, needs=("transfers",))
         return None
     if model.network is not None:

@@ -193,7 +193,8 @@ class Secondaries(Component):
         if self._note_held(zone, serial):
             self._stepped[zone] = now
             _log.info(
-                "event=serial_stepped zone=%s secondary=%d: a secondary has a serial that is ahead",
+                "event=serial_stepped zone=%s secondary=%d: a secondary has a newer serial than"
+                " this server",
                 to_text(zone),
                 serial,
             )

@@ -160,7 +160,10 @@ def read_whole_zones(
             shown = abridged(skipped, _SHOWN)
             report.info(place, f"these files are not customer zones, so they are left out: {shown}")
         if has_others and not count:
-            report.warning(place, "earlier items already match all its files: put it before them")
+            report.warning(
+                place,
+                "earlier items already match all files of this pattern: move this item before them",
+            )
         elif not count and not unread.failed:
             report.warning(place, "there is no such file: did an export fail?")
     report.problems += first_remarks([each for about in result.warnings.values() for each in about])

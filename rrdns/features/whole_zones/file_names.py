@@ -121,7 +121,7 @@ def doubt(file: str, apex: Name, data: bytes) -> str | None:
     is_whole = not (has_more or _LIKE_BEGINNING.match(shown)) or shown.encode() in data.lower()
     if _TOP_LEVEL.fullmatch(last) and is_whole and not is_copy(file):
         return None
-    return f"the file does not name its zone, which is {shown} by the file's name: add $ORIGIN"
+    return f"the file does not name its zone, so {shown} is guessed from the file name: add $ORIGIN"
 
 
 def is_part(file: str, apex: Name | None) -> bool:

@@ -35,8 +35,8 @@ def remarks(zone: Zone) -> Iterator[str]:
     for rdata in () if texts is None else texts.rdatas:
         if _allows_mx(rdata, zone.apex):
             yield (
-                "the SPF record allows mx, which are the filter's hosts now: name the server that"
-                " sends the domain's mail with ip4: or a:"
+                "the SPF record allows mx, which now means the filter's hosts: add the server"
+                " that sends the domain's mail with ip4: or a:"
             )
 
 

@@ -17,7 +17,9 @@ def first_remarks(problems: list[Problem]) -> list[Problem]:
         return problems
     # Put INFO notes last: thousands of zones may each have one, and would hide the warnings.
     problems = sorted(problems, key=lambda problem: problem.severity is Severity.INFO)
-    message = f"{len(problems)} such remarks on zone files in total, the first {MAX_TOLD} are shown"
+    message = (
+        f"{len(problems)} messages about zone files in total; only the first {MAX_TOLD} are shown"
+    )
     return [*problems[:MAX_TOLD], replace(problems[MAX_TOLD], message=message)]
 
 

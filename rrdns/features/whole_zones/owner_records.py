@@ -21,12 +21,12 @@ OF_SIGNING: Final = SIGNING_TYPES | {DNSKEY, CDS, CDNSKEY, ZONEMD}
 
 
 UNSIGNED: Final = (
-    "the owner's signatures are left out, because they do not cover the profile's records: set"
-    " dnssec: true at the profile, and before that remove the DS"
+    "the owner's signatures are left out, because they do not cover the profile's records: remove"
+    " the DS at the parent first, then set dnssec: true in the profile"
 )
 _SHORT: Final = (
-    "a TTL of 1, which means automatic in an export of Cloudflare: write 300, or resolvers ask"
-    " again each second"
+    "a TTL of 1, which means automatic in a Cloudflare export: change it to 300, or resolvers"
+    " will query again every second"
 )
 
 
@@ -87,7 +87,7 @@ def _oddities(record: FileRecords, apex: Name) -> Iterator[str]:
     if record.rrset.ttl_seconds == 1:
         yield _SHORT
     if b"," in record.owner:
-        yield f"{to_text(record.owner)} is one name: write a line for each name"
+        yield f"{to_text(record.owner)} is read as a single name: put each name on its own line"
     twice = apex[:-1] + apex
     if any(name.endswith(twice) for name in (record.owner, *record.rrset.rdatas)):
         yield f"is a dot missing at the end of a name? It ends in {to_text(twice)}"

@@ -18,13 +18,15 @@ Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 _WITH_ADDRESSES: Final = "give the name A and AAAA records"
 # Private-use types that appear in transfers, but that the primary expands into other answers.
 _PRIVATE: Final = {
-    65281: f"WINS of Windows, which is no DNS type: {_WITH_ADDRESSES}",
-    65282: "WINS-R of Windows, which is no DNS type: write PTR records",
-    65401: f"ALIAS of PowerDNS, which is no DNS type: {_WITH_ADDRESSES}, or have PowerDNS do so"
-    " with outgoing-axfr-expand-alias",
-    65402: f"LUA of PowerDNS, which is no DNS type: {_WITH_ADDRESSES}",
+    65281: f"a Windows WINS record, which is not standard DNS: {_WITH_ADDRESSES}",
+    65282: "a Windows WINS-R record, which is not standard DNS: use PTR records",
+    65401: (
+        f"a PowerDNS ALIAS record, which is not standard DNS: {_WITH_ADDRESSES}, or have PowerDNS"
+        " do so with outgoing-axfr-expand-alias"
+    ),
+    65402: f"a PowerDNS LUA record, which is not standard DNS: {_WITH_ADDRESSES}",
 }
-MORE_SOAS: Final = "a zone has one SOA, and the first one counts"
+MORE_SOAS: Final = "a zone can have only one SOA, so the first is used"
 _TO_LOOK_AT: Final = frozenset({CNAME, DNAME, SOA, *_PRIVATE})
 
 
@@ -69,7 +71,7 @@ def answerable(apex: Name, sets: Sets) -> tuple[Sets, tuple[LeftOut, ...]]:
         for rrtype in kept[owner].keys() & {CNAME, DNAME}:
             rrset = kept[owner][rrtype]
             if len(rrset.rdatas) > 1:
-                why = f"a name has one {type_text(rrtype)}, and the first one counts"
+                why = f"a name can have only one {type_text(rrtype)}, so the first is used"
                 left.append(LeftOut(owner + apex, rrtype, why))
                 kept[owner][rrtype] = replace(rrset, rdatas=rrset.rdatas[:1])
     redirections = {owner for owner in odd if DNAME in kept[owner]}

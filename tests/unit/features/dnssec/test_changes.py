@@ -13,7 +13,7 @@ from rrdns.model.names import from_text
 ZONE, GONE = from_text("a.test."), from_text("b.test.")
 
 
-def test_signed_zones_and_new_keys_are_told() -> None:
+def test_signed_zones_and_new_keys_are_reported() -> None:
     made = snapshot(
         {"a.test.": contents("", "a.test."), "b.test.": contents("", "b.test.")},
         {"mail": contents("", "any.")},

@@ -60,7 +60,7 @@ def test_records_for_the_parent(
 def test_a_profile_has_no_ds_of_its_own(rrdns: Rrdns, stub: ControlStub) -> None:
     stub.replies["GET", f"{PLACE}/profile:default"] = 200, {**ZONE, "records": {}}
     done = rrdns("dnssec", "ds", "profile:default")
-    assert (done.exit_code, "name the domain" in done.stderr) == (2, True)
+    assert (done.exit_code, "give a domain name" in done.stderr) == (2, True)
 
 
 def test_a_domain_leaves_with_the_key_of_its_profile(

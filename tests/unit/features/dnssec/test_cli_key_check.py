@@ -37,9 +37,9 @@ def _of_nobody(private: Path) -> None:
     ("harm", "said"),
     [
         (lambda _: None, ""),
-        (_readable, "group or others may use this file: run chmod 600"),
+        (_readable, "group or others may access this file: run chmod 600"),
         (_garbled, "not a private key in BIND's format"),
-        (_of_another_zone, "there is no key of example.com: put its files there"),
+        (_of_another_zone, "there is no key of example.com: copy its key files"),
         (
             _of_nobody,
             "the file name does not say which zone this key belongs to: run rrdns dnssec import",
@@ -65,7 +65,7 @@ def test_a_key_of_another_zone_is_no_key_of_this_one(
     KeyDirectory(tmp_path / "keys").generate(from_text("example.net."), 13, USED)
     text = config_path.read_text().replace("  example.com:\n", "  example.com:\n    dnssec: true\n")
     config_path.write_text(f"{text}dnssec: {{keys: keys}}\n")
-    said = "there is a key of example.net. and none of example.com, which gets a new one"
+    said = "found a key for example.net. but none for example.com, so a new key will be generated"
     assert said in rrdns("check-config").stderr
 
 

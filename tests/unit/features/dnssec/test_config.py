@@ -34,7 +34,7 @@ def write(directory: Path, *, zone: bool = True, profile: bool = True, dnssec: s
 
 
 @pytest.mark.parametrize(("expire", "warned"), [("7d", False), ("8d", True)])
-def test_a_zone_that_outlives_its_signatures_is_told(
+def test_a_zone_that_outlives_its_signatures_is_reported(
     tmp_path: Path, expire: str, *, warned: bool
 ) -> None:
     path = write(tmp_path)
@@ -42,7 +42,7 @@ def test_a_zone_that_outlives_its_signatures_is_told(
     zone = f"    soa: {{expire: {expire}}}\n    hosts:"
     path.write_text(path.read_text().replace("    hosts:", zone) + transfers)
     told = " ".join(map(str, load(path).problems))
-    assert ("zones.example.com.soa.expire: without this server" in told) is warned
+    assert ("zones.example.com.soa.expire: if this server is down" in told) is warned
 
 
 def test_defaults_and_settings(tmp_path: Path) -> None:
@@ -88,7 +88,7 @@ def test_what_was_signed_stays_signed(tmp_path: Path) -> None:
     path = write(tmp_path, zone=False, profile=False)
     with pytest.raises(ConfigError) as raised:
         load(path)
-    assert [str(problem).partition(", and without")[0] for problem in raised.value.problems] == [
+    assert [str(problem).partition(": turning")[0] for problem in raised.value.problems] == [
         f"{path}:6:13: zones.example.com.dnssec: this was signed",
         f"{path}:10:21: profiles.default.dnssec: this was signed",
     ]

@@ -95,7 +95,7 @@ def test_a_server_that_is_silent_holds_up_nothing_for_long(
     assert "127.0.0.1 did not answer; if it signs this zone, use its key instead" in caplog.text
 
 
-def test_a_key_is_made_with_a_warning_beside_servers_that_nobody_can_ask(
+def test_a_key_is_generated_with_a_warning_if_peers_have_no_address(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     config = configured(tmp_path, "ns1: 127.0.0.9, ns2.example.net.: []")
@@ -123,7 +123,7 @@ def test_no_key_is_made_while_the_parent_has_a_ds(tmp_path: Path) -> None:
     assert "the parent of example.com has the DS of the key 9369" in str(refusals[ZONE])
 
 
-def test_a_server_with_another_key_than_ours_is_told(tmp_path: Path) -> None:
+def test_a_server_with_another_key_than_ours_is_reported(tmp_path: Path) -> None:
     config = configured(tmp_path)
     other = make_key(ZONE, flags=256)
     seen = {config.server.listen[0]: frozenset({KEY.dnskey})}
@@ -141,7 +141,7 @@ def test_a_server_with_another_key_than_ours_is_told(tmp_path: Path) -> None:
     )
     both = {config.server.listen[0]: frozenset({KEY.dnskey, gone.dnskey})}
     has = told_key(config, ZONE, both, [KEY, gone]) or ""
-    assert "which is retired here: copy the key files there" in has
+    assert "which is retired here: copy the key files to that server" in has
     lacks = told_key(config, ZONE, seen, [KEY, leaving]) or ""
     assert f"at 127.0.0.9, the key {leaving.tag} of example.com is retired: copy" in lacks
     unsigned = told_key(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""

@@ -105,7 +105,7 @@ def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDi
     # A TSIG secret in BIND's format, which must be ignored.
     (directory.path / "Kexample.com.+163+00007.private").write_text("Algorithm: 163\n")
     (key,) = find() or ()
-    assert f"{key.file_stem}.private: group or others may use" in directory.exposed[0]
+    assert f"{key.file_stem}.private: group or others may access" in directory.exposed[0]
     # An unsupported key is an error if it may still be in use.
     (directory.path / "Kexample.com.+008+00001.key").write_text(other.format(257))
     with pytest.raises(KeyFileError, match="RSASHA256"):
@@ -122,7 +122,7 @@ def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDi
         (Timing(created=1, publish=90, activate=5), "signs now: see the times in their files"),
     ],
 )
-def test_a_key_that_does_not_sign_is_told_with_what_helps(
+def test_an_inactive_key_is_reported_with_a_remedy(
     directory: KeyDirectory, timing: Timing, message: str
 ) -> None:
     directory.generate(ZONE, 13, timing)
@@ -130,12 +130,12 @@ def test_a_key_that_does_not_sign_is_told_with_what_helps(
         directory.find(ZONE, 50, was_signed=False, may_be_made=True)
 
 
-def test_a_zone_without_the_key_that_its_ds_points_to_is_told(directory: KeyDirectory) -> None:
+def test_a_zone_without_the_key_that_its_ds_points_to_is_reported(directory: KeyDirectory) -> None:
     # The newest file in BIND's key directory is usually a ZSK, so an operator may copy only that.
     zsk, ksk = make_key(ZONE, flags=256), make_key(ZONE)
     directory.write(zsk)
     assert directory.find(ZONE, 2, was_signed=False, may_be_made=True) == (zsk,)
-    assert "is a ZSK, and no DS belongs to it: copy the KSK" in directory.remarks[ZONE]
+    assert "is only a ZSK, which has no DS: copy the KSK" in directory.remarks[ZONE]
     directory = KeyDirectory(directory.path)
     directory.write(ksk)
     assert directory.find(ZONE, 2, was_signed=False, may_be_made=True)
@@ -160,7 +160,7 @@ def test_a_key_never_takes_the_file_of_another(
     assert one.tag == other.tag
     directory.write(one)
     directory.write(one)
-    with pytest.raises(KeyFileError, match=f"another key has the tag {one.tag}, too"):
+    with pytest.raises(KeyFileError, match=rf"another key has the same tag \({one.tag}\)"):
         directory.write(other)
     assert directory.read([ZONE])[ZONE] == (one,)
     # Key generation retries until the new key has an unused tag.

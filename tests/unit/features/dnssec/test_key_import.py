@@ -29,7 +29,9 @@ def test_a_private_key_alone_is_enough(flags: int) -> None:
     assert read_private(told, private) == key
     other = read_file_name("Kexample.com.+013+00001.private")
     assert other is not None
-    with pytest.raises(ValueError, match=r"its \.key file is missing, and the name is not that"):
+    with pytest.raises(
+        ValueError, match=r"its \.key file is missing, and the file name does not match"
+    ):
         read_private(other, private)
 
 
@@ -85,7 +87,7 @@ def test_another_algorithm_is_named_and_not_called_damage() -> None:
         ("example.com. IN DNSKEY 385 3 13 AAAA", "", "a key with the flags 385 cannot sign"),
     ],
 )
-def test_what_is_no_key_for_us_is_called_what_it_is(
+def test_unsupported_key_files_get_a_specific_error(
     public: str | None, private: str, message: str
 ) -> None:
     read = partial(import_key, owner=ZONE, flags=257, timing=make_key(ZONE).timing)

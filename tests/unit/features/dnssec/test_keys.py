@@ -42,13 +42,13 @@ def test_a_key_of_bind_is_read() -> None:
 
 @pytest.mark.parametrize("algorithm", [ECDSAP256SHA256, ED25519])
 @pytest.mark.parametrize("flags", [256, 257])
-def test_what_is_written_is_read_again(algorithm: int, flags: int) -> None:
+def test_a_written_file_reads_back_unchanged(algorithm: int, flags: int) -> None:
     timing = Timing(*range(1, 9))
     key = make_key(EXAMPLE, timing, flags, algorithm)
     assert read_key(key.public_text().encode(), key.private_text().encode()) == key
 
 
-def test_leading_zero_octets_may_be_left_out() -> None:
+def test_leading_zero_bytes_may_be_left_out() -> None:
     key = Key(EXAMPLE, 257, ECDSAP256SHA256, bytes(2) + b"\7" * 30)
     shorter = key.private_text().replace("AAAHBwcH", "BwcHBwcH")
     shortened = "PrivateKey: BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcH"
@@ -64,15 +64,15 @@ def test_leading_zero_octets_may_be_left_out() -> None:
         (PUBLIC.replace(" 3 13 ", " x 13 "), PRIVATE, "damaged"),
         (PUBLIC.replace("AjPk", "!!!!"), PRIVATE, "damaged"),
         (PUBLIC.replace("257", "0"), PRIVATE, "the flags 0 cannot sign"),
-        (PUBLIC.replace("AjPk", "BjPk"), PRIVATE, "not of the same key"),
+        (PUBLIC.replace("AjPk", "BjPk"), PRIVATE, "belong to different keys"),
         (PUBLIC, "", "Private-key-format"),
-        (PUBLIC, PRIVATE.replace("Algorithm: 13", "Algorithm: 15"), "another algorithm"),
+        (PUBLIC, PRIVATE.replace("Algorithm: 13", "Algorithm: 15"), "different algorithms"),
         (PUBLIC, PRIVATE.replace("PrivateKey: C", "PrivateKey: "), "missing or damaged"),
         (PUBLIC, PRIVATE.replace("PrivateKey:", "Private:"), "missing or damaged"),
-        (PUBLIC, PRIVATE.replace("Publish: 2026", "Publish: 26"), "Publish: .* no time"),
+        (PUBLIC, PRIVATE.replace("Publish: 2026", "Publish: 26"), "Publish: .* not a valid time"),
     ],
 )
-def test_what_is_wrong_with_a_key_is_told(public: str, private: str, message: str) -> None:
+def test_key_file_errors_are_reported(public: str, private: str, message: str) -> None:
     with pytest.raises(ValueError, match=message) as raised:
         read_key(public.encode(), private.encode())
     assert "yjplSLz" not in str(raised.value)

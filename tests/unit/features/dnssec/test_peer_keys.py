@@ -17,7 +17,7 @@ from rrdns.features.dnssec.rollover_service import Rollovers
 
 
 @pytest.mark.parametrize("is_new", [True, False])
-async def test_a_server_that_comes_back_with_another_key_is_told(
+async def test_a_server_that_comes_back_with_another_key_is_reported(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
@@ -49,7 +49,7 @@ async def test_a_server_that_comes_back_with_another_key_is_told(
             await until(lambda: said not in rollovers.describe()[0]["next"]["text"])
 
 
-async def test_the_parent_is_told_of_no_key_that_a_name_server_lacks(
+async def test_cds_is_delayed_while_a_peer_lacks_the_key(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(otherkeys, "_LOOK_SECONDS", 0.01)
@@ -74,7 +74,7 @@ async def test_the_parent_is_told_of_no_key_that_a_name_server_lacks(
             await until(lambda: offered() >= at + 3600)
 
 
-async def test_servers_that_nobody_can_ask_are_told(tmp_path: Path) -> None:
+async def test_peers_without_an_address_are_reported(tmp_path: Path) -> None:
     async with AsyncExitStack() as stack:
         stage = SigningStage(tmp_path, stack)
         text = stage.path.read_text()
@@ -82,4 +82,4 @@ async def test_servers_that_nobody_can_ask_are_told(tmp_path: Path) -> None:
         stage.path.write_text(text.replace("ns1: 198.51.100.53, ns2: 203.0.113.53", outside))
         rollovers = Rollovers(await stage.start(), stage.signing)
         (said,) = await rollovers.other_keys("example.com")
-        assert "each name server of example.com needs the same one" in said
+        assert "All name servers of example.com need the same key" in said

@@ -77,7 +77,7 @@ def test_many_presignatures_may_be_made_elsewhere() -> None:
     assert signer.made - before == 2 * made > 0
 
 
-def test_presignatures_for_those_who_ask_are_kept_up_to_a_bound(
+def test_on_demand_presignatures_are_kept_up_to_a_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     snapshot = signed(make_snapshot(CONFIG, {}), ["wild"])

@@ -90,7 +90,7 @@ def _always(revised: Config, _: Config) -> Config:
     return revised
 
 
-async def test_a_domain_that_loses_its_key_is_told(
+async def test_a_domain_that_loses_its_key_is_reported(
     world: Stage, caplog: pytest.LogCaptureFixture
 ) -> None:
     publisher = await world.start()
@@ -156,7 +156,7 @@ async def test_unchecked_presignatures_are_not_used(
         assert len(world.presigning.usable(signed)) == count
 
 
-async def test_a_failure_is_told_and_tried_again(
+async def test_a_failure_is_reported_and_tried_again(
     world: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(module, "_RETRY_SECONDS", 0.01)

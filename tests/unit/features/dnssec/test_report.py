@@ -45,7 +45,7 @@ def test_records_are_as_registrars_take_them() -> None:
     assert found["dnskey"] == [f"257 3 13 {base64.b64encode(KEY.dnskey[4:]).decode()}"]
 
 
-def test_a_key_that_is_not_offered_yet_can_still_be_told_to_a_registrar() -> None:
+def test_the_ds_is_available_before_cds_is_published() -> None:
     early = make_key(ZONE, Timing(1, 1, 1, sync_publish=50))
     assert len(records(ZONE, [early], 10)["sha256"]) == 1
     # A key that is not yet due for the parent is omitted if another key is due.

@@ -43,7 +43,7 @@ def parent(*keys: Key, at: int = 0, ttl: int = 7) -> Parent:
     return Parent(frozenset(ds_rdata(ZONE, key) for key in keys), ttl, at)
 
 
-def test_the_parent_is_told_of_a_key_that_all_name_servers_have() -> None:
+def test_cds_waits_until_all_name_servers_have_the_key() -> None:
     old = make_key(ZONE, Timing(1, 1, 1, sync_publish=1))
     times, changed = begin_roll([old], 7000, 1000)
     keys = merged([old, make_key(ZONE, times)], changed)
@@ -70,7 +70,7 @@ def test_a_roll(timing: Timing) -> None:
     assert next_step(keys, 1000)[1] == 1100
     with pytest.raises(UnsafeError, match="not in all caches yet: wait 50 s"):
         note_ds_seen(keys, 5, 1050)
-    with pytest.raises(UnsafeError, match="a change is under way"):
+    with pytest.raises(UnsafeError, match="a key change is in progress"):
         begin_roll(keys, 98, 1050)
     assert (phase(keys, 1100), wanted_at_parent(keys, 1100)) == (Phase.NEW_DS, (new,))
     assert "--ds-seen" in next_step(keys, 1100)[0]
@@ -92,12 +92,12 @@ def test_a_withdrawal() -> None:
     keys: Sequence[Key] = [make_key(ZONE)]
     with pytest.raises(UnsafeError, match="begin with dnssec withdraw"):
         note_ds_gone(keys, 5, 1000)
-    with pytest.raises(UnsafeError, match="begin with dnssec roll"):
+    with pytest.raises(UnsafeError, match="start one with dnssec roll"):
         note_ds_seen(keys, 5, 1000)
     keys = begin_withdrawal(keys, 1000)
     assert (phase(keys, 1000), wanted_at_parent(keys, 1000)) == (Phase.WITHDRAWING, ())
     assert "--ds-gone" in next_step(keys, 1000)[0]
-    with pytest.raises(UnsafeError, match="a change is under way"):
+    with pytest.raises(UnsafeError, match="a key change is in progress"):
         begin_withdrawal(keys, 1000)
     assert follow_parent(ZONE, keys, parent(*keys), 5, 1100) == []
     keys = follow_parent(ZONE, keys, parent(), 5, 1100)

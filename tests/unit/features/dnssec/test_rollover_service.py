@@ -91,10 +91,10 @@ async def test_a_roll_goes_on_by_what_the_parent_has(world: SigningStage) -> Non
     await until(lambda: not world.publisher.table.snapshot.signed)
     assert rolling.describe() == []
     (told,) = rolling.unusable()
-    assert told.startswith("example.com was withdrawn, and has no signatures")
+    assert told.startswith("example.com is unsigned because DNSSEC was withdrawn")
 
 
-async def test_a_zone_whose_key_is_gone_is_told_with_the_reason(world: SigningStage) -> None:
+async def test_a_zone_whose_key_is_gone_is_reported_with_the_reason(world: SigningStage) -> None:
     await world.start()
     await until(lambda: SignedFile(world.directory).load() == {ZONE})
     for path in world.files():
@@ -102,8 +102,8 @@ async def test_a_zone_whose_key_is_gone_is_told_with_the_reason(world: SigningSt
     rolling = Rollovers(await world.start(), world.signing)
     assert rolling.describe() == []
     (reason,) = rolling.unusable()
-    assert "the key of example.com is gone: put its files back" in reason
-    with pytest.raises(UnsafeError, match=r"answered with SERVFAIL:\n.* is gone"):
+    assert "the key of example.com is missing: restore its files" in reason
+    with pytest.raises(UnsafeError, match=r"answered with SERVFAIL:\n.* is missing"):
         rolling.describe_one("example.com")
 
 
@@ -130,7 +130,7 @@ async def test_without_a_resolver_the_operator_says_what_the_parent_has(
     world: SigningStage,
 ) -> None:
     rolling = Rollovers(await world.start(), world.signing)
-    with pytest.raises(UnsafeError, match="begin with dnssec roll"):
+    with pytest.raises(UnsafeError, match="start one with dnssec roll"):
         await rolling.roll("example.com", ds_seen=True)
     await rolling.withdraw("example.com")
     found = await rolling.withdraw("example.com", ds_gone=True)

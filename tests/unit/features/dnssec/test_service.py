@@ -48,18 +48,20 @@ async def test_a_key_that_vanished_makes_no_zone_unsigned(world: SigningStage) -
     kept = {path: path.read_bytes() for path in world.files()}
     for path in kept:
         path.unlink()
-    with pytest.raises(KeyFileError, match=r"the key of example\.com is gone: put its files back"):
+    with pytest.raises(
+        KeyFileError, match=r"the key of example\.com is missing: restore its files"
+    ):
         await world.reload()
     # The lost key file does not block a domain list change: the key in memory keeps signing.
     await world.publisher.revise(lambda config: replace(config, domains={}))
     assert set(world.publisher.table.snapshot.signed) == {ZONE}
-    assert "is gone" in " ".join(world.signing.troubles())
+    assert "is missing" in " ".join(world.signing.troubles())
     assert world.signing.failures == 2
     # After a restart the key is no longer in memory, so the zone gets SERVFAIL.
     snapshot = (await world.start()).table.snapshot
     assert snapshot.withheld == {ZONE}
     assert not snapshot.signed
-    assert "is gone" in " ".join(world.signing.troubles())
+    assert "is missing" in " ".join(world.signing.troubles())
     for path, octets in kept.items():
         path.write_bytes(octets)
         path.chmod(0o600)
@@ -109,7 +111,7 @@ async def test_no_time_in_a_file_takes_the_signatures_away(world: SigningStage) 
     private.write_text(text.replace("Activate: 20", "Activate: 21"))
     assert set((await world.reload()).signed) == {ZONE}
     (trouble,) = world.signing.troubles()
-    assert "and this machine's clock says" in trouble
+    assert "but this machine's clock says" in trouble
     # End times that BIND scheduled in advance are ignored: rrdns generates no successor key.
     private.write_text(text + "Inactive: 20200101000000\nDelete: 20200102000000\n")
     assert set((await world.reload()).signed) == {ZONE}
@@ -209,7 +211,7 @@ async def test_a_full_disk_leaves_a_zone_unsigned_that_never_was_signed(
     assert set(world.publisher.table.snapshot.signed) == {ZONE}
 
 
-async def test_two_servers_with_one_directory_of_keys_sign_the_same_octets(
+async def test_two_servers_with_one_directory_of_keys_sign_the_same_bytes(
     world: SigningStage, tmp_path: Path
 ) -> None:
     await world.start()

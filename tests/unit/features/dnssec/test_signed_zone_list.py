@@ -8,7 +8,7 @@ from rrdns.model.names import Name, from_text
 SIGNED: frozenset[Name | str] = frozenset({from_text("example.com."), from_text("."), "default"})
 
 
-def test_what_is_written_is_read_again() -> None:
+def test_a_written_file_reads_back_unchanged() -> None:
     assert read_memory(write_memory(SIGNED)) == SIGNED
 
 

@@ -31,7 +31,7 @@ def test_the_order_of_records_and_the_case_of_names_change_no_signature() -> Non
 
 
 @pytest.mark.parametrize("algorithm", [13, ED25519])
-def test_servers_with_one_key_sign_the_same_octets(algorithm: int) -> None:
+def test_servers_with_one_key_sign_the_same_bytes(algorithm: int) -> None:
     key = make_key(ZONE, algorithm=algorithm)
     assert signer(key).sign(ZONE, ZONE, SET) == signer(key, now=NOW + 60).sign(ZONE, ZONE, SET)
 
@@ -66,7 +66,7 @@ def test_two_keys_that_are_in_use_both_sign() -> None:
     assert len(signer(*keys).sign(ZONE, ZONE, SET)) == 2
 
 
-def test_what_was_signed_is_forgotten_at_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_signature_cache_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rrdns.features.dnssec.signer._MAX_REMEMBERED", 2)
     one = signer()
     for _ in range(2):
@@ -113,7 +113,7 @@ def test_the_oldest_signatures_of_many_zones_end_no_earlier_than_told() -> None:
         assert told == min(ends)
 
 
-def test_who_was_asked_for_is_noted_up_to_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_list_of_queried_domains_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rrdns.features.dnssec.signer.MOST_ASKED", 1)
     one, other = signer(), from_text("other.test.")
     one.series([(b"", SET)]).sign(other)

@@ -89,7 +89,7 @@ def following(snapshot: Snapshot, before: Snapshot) -> Snapshot:
     return replace(snapshot, signed=before.signed)
 
 
-def test_a_verdict_signs_its_hosts_and_nothing_else(make_executor: Maker) -> None:
+def test_a_health_change_signs_only_the_affected_hosts(make_executor: Maker) -> None:
     executor, table = make_executor(TABLE), TABLE
     keys = {each.address: each.key for each in targets_of(CONFIG)}
     for down, names in (

@@ -22,6 +22,6 @@ def test_stamps_are_the_calendars() -> None:
     ["", "2026", "2026121715200x", "20261317152009", "20260230000000", "19691231235959",
      "20260101240000", "\uff120260101000000"],
 )  # fmt: skip
-def test_what_is_no_time_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="no time"):
+def test_an_invalid_time_is_refused(text: str) -> None:
+    with pytest.raises(ValueError, match="not a valid time"):
         from_stamp(text)

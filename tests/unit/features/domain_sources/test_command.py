@@ -36,7 +36,7 @@ async def test_what_it_prints_is_the_list() -> None:
         (("echo", "<html>"), Trouble.INVALID, "this is HTML"),
     ],
 )  # fmt: skip
-async def test_a_failure_is_told(run: tuple[str, ...], trouble: Trouble, said: str) -> None:
+async def test_a_failure_is_reported(run: tuple[str, ...], trouble: Trouble, said: str) -> None:
     with pytest.raises(FetchError, match=said) as caught:
         await _fetch(*run)
     assert caught.value.trouble is trouble

@@ -112,7 +112,7 @@ def test_a_password_in_an_address_is_a_warning(tmp_path: Path) -> None:
     ("item", "said"),
     [
         ('sql: {url: "mysql://db/p", query: a, listen: b}', "sql.listen: only PostgreSQL sends"),
-        ('url: {url: "https://p.example", path: "[*]"}', "url.path: a path is for format: json"),
+        ('url: {url: "https://p.example", path: "[*]"}', "url.path: path requires format: json"),
         ("command: {run: []}", "command.run: name a program to run"),
         ('command: {run: [""]}', "command.run: name a program to run"),
         ("api: false", "domains[0]: this item has no domain: give it names, file, zone_files, "),

@@ -25,7 +25,7 @@ def test_a_header(tmp_path: Path, text: str) -> None:
 @pytest.mark.parametrize(
     "text", ["Bearer topsecret", ": topsecret", "X: topsecret\x07", 'curl -H "A: topsecret"']
 )
-def test_what_is_no_header_is_told_without_it(tmp_path: Path, text: str) -> None:
+def test_an_invalid_header_line_is_reported_but_not_quoted(tmp_path: Path, text: str) -> None:
     (tmp_path / "h").write_text(f"# one\n{text}")
     with pytest.raises(
         FetchError, match="line 2: write one header per line, as NAME: VALUE"

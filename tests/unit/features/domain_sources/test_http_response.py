@@ -62,7 +62,7 @@ def test_a_body_in_the_charset_that_its_header_names(written: str, charset: str 
     assert in_charset("b\u00fccher.test\n".encode(written), charset) == b"b\xc3\xbccher.test\n"
 
 
-def test_a_few_octets_that_become_very_many(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_few_bytes_that_become_very_many(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(webreply, "MAX_OCTETS", len(TEXT))
     assert unpacked(PACKED, "gzip") == TEXT
     with pytest.raises(FetchError, match="larger than"):

@@ -49,7 +49,7 @@ def test_what_a_path_finds(written: str, document: Any, found: list[Any]) -> Non
     ],
 )
 def test_a_page_without_the_path_is_an_error(written: str, document: Any, said: str) -> None:
-    with pytest.raises(ValueError, match=f"the page has no {said} where the path"):
+    with pytest.raises(ValueError, match=f"the response has no {said} where the path"):
         list(find(document, written))
 
 
@@ -61,20 +61,20 @@ def test_a_page_without_the_path_is_an_error(written: str, document: Any, said: 
         (
             "",
             {"data": [{"id": 1, "name": "a.test"}]},
-            "no names in the page; write path: 'data[*].name'",
+            "of names in the response; write path: 'data[*].name'",
         ),
         ("data", {"data": [{"name": ["a.test"]}]}, "write path: 'data[*].name[*]'"),
         ("", [["Ann", "a.test"]], "write path: '[*][1]'"),
-        ("", False, "the page is false and no list"),
-        ("data[*].name", None, "the page is null and no list"),
-        ("", {"7": {"name": "a.test"}}, "no names in the page; write path: '[*].name'"),
+        ("", False, "the response is false, not a list"),
+        ("data[*].name", None, "the response is null, not a list"),
+        ("", {"7": {"name": "a.test"}}, "of names in the response; write path: '[*].name'"),
         ("", [{"Domain name": "a.test"}], "write path: \"[*]['Domain name']\""),
-        ("", [{"error": "no"}], "there are objects and no names in the page"),
-        ("", {"a": {"b": {"c": {"d": {"e": "a.test"}}}}}, "no names in the page"),
+        ("", [{"error": "no"}], "found objects instead of names in the response"),
+        ("", {"a": {"b": {"c": {"d": {"e": "a.test"}}}}}, "of names in the response"),
         ("*~", ["a.test"], "no object where the path"),
     ],
 )
-def test_where_the_names_are_is_told(written: str, document: Any, said: str) -> None:
+def test_the_error_suggests_a_path_to_the_names(written: str, document: Any, said: str) -> None:
     with pytest.raises(ValueError, match=re.escape(said)):
         list(find(document, written))
 
@@ -100,6 +100,6 @@ def test_how_many_items_a_page_has(written: str, document: Any, depth: int, coun
 @pytest.mark.parametrize(
     "written", [".a", "a..b", "a b", "a[", "a[x]", "a[*]b", "a*", "$a", "a.[0]"]
 )
-def test_what_is_no_path(written: str) -> None:
-    with pytest.raises(ValueError, match="is no path such as"):
+def test_an_invalid_path_is_refused(written: str) -> None:
+    with pytest.raises(ValueError, match="is not a valid path"):
         path(Scalar(written, "str"))

@@ -37,7 +37,7 @@ async def _take_some(_source: Source, _texts: Texts) -> bool:
     return False
 
 
-async def test_a_failure_is_told_until_the_list_is_there_again(
+async def test_a_failure_is_reported_until_the_list_is_there_again(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO")

@@ -59,7 +59,7 @@ def follow(monkeypatch: pytest.MonkeyPatch) -> Callable[[Fetcher], ListSource]:
     return make
 
 
-async def test_any_error_is_told_and_followed_by_another_try(
+async def test_any_error_is_reported_and_followed_by_another_try(
     monkeypatch: pytest.MonkeyPatch,
     follow: Callable[[Fetcher], ListSource],
     caplog: pytest.LogCaptureFixture,

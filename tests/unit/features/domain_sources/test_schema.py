@@ -95,7 +95,9 @@ async def test_its_domains_are_answered_and_followed(tmp_path: Path) -> None:
         ("{directry: a}", "21:18: domains[1].mailboxes.directry: unknown key: did you mean dir"),
     ],
 )
-async def test_its_mistakes_are_told_with_their_place(tmp_path: Path, item: str, said: str) -> None:
+async def test_its_mistakes_are_reported_with_their_place(
+    tmp_path: Path, item: str, said: str
+) -> None:
     async with set_up(tmp_path) as stage:
         _write(stage, item)
         with pytest.raises(ConfigError) as caught:

@@ -59,7 +59,7 @@ async def test_no_rows_are_an_empty_list(database: Path) -> None:
     assert await _fetch(database, "select name from domains where 0") == {}
 
 
-async def test_failures_are_told(database: Path) -> None:
+async def test_failures_are_reported(database: Path) -> None:
     with pytest.raises(FetchError, match="no such table: customers") as caught:
         await _fetch(database, "select name from customers")
     assert caught.value.trouble is Trouble.REFUSED
@@ -110,7 +110,7 @@ async def test_profiles_are_read_without_blanks_and_long_lists_refused(
         await _fetch(database, query)
 
 
-async def test_a_password_in_the_address_is_told_nowhere() -> None:
+async def test_a_password_in_the_url_is_never_shown() -> None:
     for url, said in {
         "postgresql://rrdns:t@op/s%e#c@127.0.0.1:1/panel": "127.0.0.1",
         "mysql://rrdns:t@op/s%e#c@127.0.0.1:1/panel": "127.0.0.1",
@@ -121,7 +121,7 @@ async def test_a_password_in_the_address_is_told_nowhere() -> None:
         assert not any(part in str(caught.value) for part in ("t@op", "op/", "s%e", "#c"))
 
 
-async def test_a_call_that_hangs_holds_up_nobody() -> None:
+async def test_a_hanging_call_blocks_nothing_else() -> None:
     hanging = threading.Event()
     with pytest.raises(FetchError, match=r"no answer within 0\.1 s"):
         await in_thread(hanging.wait, 0.1)

@@ -23,7 +23,7 @@ def test_an_address_of_mysql() -> None:
     url = read_address("mariadb://%2Frun%2Fmysqld.sock/panel?charset=UTF-8", None)
     assert (url.host, url.get_backend_name()) == ("localhost", "mysql")
     assert url.query == {"charset": "utf8", "unix_socket": "/run/mysqld.sock"}
-    with pytest.raises(FetchError, match="write ssl_ca=FILE in its address instead of sslmode"):
+    with pytest.raises(FetchError, match="use ssl_ca=FILE in the URL instead of sslmode"):
         read_address("mysql://db/panel?sslmode=require", None)
 
 
@@ -60,7 +60,7 @@ def test_a_driver_may_raise_anything(monkeypatch: pytest.MonkeyPatch, error: Exc
     assert caught.value.trouble is Trouble.LOCAL
 
 
-def test_a_file_with_more_than_the_password_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_file_with_more_than_the_password_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_: Any, **__: Any) -> None:
         raise sqlalchemy.exc.OperationalError("", None, Exception("Access denied for user"))
 

@@ -22,7 +22,7 @@ def test_the_names_in_a_message(message: str, names: list[str]) -> None:
     assert names_of(message) == names
 
 
-async def test_a_database_that_is_away_is_told_without_the_password() -> None:
+async def test_a_database_that_is_away_is_reported_without_the_password() -> None:
     url = read_address("postgresql://panel:topsecret@127.0.0.1:1/panel", None)
     with pytest.raises(FetchError, match="127") as caught:
         await listen(url, "rrdns_domains", lambda *_: None)

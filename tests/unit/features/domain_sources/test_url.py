@@ -87,14 +87,14 @@ async def test_json_and_headers_from_a_file(tmp_path: Path) -> None:
     [
         ({"status": 403}, Trouble.REFUSED, "it answered 403 Forbidden"),
         ({"status": 302, "headers": {"Location": "http://127.0.0.1:1/"}}, Trouble.REFUSED,
-         "it answered 302 Found and leads to http://127.0.0.1:1/: write the address"),
+         "it answered 302 Found and redirects to http://127.0.0.1:1/: configure the final URL"),
         ({"text": "<html>log in"}, Trouble.INVALID, "the response is not JSON"),
         ({"text": "[" * 100_000}, Trouble.INVALID, "nested too deep"),
-        ({"text": '{"error": "busy"}'}, Trouble.INVALID, "the page has no key data"),
+        ({"text": '{"error": "busy"}'}, Trouble.INVALID, "the response has no key data"),
         ({"text": "x" * 2000}, Trouble.INVALID, "larger than 1000 bytes"),
     ],
 )  # fmt: skip
-async def test_a_failure_is_told(
+async def test_a_failure_is_reported(
     monkeypatch: pytest.MonkeyPatch, response: dict[str, object], trouble: Trouble, said: str
 ) -> None:
     if said.startswith("larger"):
@@ -192,15 +192,15 @@ async def test_a_list_that_changes_between_its_pages_is_read_again() -> None:
         assert len(found[None].split()) == 49
         assert asked[0] > 3
     async with _serving(restless) as url:
-        with pytest.raises(FetchError, match="changes while its pages are read"):
+        with pytest.raises(FetchError, match="kept changing while its pages were read"):
             await _page(url).fetch()
 
 
 @pytest.mark.parametrize(
     ("response", "said"),
     [
-        ({"text": '{"data": ["a.test"], "total": 250}'}, "has 1 of 250 items, and no link"),
-        ({"text": '{"data": ["a.test"], "meta": {"last_page": 3}}'}, "has 1 items, and no link"),
+        ({"text": '{"data": ["a.test"], "total": 250}'}, "has 1 of 250 items, but no link"),
+        ({"text": '{"data": ["a.test"], "meta": {"last_page": 3}}'}, "has 1 items, but no link"),
         ({"text": '{"data": []}', "headers": {"Link": '<//other.example/>; rel="next"'}},
          "its next page is on another host"),
         ({"body": b"\x1f\x8b", "headers": {"Content-Encoding": "gzip"}}, "is truncated"),

@@ -59,7 +59,7 @@ async def test_servers_with_the_same_configuration_say_the_same(tmp_path: Path) 
     assert all(said_here(here, each) == there[each] for each in asked)
 
 
-async def test_what_another_server_lacks_is_told_in_words(tmp_path: Path) -> None:
+async def test_what_another_server_lacks_is_reported_in_words(tmp_path: Path) -> None:
     here = snapshot(tmp_path)
     text = TEXT.replace("filter12: {primary: 192.0.2.12}", "").replace("[a.test]", "[b.test]")
     asked = dict.fromkeys(questions(here, (0.5,)), 1)
@@ -95,7 +95,7 @@ async def test_what_another_server_lacks_is_told_in_words(tmp_path: Path) -> Non
         ("[ns1.example.com.]", "[ns2.example.com.]", "a.test", ("NS ns1", "NS ns2")),
     ],
 )
-async def test_whatever_a_forgotten_reload_leaves_is_told(
+async def test_whatever_a_forgotten_reload_leaves_is_reported(
     tmp_path: Path, before: str, after: str, name: str, told: tuple[str, str]
 ) -> None:
     text = TEXT.replace("primary, max_answers: 4}}", "primary}}").replace(
@@ -130,7 +130,7 @@ def test_the_letter_case_of_names_makes_no_difference() -> None:
     assert texts[0] == texts[1] == {"SRV 0 0 0 a.", "TTL 60"}
 
 
-def test_signatures_that_do_not_hold_now_are_told() -> None:
+def test_signatures_that_do_not_hold_now_are_reported() -> None:
     # The other server's clock is a year ahead, or a secondary has had no new version for weeks.
     day, now = 86400, int(time.time())
     question = Question(Kind.KEY, b"\1s\0", DNSKEY)

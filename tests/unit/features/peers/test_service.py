@@ -30,7 +30,7 @@ def _name(path: Path, *servers: Endpoint) -> None:
     path.write_text(f"{text}other_servers: [{', '.join(f'{str(each)!r}' for each in servers)}]\n")
 
 
-async def test_a_drain_and_a_forgotten_reload_are_told(
+async def test_a_drain_and_a_forgotten_reload_are_reported(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
@@ -82,14 +82,14 @@ async def test_a_drain_and_a_forgotten_reload_are_told(
             assert service.features.get("peers").states == ()
 
 
-def test_who_did_not_get_a_change_tells_within_two_minutes() -> None:
+def test_a_server_that_missed_a_change_alerts_within_two_minutes() -> None:
     """The worst case: the peer has the change, and lagging health checks could explain it."""
     seconds = others._ROUND_SECONDS + lapse_seconds(ProbeSettings()) + others._CONFIRM_SECONDS
     seconds += Conditions().after_seconds("RrdnsServersDiffer") + LOOK_SECONDS + TOGETHER_SECONDS
     assert seconds < 110
 
 
-async def test_no_restart_and_no_new_server_begins_a_difference_anew(
+async def test_a_difference_keeps_its_age_after_a_restart_or_a_new_peer(
     tmp_path: Path, stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
@@ -118,7 +118,7 @@ async def test_no_restart_and_no_new_server_begins_a_difference_anew(
     assert max(seen) - min(seen) < 0.1
 
 
-async def test_without_others_the_names_of_all_servers_are_told(stage: Stage) -> None:
+async def test_without_others_the_names_of_all_servers_are_reported(stage: Stage) -> None:
     stage.write(ONE, TWO, check="none")
     async with stage.running() as service:
         done = await service.override(OverrideRequest("server2", Verdict.DOWN))
@@ -127,7 +127,7 @@ async def test_without_others_the_names_of_all_servers_are_told(stage: Stage) ->
             await service.compare([])
 
 
-async def test_a_server_that_is_away_is_told_with_the_override(
+async def test_a_server_that_is_away_is_reported_with_the_override(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(others, "_OVERRIDE_SECONDS", 0.0)

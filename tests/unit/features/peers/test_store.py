@@ -19,7 +19,7 @@ def test_since_when_answers_differ_survives(tmp_path: Path) -> None:
     assert OthersFile(tmp_path).load() == times
 
 
-def test_a_broken_file_is_told_and_left_out(
+def test_a_broken_file_is_reported_and_left_out(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     (tmp_path / "others.json").write_text('{"format": 1, "differ": [["192.0.2.1"]]}')

@@ -143,7 +143,7 @@ async def test_it_is_silent_after_two_looks(
     assert watch.is_sure
 
 
-async def test_a_domain_that_another_server_lacks_is_told_once(tmp_path: Path) -> None:
+async def test_a_domain_that_another_server_lacks_is_reported_once(tmp_path: Path) -> None:
     here = snapshot(tmp_path, f"{FILTERED}domains: [{{names: [a.test]}}]\n")
     async with answering(replace(here, domains={}, zones={})) as other:
         watch = OtherWatch(other.endpoint, lambda: here, lambda _: 0.0)

@@ -44,7 +44,7 @@ def test_the_catalogs_of_old_bind_are_read_too() -> None:
     [
         (Version(RRset(SOA, 0, (bytes(22),)), {}), "not a version 2 catalog"),
         (_catalog((b"\1a" + ZONES, ["a.test", "b.test"])), "several PTR records"),
-        (_catalog((b"\1a" + ZONES, ["a.test"]), (b"\1b" + ZONES, ["a.test"])), "member twice"),
+        (_catalog((b"\1a" + ZONES, ["a.test"]), (b"\1b" + ZONES, ["a.test"])), "member zone twice"),
     ],
 )
 def test_a_broken_catalog_is_refused(catalog: Version, why: str) -> None:

@@ -34,7 +34,7 @@ def test_a_zone_that_is_dropped_meanwhile_is_free(tmp_path: Path) -> None:
     assert fitting(config, feeds[ONE], {SHOP}, {}, {SHOP}) == {SHOP}
 
 
-def test_a_member_that_stays_with_another_catalog_is_told(
+def test_a_member_that_stays_with_another_catalog_is_reported(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     path = tmp_path / "rrdns.yaml"

@@ -160,7 +160,7 @@ async def test_an_endless_stream_ends_at_the_bounds() -> None:
     assert (await _fault(endless, max_records=50))[0] is Fault.LARGE
 
 
-async def test_a_machine_that_is_away_is_told_in_the_system_s_words() -> None:
+async def test_an_unreachable_primary_is_reported_with_the_os_error() -> None:
     with pytest.raises(TransferError, match=r"127\.0\.0\.1:1: Connection refused") as caught:
         await fetch(APEX, [Primary("127.0.0.1", 1)], None, PrimarySettings())
     assert caught.value.fault is Fault.UNREACHABLE

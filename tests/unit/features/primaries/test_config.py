@@ -75,11 +75,11 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("item", "why"),
     [
-        ("catalog: panel.test", "catalog: a catalog is read from its primaries: name them"),
-        ("primaries: {address: 192.0.2.1}", "has either names or a catalog, and no other list"),
+        ("catalog: panel.test", "catalog: a catalog needs primaries"),
+        ("primaries: {address: 192.0.2.1}", "needs either names or a catalog, and no other list"),
         (
             "names: [a.test], file: a.txt, primaries: {address: 192.0.2.1}",
-            "has either names or a catalog, and no other list",
+            "needs either names or a catalog, and no other list",
         ),
         (
             "names: [a.test], primaries: {address: 192.0.2.1, key: panle}",

@@ -5,6 +5,6 @@ from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 
 
-def test_a_name_that_no_primary_gives_is_told():
+def test_a_name_that_no_primary_gives_is_reported():
     snapshot = Snapshot({}, {}, {}, {})
     assert "this zone is not transferred" in why_ignored(from_text("shop.test."), snapshot)

@@ -10,7 +10,7 @@ from rrdns.model.names import from_text
 SHOP = from_text("shop.test")
 
 
-def test_each_client_is_told_once_in_a_while(
+def test_logging_is_rate_limited_per_client(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     now = 1000.0
@@ -31,7 +31,7 @@ def test_each_client_is_told_once_in_a_while(
     assert len(caplog.messages) == 101
 
 
-async def test_a_new_zone_is_told_if_no_catalog_lists_it_soon(
+async def test_a_new_zone_is_reported_if_no_catalog_lists_it_soon(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(primarynotices, "_CATALOG_SECONDS", 0)

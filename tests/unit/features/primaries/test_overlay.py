@@ -37,7 +37,7 @@ def test_signatures_of_others_are_left_out() -> None:
     for is_signed in (True, False):
         zone, told = fed_zone(APEX, FEED, PROFILE, signed, is_signed=is_signed)
         assert zone.contents.rrsets == {b"": {NS: SERVER, MX: OURS}, b"\3www": {A: ADDRESS}}
-        assert ["set dnssec: true at the profile" in text for text in told] == [True] * (
+        assert ["set dnssec: true in the profile" in text for text in told] == [True] * (
             not is_signed
         )
 
@@ -49,7 +49,7 @@ def test_a_zone_without_name_servers_has_those_of_the_profile() -> None:
     assert told == ("the apex has no NS: the profile's NS records are served",)
 
 
-def test_what_has_no_place_is_told() -> None:
+def test_what_has_no_place_is_reported() -> None:
     alias = RRset(CNAME, 60, (APEX,))
     many = {(bytes([1, number]), CNAME): alias for number in range(97, 110)}
     texts = {(bytes([1, number]), A): ADDRESS for number in range(97, 110)}

@@ -43,7 +43,7 @@ async def test_what_a_full_disk_refuses_is_written_later(
     assert {name: zone.serial for name, zone in found.items()} == {SHOP: 7}
 
 
-async def test_what_nobody_expects_is_tried_again_too(
+async def test_an_unexpected_error_is_retried_too(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = PrimariesFile(tmp_path)

@@ -92,7 +92,7 @@ async def test_a_zone_follows_its_primary(stage: Stage) -> None:
             await _answers(stage, "www.shop.test.", "A", "192.0.2.10")
 
 
-async def test_a_primary_that_lies_changes_nothing_and_is_told(
+async def test_an_invalid_transfer_changes_nothing_and_is_reported(
     stage: Stage, caplog: pytest.LogCaptureFixture
 ) -> None:
     # Use a short RETRY: on a busy machine, a transfer may time out before it reaches the invalid

@@ -54,6 +54,6 @@ def test_a_file_of_another_format_is_not_read(tmp_path: Path) -> None:
     assert file.load() == {}
 
 
-def test_a_disk_that_takes_nothing_is_told(tmp_path: Path) -> None:
+def test_an_unwritable_disk_is_reported(tmp_path: Path) -> None:
     with pytest.raises(OSError, match="unable to open"):
         PrimariesFile(tmp_path / "missing").save({SHOP: (5.0, b"one")}, {}, ())

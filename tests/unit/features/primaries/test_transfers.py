@@ -104,7 +104,7 @@ def test_the_answer_to_ixfr_may_be_the_whole_or_that_there_is_nothing_new() -> N
         ([soa(4), soa(3), NS_LINE, soa(4)], "serial 3 appears in the middle of the transfer"),
         (["www.bank.test. 60 IN A 192.0.2.1", soa(4)], "does not begin with the SOA"),
         ([soa(4), 'www.shop.test. 60 CH TXT "x"'], "is of class 3, not IN"),
-        ([soa(4), r"www.shop.test. 60 IN TYPE255 \# 0"], "type that no zone can hold"),
+        ([soa(4), r"www.shop.test. 60 IN TYPE255 \# 0"], "not allowed in a zone"),
         ([soa(4), r"www.shop.test. 60 IN TYPE1 \# 0"], None),
     ],
 )
@@ -132,7 +132,7 @@ def test_changes_that_do_not_fit_are_refused(lines: list[str]) -> None:
     assert fault_of(incoming(IXFR, OLD), message(*lines))[0] is Fault.INVALID
 
 
-def test_a_serial_that_goes_back_is_told() -> None:
+def test_a_serial_that_goes_back_is_reported() -> None:
     fault, text = fault_of(incoming(IXFR, OLD), message(soa(3)))
     assert fault is Fault.SERIAL
     assert text.startswith("its serial 3 is older than 4, the local serial")
@@ -172,7 +172,7 @@ def test_bounds_hold_while_messages_come() -> None:
     assert fault_of(incoming(IXFR, known, PrimarySettings(max_records=5)), change)[0] is Fault.LARGE
 
 
-def test_what_is_no_answer_is_refused() -> None:
+def test_an_invalid_response_is_refused() -> None:
     good = message(soa(4), NS_LINE)
     refused = good[:3] + bytes([good[3] | 5]) + good[4:]
     assert fault_of(incoming(), refused) == (Fault.REFUSED, "it answers REFUSED")
@@ -190,7 +190,7 @@ def test_what_is_no_answer_is_refused() -> None:
         assert why in fault_of(incoming(), wire)[1]
 
 
-def test_the_first_of_many_that_are_left_out_are_told() -> None:
+def test_the_first_of_many_that_are_left_out_are_reported() -> None:
     reader = incoming()
     elsewhere = [f"shop{number}.other. 60 IN A 192.0.2.1" for number in range(20)]
     assert reader.take(message(soa(4), NS_LINE, *elsewhere, WWW, MAIL, soa(4)))

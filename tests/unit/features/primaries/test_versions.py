@@ -32,7 +32,7 @@ def test_a_zone_is_asked_for_twice_before_it_expires() -> None:
     assert Version(soa, {}).timers == Timers(86400, 7200, 93600)
 
 
-def test_other_octets_are_no_version() -> None:
+def test_other_bytes_are_no_version() -> None:
     octets = pack(VERSION)
     for end in range(len(octets)):
         try:

@@ -68,7 +68,7 @@ def test_a_loaded_configuration_gets_what_is_known(config: Config) -> None:
     assert refused == {}
 
 
-def test_transferred_zones_become_octets_some_at_a_time(
+def test_transferred_zones_become_bytes_some_at_a_time(
     config: Config, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     zones = PrimaryZones()

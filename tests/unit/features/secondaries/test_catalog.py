@@ -26,7 +26,7 @@ def test_a_group_is_a_property_of_each_member() -> None:
 
 @pytest.mark.parametrize("group", [None, "fast"])
 @pytest.mark.parametrize("apex", [APEX, b"\xc0\x0c"])
-def test_the_quick_form_has_the_same_octets(group: str | None, apex: bytes) -> None:
+def test_the_quick_form_has_the_same_bytes(group: str | None, apex: bytes) -> None:
     found = list(encoded(NAMES, group, apex))
     assert found[0].startswith(apex + b"\0\2\0\1\0\0\0\0\0\x09\7invalid")
     assert found[1].startswith(b"\7version" + apex + b"\0\x10")

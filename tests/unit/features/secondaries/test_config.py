@@ -66,7 +66,7 @@ def test_nobody_may_transfer_anything_by_default(tmp_path: Path, text: str) -> N
         ("[]", False),
     ],
 )
-def test_secondaries_that_are_not_told_need_a_short_refresh(
+def test_secondaries_that_are_not_notified_need_a_short_refresh(
     tmp_path: Path, secondaries: str, warned: bool
 ) -> None:
     text = f"transfers: {{keys: {{k: {{secret_file: fleet.key}}}}, secondaries: {secondaries}}}"

@@ -94,7 +94,7 @@ async def test_without_secondaries_there_are_no_journals(path: Path) -> None:
     assert not (path.parent / "state/journals").exists()
 
 
-async def test_a_disk_that_is_full_is_told_once(
+async def test_a_disk_that_is_full_is_reported_once(
     path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(journals, "_PAUSE_SECONDS", 0.01)

@@ -120,7 +120,7 @@ def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("key", [FLEET, None])
-async def test_who_has_the_version_is_told_once(key: TsigKey | None) -> None:
+async def test_an_up_to_date_secondary_is_notified_once(key: TsigKey | None) -> None:
     async with stage(says(), key) as (secondary, notifier):
         notifier.tell(ZONES[0])
         assert notifier.behind == 1
@@ -131,7 +131,7 @@ async def test_who_has_the_version_is_told_once(key: TsigKey | None) -> None:
         assert notifier.last.result == "ok"
 
 
-async def test_who_acknowledges_and_fetches_nothing_is_behind() -> None:
+async def test_a_secondary_that_acknowledges_but_never_transfers_is_behind() -> None:
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
         notifier.tell(ZONES[0])
         await until(lambda: len(secondary.told) >= 3, "some repetitions")
@@ -156,7 +156,7 @@ async def test_a_silent_secondary_is_told_again_with_the_newest_serial(
         assert serials == sorted(serials)
 
 
-async def test_who_is_back_gets_at_once_what_waits(
+async def test_a_returning_secondary_gets_pending_notifications_at_once(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO")
@@ -173,7 +173,9 @@ async def test_who_is_back_gets_at_once_what_waits(
     assert caplog.text.count("event=notify_answered") == 1
 
 
-async def test_a_change_is_told_at_once_to_who_was_silent(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_unresponsive_secondary_is_notified_of_a_change_at_once(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(module, "LONGEST_SECONDS", 100.0)
     async with stage(says()) as (secondary, notifier):
         notifier._is_silent = True
@@ -182,7 +184,7 @@ async def test_a_change_is_told_at_once_to_who_was_silent(monkeypatch: pytest.Mo
         assert set(secondary.told) == {("zone0.test.", 7)}
 
 
-async def test_who_lacks_a_zone_is_not_behind_and_not_silent(
+async def test_a_secondary_without_the_zone_is_neither_behind_nor_unresponsive(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "FIRST_SECONDS", 1.0)
@@ -212,7 +214,9 @@ async def test_a_refusal_without_a_signature_is_one() -> None:
         assert notifier.results["nxdomain"]
 
 
-async def test_who_cannot_fetch_a_zone_is_behind(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_secondary_that_cannot_transfer_a_zone_is_behind(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(secondaryzones, "_LATE_SECONDS", 0.1)
     # BIND, Knot and NSD answer SERVFAIL for a zone that is configured but not yet transferred.
     async with stage(says(), held={"zone0.test.": 0, "zone1.test.": 7}) as (secondary, notifier):
@@ -223,7 +227,7 @@ async def test_who_cannot_fetch_a_zone_is_behind(monkeypatch: pytest.MonkeyPatch
         await until(lambda: not notifier.behind, "the zone")
 
 
-async def test_who_was_asked_first_is_told_with_a_signature() -> None:
+async def test_a_notify_after_an_soa_query_is_signed() -> None:
     # Knot accepts only signed NOTIFY messages from a primary that has a TSIG key.
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
         notifier.tell_unsure(ZONES[:3])
@@ -241,7 +245,7 @@ async def test_a_transfer_ends_it() -> None:
 
 
 @pytest.mark.parametrize("is_silent", [False, True])
-async def test_who_answers_no_queries_is_told_like_any_other(is_silent: bool) -> None:
+async def test_a_secondary_that_refuses_queries_is_still_notified(is_silent: bool) -> None:
     async with stage(says()) as (secondary, notifier):
         secondary.is_closed = True
         if is_silent:
@@ -292,7 +296,9 @@ async def test_a_long_list_goes_out_as_it_is_fetched_and_news_at_once(
         assert {name for name, _ in secondary.told} == set(map(to_text, ZONES))
 
 
-async def test_only_what_is_missing_is_told_after_a_start(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_only_outdated_zones_are_notified_after_a_start(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(module, "FIRST_SECONDS", 10.0)
     held = {to_text(zone): 7 for zone in ZONES}
     async with stage(says(), held=held | {"zone5.test.": 6}) as (secondary, notifier):

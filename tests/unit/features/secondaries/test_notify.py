@@ -15,7 +15,7 @@ from rrdns.model.names import from_text
 ZONE = from_text("example.com")
 
 
-def test_a_zone_s_soa_is_told() -> None:
+def test_a_notify_carries_the_soa() -> None:
     message = dns.message.from_wire(notify(from_text("example.com"), soa(77), 4711))
     assert message.opcode() == dns.opcode.NOTIFY
     assert message.id == 4711

@@ -17,7 +17,7 @@ def test_the_source_is_ours(address: str, source: str | None, own: str) -> None:
         assert not made.getblocking()
 
 
-def test_a_slow_secondary_is_told_of_fewer_zones_at_a_time() -> None:
+def test_a_slow_secondary_is_notified_of_fewer_zones_at_a_time() -> None:
     width = Width()
     assert width.zones == 25
     for _ in range(300):

@@ -183,7 +183,7 @@ def test_what_is_no_zone_of_ours_is_told_to_secondaries(name: str) -> None:
     assert found.report == Report("axfr", "notauth", from_text(name), key=FLEET)
 
 
-def test_who_has_too_many_transfers_must_wait_with_long_ones(
+def test_a_client_at_its_transfer_limit_gets_no_long_transfer(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     _, messages = ask(world(), axfr(), busy=True)

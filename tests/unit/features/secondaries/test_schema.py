@@ -13,6 +13,6 @@ from rrdns.config.validation import check
         ("198.51.100.54", []),
     ],
 )
-def test_a_secondary_is_told_at_one_address(address: str, said: list[str]) -> None:
+def test_a_secondary_is_notified_at_one_address(address: str, said: list[str]) -> None:
     checked = check("rrdns.yaml", f"transfers: {{secondaries: [{{address: {address}}}]}}\n")
     assert [problem.message for problem in checked.problems] == said

@@ -17,7 +17,7 @@ from rrdns.service.publisher import Publisher
 OURS = from_text("example.com.")
 
 
-def test_a_zone_is_told_when_its_serial_is_another() -> None:
+def test_a_zone_is_notified_when_its_serial_is_another() -> None:
     old = snapshot_of(CONFIGURATION)
     zone = old.zones[OURS]
     soa = zone.contents.soa
@@ -27,7 +27,7 @@ def test_a_zone_is_told_when_its_serial_is_another() -> None:
     assert list(_changed(old, replace(old, zones={**old.zones, OURS: newer}))) == [OURS]
 
 
-def test_domains_are_told_when_they_are_new_or_their_profile_changed() -> None:
+def test_domains_are_notified_when_they_are_new_or_their_profile_changed() -> None:
     old = snapshot_of(CONFIGURATION)
     name, profile = next(iter(old.domains.items()))
     added = DomainMap.of(old.domains).changed({from_text("new.test."): profile}, ())
@@ -38,7 +38,7 @@ def test_domains_are_told_when_they_are_new_or_their_profile_changed() -> None:
     assert name in _changed_domains(old, changed)
 
 
-async def test_who_asks_for_a_serial_has_taken_nothing() -> None:
+async def test_an_soa_query_is_not_a_transfer() -> None:
     entry = "transfers: {secondaries: [{address: 127.0.0.1, notify: false}]}\n"
     secondaries = Secondaries(Publisher(configure(CONFIGURATION + entry)))
     taken = []

@@ -62,7 +62,7 @@ def test_a_zone_is_as_its_owner_wrote_it_but_for_the_mx(path: Path) -> None:
     assert "the profile's records replace @ MX 10 mail.shop.test." in note.message
 
 
-def test_other_replaced_records_are_told_by_their_type(path: Path) -> None:
+def test_other_replaced_records_are_reported_by_their_type(path: Path) -> None:
     path.write_text(OF_FILES.replace("    mx:", "    overlay: nameservers\n    mx:"))
     _write(path, "shop.test")
     (note,) = [each for each in load(path).advice if each.severity is Severity.INFO]
@@ -116,7 +116,7 @@ def test_what_can_be_read_of_a_broken_file_is_answered(path: Path) -> None:
     assert _zone(loaded.config, "empty.test").contents == replace(profile, is_partial=True)
 
 
-def test_a_file_that_nobody_thought_of_harms_no_other(
+def test_an_unexpected_error_in_one_file_harms_no_other(
     path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     _write(path, "shop.test", f"{HEAD}www A 192.0.2.80\n$GENERATE 1-2 a$ A 192.0.2.$\n")
@@ -161,14 +161,14 @@ def test_a_cname_alone_at_the_apex_leaves_the_profile(path: Path) -> None:
     assert _zone(config, "shop.test").contents.rrsets[b""].keys() == {NS, MX}
 
 
-def test_only_the_first_remarks_are_told(path: Path) -> None:
+def test_only_the_first_remarks_are_reported(path: Path) -> None:
     _write(path, "shop.test", HEAD + "bad A x\n" * 150)
     problems = load(path, tolerant=True).problems
     assert len([each for each in problems if each.file.endswith(".zone")]) == 101
-    assert any(each.message.startswith("150 such remarks") for each in problems)
+    assert any(each.message.startswith("150 messages") for each in problems)
 
 
-def test_a_profile_that_is_missing_is_told_once(path: Path) -> None:
+def test_a_profile_that_is_missing_is_reported_once(path: Path) -> None:
     path.write_text(OF_FILES.replace("- zone", "- profile: other\n    zone"))
     _write(path, "shop.test")
     with pytest.raises(ConfigError, match="there is no profile other") as caught:
@@ -217,14 +217,14 @@ def test_another_text_of_a_plain_file_makes_its_zone_alone(path: Path, more: str
     assert earlier.remade("unknown", other.encode()) is None
 
 
-def test_a_file_that_was_told_of_is_read_with_all_others(path: Path) -> None:
+def test_a_file_with_warnings_needs_a_full_reload(path: Path) -> None:
     _write(path, "shop.test", HEAD.replace("@ NS", "sub NS"))
     file = str(path.parent / "shop.test.zone")
     assert load(path).known.earlier.remade(file, HEAD.encode()) is None
 
 
 @pytest.mark.parametrize("dnssec", ["true", "false"])
-def test_a_copy_beside_the_file_is_told_and_does_nothing(path: Path, dnssec: str) -> None:
+def test_a_copy_beside_the_file_is_reported_and_does_nothing(path: Path, dnssec: str) -> None:
     path.write_text(OF_FILES.replace("    mx:", f"    dnssec: {dnssec}\n    mx:"))
     _write(path, "Copy of shop.test", f"{HEAD}www A 192.0.2.80\n")
     _write(path, "shop.test", f"{HEAD}www A 192.0.2.81\n")
@@ -272,7 +272,9 @@ def test_the_first_item_that_finds_a_file_has_it(path: Path) -> None:
     path.write_text(text + item)
     told = [str(each) for each in load(path).problems]
     (problem,) = (each for each in told if "zone_files" in each)
-    assert problem.endswith("earlier items already match all its files: put it before them")
+    assert problem.endswith(
+        "earlier items already match all files of this pattern: move this item before them"
+    )
 
 
 def test_files_that_others_include_are_no_zones(path: Path) -> None:

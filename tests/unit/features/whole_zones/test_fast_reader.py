@@ -205,5 +205,5 @@ def test_a_profile_whose_records_depend_on_the_owners_has_no_quick_way(tmp_path:
         assert cover_of(profile, ["mx-below", "records"]) is None
 
 
-def test_without_the_extension_nothing_is_read_the_quick_way() -> None:
+def test_without_the_extension_the_python_reader_is_used() -> None:
     assert pack_plain(HEAD.encode(), "shop.test.zone", lambda _: None, b"", (), None, False) is None

@@ -110,12 +110,12 @@ def test_some_names_are_no_domain(name: str) -> None:
         "shop.test.lan",
     ],
 )
-def test_a_name_that_looks_wrong_is_told(name: str) -> None:
+def test_a_name_that_looks_wrong_is_reported(name: str) -> None:
     found = named_after(name)
     assert found is not None
     shown = to_text(found).removesuffix(".")
     assert doubt("shop.co.uk", from_text("shop.co.uk"), b"@ MX 10 mail.Shop.co.uk.") is None
-    told = f"the file does not name its zone, which is {shown} by the file's name: add $ORIGIN"
+    told = f"the file does not name its zone, so {shown} is guessed from the file name: add $ORIGIN"
     assert doubt(name, found, b"") == told
     assert plainly_named_after(name, b"") is None
 

@@ -107,7 +107,7 @@ def test_a_profile_that_is_signed_now_signs_its_whole_zones(path: Path, read: li
         (PermissionError(13, "Permission denied"), "Permission denied"),
     ],
 )
-def test_zones_stay_while_nobody_can_look_into_their_directory(
+def test_zones_stay_while_their_directory_is_unreadable(
     path: Path, monkeypatch: pytest.MonkeyPatch, failure: OSError, why: str
 ) -> None:
     def fail(_: str) -> list[str]:
@@ -173,7 +173,7 @@ def test_the_stamps_of_a_load_hold_from_any_directory(
     assert {name: stamp(name) for name in files} == files
 
 
-def test_of_two_files_for_a_zone_the_one_in_force_stays(path: Path) -> None:
+def test_of_two_files_for_a_zone_the_active_one_stays(path: Path) -> None:
     path.write_text(OF_FILES.replace("*.zone", "zones/*"))
     zones = path.parent / "zones"
     zones.mkdir()
@@ -194,7 +194,7 @@ def test_of_two_files_for_a_zone_the_one_in_force_stays(path: Path) -> None:
     assert again.known.earlier.apexes == first.known.earlier.apexes
 
 
-def test_what_a_file_does_not_say_is_told() -> None:
+def test_what_a_file_does_not_say_is_reported() -> None:
     text = f"{_SOA}@ 60 ALIAS www.panel.test.\n".encode()
     found = read_whole_file("zones/shop.test.v2", lambda _: text)
     assert found.bare == (from_text("shop.test.v2"),)

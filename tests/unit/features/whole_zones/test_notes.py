@@ -18,10 +18,10 @@ def test_a_note_names_what_is_replaced() -> None:
     )
 
 
-def test_of_many_remarks_the_gravest_are_told() -> None:
+def test_of_many_remarks_the_gravest_are_reported() -> None:
     notes = [Problem("f", 1, 1, "", "left out", Severity.INFO)] * MAX_TOLD
     assert first_remarks(notes) == notes
     grave = Problem("f", 2, 1, "", "broken")
     first, *_, last = first_remarks([*notes, grave])
     assert first is grave
-    assert last.message.startswith(f"{MAX_TOLD + 1} such remarks")
+    assert last.message.startswith(f"{MAX_TOLD + 1} messages")

@@ -10,7 +10,7 @@ APEX = from_text("shop.test")
 HEAD = "$ORIGIN shop.test.\n$TTL 60\n@ SOA ns root 1 2 3 4 5\n@ NS ns\n"
 
 
-def test_what_is_left_out_is_told_at_its_line() -> None:
+def test_what_is_left_out_is_reported_at_its_line() -> None:
     text = (
         f"{HEAD}b MX 1 mail.shop.test\nns.panel.test. A 192.0.2.1\nwww 1 A 192.0.2.2\n"
         "@ SOA ns root 2 2 3 4 5\na,b A 192.0.2.3\n"
@@ -24,7 +24,7 @@ def test_what_is_left_out_is_told_at_its_line() -> None:
     assert [str(each)[:40] for each in own.problems] == [
         "f:5:1: warning: is a dot missing at the ",
         "f:7:1: warning: a TTL of 1, which means ",
-        "f:9:1: warning: a\\,b.shop.test. is one n",
+        "f:9:1: warning: a\\,b.shop.test. is read ",
         "f:8:1: warning: shop.test. SOA is left o",
         "f:6:1: info: ns.panel.test. A is left ou",
     ]

@@ -99,7 +99,7 @@ def test_new_records_of_a_profile_take_the_place_of_its_old_ones() -> None:
         assert made == after or (made is None and (was_told or is_told))
 
 
-def test_what_depends_on_more_is_left_to_the_long_way() -> None:
+def test_unsupported_changes_need_a_full_rebuild() -> None:
     covers = [cover_of(*each) for each in PROFILES]
     assert covers[0] is not None
     assert change_of(None, covers[0]) is None

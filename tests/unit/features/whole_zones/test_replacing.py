@@ -87,7 +87,7 @@ def test_some_zones_are_replaced_and_others_go(path: Path) -> None:
     assert unsigned.signed == frozenset()
 
 
-def test_another_version_of_a_zone_is_taken_as_octets(path: Path) -> None:
+def test_another_version_of_a_zone_is_taken_as_bytes(path: Path) -> None:
     _write(path, "shop.test")
     before = load(path).config
     _write(path, "shop.test", f"{HEAD}www A 192.0.2.1\n")

@@ -136,7 +136,7 @@ def test_a_cache_that_says_nothing_of_itself_is_not_used(tmp_path: Path, about: 
     assert not kept_zones(tmp_path).files
 
 
-async def test_a_full_disk_is_told_and_all_is_kept_later(
+async def test_a_full_disk_is_reported_and_all_is_kept_later(
     stage: Stage, zones: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rrdns.store.saver._RETRY_LARGE_SECONDS", 0.1)

@@ -48,12 +48,20 @@ HIDES = "which hides it"
         (
             "@/NS www/CNAME/2",
             "@/NS www/CNAME",
-            ["www.shop.test. CNAME is left out: a name has one"],
+            ["www.shop.test. CNAME is left out: a name can have only one"],
         ),
-        ("@/NS a/DNAME/3", "@/NS a/DNAME", ["a.shop.test. DNAME is left out: a name has one"]),
+        (
+            "@/NS a/DNAME/3",
+            "@/NS a/DNAME",
+            ["a.shop.test. DNAME is left out: a name can have only one"],
+        ),
         # A name that loses all its records still exists, so no wildcard matches it.
-        ("www/TYPE65401 @/NS", "www/ @/NS", ["www.shop.test. TYPE65401 is left out: it is ALIAS"]),
-        ("@/TYPE65402 @/NS", "@/NS", ["shop.test. TYPE65402 is left out: it is LUA of PowerDNS"]),
+        (
+            "www/TYPE65401 @/NS",
+            "www/ @/NS",
+            ["www.shop.test. TYPE65401 is left out: it is a PowerDNS ALIAS"],
+        ),
+        ("@/TYPE65402 @/NS", "@/NS", ["shop.test. TYPE65402 is left out: it is a PowerDNS LUA"]),
         ("b/SOA b/NS", "b/NS", ["b.shop.test. SOA is left out: a zone has one SOA, at its apex"]),
         # NS and DNAME at the same name: keep the delegation, as BIND does.
         ("d/NS d/DNAME x.d/A", "d/NS x.d/A", ["d.shop.test. DNAME is left out: the name is del"]),
