@@ -1,7 +1,7 @@
 """Shares keys between zones and profiles, so that a domain can move and keep its DS.
 
 The parent's DS points to the key that has signed a domain so far. When the domain moves to another
-profile or gets its own zone, that key is copied along. All profiles and their whole zones also
+profile or gets its own zone, that key is copied along. All profiles and their hosted zones also
 start with the same key, so later moves need no new key here or on the peers.
 """
 

@@ -1,4 +1,4 @@
-"""Whole zones that come from primary servers.
+"""Hosted zones that come from primary servers.
 
 Frozen data only. Names are lowercase wire-format bytes, durations are seconds.
 """

@@ -1,4 +1,4 @@
-"""Keeps the whole zones from primaries up to date: refreshes, NOTIFY, EXPIRE, restarts.
+"""Keeps the hosted zones from primaries up to date: refreshes, NOTIFY, EXPIRE, restarts.
 
 Transferred zones are published in batches.
 """

@@ -1,4 +1,4 @@
-"""Keeps the IXFR journals of whole zones, and saves them with the catalog's for a restart."""
+"""Keeps the IXFR journals of hosted zones, and saves them with the catalog's for a restart."""
 
 from contextlib import AsyncExitStack
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The journals of the catalog and of whole zones, so that IXFR continues after a restart."""
+"""The journals of the catalog and of hosted zones, so that IXFR continues after a restart."""
 
 import struct
 from collections.abc import Iterator, Mapping

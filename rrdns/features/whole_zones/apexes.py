@@ -1,4 +1,4 @@
-"""Which names a whole zone may have, and which file wins if two define the same zone."""
+"""Which names a hosted zone may have, and which file wins if two define the same zone."""
 
 from collections.abc import Collection, Mapping
 

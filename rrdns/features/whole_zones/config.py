@@ -1,4 +1,4 @@
-"""Builds whole zones: the zone files of filtered domains, overlaid with their profile's records.
+"""Builds hosted zones: the zone files of filtered domains, overlaid with their profile's records.
 
 Errors in these files are kept separate from configuration errors, so that one bad file blocks no
 other zone. A server without an earlier version of the zone serves the readable part of the file.
@@ -34,7 +34,7 @@ _SHOWN: Final = 5
 
 @dataclass(slots=True)
 class WholeZones:
-    """Collects the whole zones of a configuration.
+    """Collects the hosted zones of a configuration.
 
     - `signed`: the signed zones, as Zone objects.
     - `packed`: the unsigned zones, as bytes.

@@ -1,4 +1,4 @@
-"""The fast path from the text of a common zone file to a packed whole zone.
+"""The fast path from the text of a common zone file to a packed hosted zone.
 
 The compiled `_fast_reader` reads 100,000 files in seconds, and understands the output of most
 control panels and servers. Other files, and any that need a warning, go through
@@ -60,7 +60,7 @@ with suppress(ImportError):
 
 @dataclass(frozen=True, slots=True)
 class Cover:
-    """The packed records that a profile overlays on each of its whole zones.
+    """The packed records that a profile overlays on each of its hosted zones.
 
     `profile` is its name as encoded by `packed_origin`. `nameservers` is the packed NS RRset for
     zones that have none.

@@ -1,4 +1,4 @@
-"""Reads the files of whole zones, and the files that they include."""
+"""Reads the files of hosted zones, and the files that they include."""
 
 import glob
 import hashlib
@@ -40,7 +40,7 @@ def read_zone_file(path: Path, origin: Name | None) -> ZoneText:
 
 
 class ZoneFiles:
-    """Reads the files of whole zones in batches, so that they are never all in memory.
+    """Reads the files of hosted zones in batches, so that they are never all in memory.
 
     `stamps` holds the stamps of all files by absolute path.
     """
@@ -172,7 +172,7 @@ class Changed(NamedTuple):
 
 
 def read_changed(paths: Iterable[str], known: Known, reader: Reader) -> Changed | None:
-    """Read only the changed files of whole zones; `paths` are absolute.
+    """Read only the changed files of hosted zones; `paths` are absolute.
 
     Returns None if a full reload is needed: a path is no known zone file, has includes, or has a
     problem to report.
@@ -222,7 +222,7 @@ def _digest(data: bytes) -> "hashlib.blake2b":
 
 
 def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
-    """Parse the file of a whole zone; errors are returned in `problems`, not raised.
+    """Parse the file of a hosted zone; errors are returned in `problems`, not raised.
 
     `read` returns the bytes of a file, or raises ValueError with a message for the operator.
     """

@@ -1,4 +1,4 @@
-"""Warns about a whole zone's mail records that no longer fit once a profile replaces its MX."""
+"""Warns about a hosted zone's mail records that no longer fit once a profile replaces its MX."""
 
 from collections.abc import Iterator
 
@@ -10,7 +10,7 @@ from rrdns.model.zones import Zone
 
 
 def remarks(zone: Zone) -> Iterator[str]:
-    """Yield remarks for the owner of a whole zone, a sentence each."""
+    """Yield remarks for the owner of a hosted zone, a sentence each."""
     if zone.whole is None:
         return
     for (owner, rrtype), rrset in zone.whole.replaced.items():

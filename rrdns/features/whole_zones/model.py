@@ -1,4 +1,4 @@
-"""The values of loading whole zones: their files, the result, and the cache for the next load."""
+"""The values of loading hosted zones: their files, the result, and the cache for the next load."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -131,7 +131,7 @@ class Known:
 
 @dataclass(frozen=True, slots=True)
 class HostedZones:
-    """The whole zones of a configuration, with the problems of their files.
+    """The hosted zones of a configuration, with the problems of their files.
 
     - `errors`: errors that affect single zones, so a tolerant load may continue.
     - `notes`: the records that profiles replaced.

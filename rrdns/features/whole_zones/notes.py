@@ -1,4 +1,4 @@
-"""Messages about whole zones: which records a profile replaced or could not add."""
+"""Messages about hosted zones: which records a profile replaced or could not add."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Updates a profile's records in packed whole zones, without parsing their files again.
+"""Updates a profile's records in packed hosted zones, without parsing their files again.
 
 This handles 100,000 zones in about a second. Unusual zones are returned for a full rebuild.
 """

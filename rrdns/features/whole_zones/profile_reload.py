@@ -19,7 +19,7 @@ class _WithoutZones(Reader):
 
 
 def load_without_files(in_force: Config, recall: Recall, known: Known) -> Loaded | None:
-    """Load the configuration, reusing the active whole zones with the profiles' new records.
+    """Load the configuration, reusing the active hosted zones with the profiles' new records.
 
     Returns None if that requires reading the zone files. Raises the same errors as `load`.
     """

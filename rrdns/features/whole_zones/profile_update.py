@@ -1,4 +1,4 @@
-"""Applies changed profile records to all loaded whole zones, before any zone file is read."""
+"""Applies changed profile records to all loaded hosted zones, before any zone file is read."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -15,7 +15,7 @@ from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones
 def with_known_zones(
     config: Config, new: Earlier, in_force: Config, old: Earlier
 ) -> tuple[Config, Earlier] | None:
-    """Add the active whole zones, with updated overlays, to a configuration read without them.
+    """Add the active hosted zones, with updated overlays, to a configuration read without them.
 
     `new` and `old` are the reload caches of `config` and of the active configuration `in_force`.
     The returned cache omits the files whose zones need a rebuild. Returns None if more than the

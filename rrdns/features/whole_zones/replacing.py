@@ -1,4 +1,4 @@
-"""Returns copies of a configuration with some whole zones replaced."""
+"""Returns copies of a configuration with some hosted zones replaced."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -10,7 +10,7 @@ from rrdns.model.zones import Zone
 
 
 def with_zones(config: Config, put: Mapping[Name, Zone], drop: Collection[Name] = ()) -> Config:
-    """Return a configuration with the whole zones of `put` set and those of `drop` removed.
+    """Return a configuration with the hosted zones of `put` set and those of `drop` removed.
 
     The cost depends on the number of changed zones, not on the total.
     """
@@ -26,7 +26,7 @@ def with_zones(config: Config, put: Mapping[Name, Zone], drop: Collection[Name] 
 
 
 def with_packed(config: Config, octets: Mapping[Name, bytes]) -> Config:
-    """Return a configuration with some unsigned whole zones replaced by these packed versions."""
+    """Return a configuration with some unsigned hosted zones replaced by these packed versions."""
     zones = ZoneMap(own_zones(config.zones), packed_zones(config.zones))
     return replace(config, zones=zones.with_packed(octets, (), {}))
 

@@ -1,4 +1,4 @@
-"""The values of a profile's `overlay`: which of its records replace those of a whole zone."""
+"""The values of a profile's `overlay`: which of its records replace those of a hosted zone."""
 
 from typing import Final
 

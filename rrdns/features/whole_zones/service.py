@@ -101,7 +101,7 @@ class ZoneCache(Component):
 
 
 def kept_zones(directory: Path) -> Known:
-    """Return the whole zones that are cached in a state directory."""
+    """Return the hosted zones that are cached in a state directory."""
     about, rows = ZoneCacheFile(directory).load()
     try:
         terms = json.loads(about)["terms"]

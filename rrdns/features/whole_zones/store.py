@@ -1,4 +1,4 @@
-"""A cache of packed whole zones, which spares a start from parsing slow zone files.
+"""A cache of packed hosted zones, which spares a start from parsing slow zone files.
 
 If it is missing or damaged, the start only takes longer. It is an SQLite database, so that a
 changed zone is written without rewriting the rest.

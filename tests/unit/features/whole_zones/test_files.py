@@ -39,7 +39,7 @@ def test_a_file_that_cannot_be_read_still_has_its_name() -> None:
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """Return a configuration with two whole zones, of which one includes a file."""
+    """Return a configuration with two hosted zones, of which one includes a file."""
     (tmp_path / "rrdns.yaml").write_text(OF_FILES)
     (tmp_path / "shop.test.zone").write_text(f"{_SOA}@ 60 NS ns.panel.test.\n$INCLUDE more\n")
     (tmp_path / "more").write_text("www 60 A 192.0.2.1\n")

@@ -25,7 +25,7 @@ domains:
 
 @pytest.fixture
 def before(tmp_path: Path) -> Loaded:
-    """Return a configuration with whole zones under two profiles; one file has an error."""
+    """Return a configuration with hosted zones under two profiles; one file has an error."""
     for name, more in (("own.test.zone", ""), ("broken.test.zone", "x\n"), ("more.test.other", "")):
         (tmp_path / name).write_text(f"$ORIGIN {name[:-5].rstrip('.')}.\n{HEAD}{more}")
     return _load(tmp_path, PROFILES)
