@@ -31,7 +31,7 @@ zones:
       ns1: 198.51.100.53                       # CHANGE: the public addresses of the machines
       ns2: 203.0.113.53                        # CHANGE: that run rrdns
       ns3: 192.0.2.53                          # CHANGE
-    soa: {rname: hostmaster}                   # CHANGE: hostmaster@example.com reads your mail
+    soa: {rname: hostmaster}                   # CHANGE: the zone's contact, here hostmaster@example.com
     hosts:
       mx1: {role: primary}
       mx2: {role: secondary}

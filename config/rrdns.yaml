@@ -2,7 +2,7 @@
 #
 # Change every line that is marked with CHANGE. Then check the file:
 #   rrdns check-config -c rrdns.yaml
-# docs/configuration.md explains all settings. The other files here have other layouts.
+# docs/configuration.md explains all settings. The other example files show other setups.
 
 # The mail filter nodes. Each has a primary address for mx1, and a secondary address for mx2 to mx4.
 # To add a node, add a line here.
@@ -13,7 +13,8 @@ nodes:
 
 # Health checks: rrdns connects to port 25 of each address every 3 seconds and sends EHLO. Two failures
 # in a row remove the address from DNS, and three successes bring it back. Every 30 seconds the
-# transaction check also starts a mail transaction. Setting `health.check` turns that default off.
+# transaction check also starts a mail transaction. If you set `health.check`, the transaction
+# check runs only if you also set `health.transaction`.
 #
 # Without further settings, the transaction check stops after MAIL FROM and misses a filter that
 # lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
@@ -30,7 +31,7 @@ zones:
     nameservers:
       ns1: 198.51.100.53                       # CHANGE: the public addresses of the machines
       ns2: 203.0.113.53                        # CHANGE: that run rrdns
-    soa: {rname: hostmaster}                   # CHANGE: hostmaster@example.com reads your mail
+    soa: {rname: hostmaster}                   # CHANGE: the zone's contact, here hostmaster@example.com
     hosts:                                     # TTL 60, rotated at every query
       mx1: {role: primary}
       mx2: {role: secondary}
