@@ -220,8 +220,8 @@ def test_the_links_of_the_installed_manual_lead_to_installed_files(tmp_path: Pat
     manual = tmp_path / "doc/rrdns"
     targets = {
         target
-        for page in manual.glob("*.md")
-        for target in re.findall(r"\]\((?!\w+:)([^)#]+)", page.read_text())
+        for page in (ROOT / "docs").glob("*.md")
+        for target in re.findall(r"\]\((?!\w+:)([^)#]+)", (manual / page.name).read_text())
     }
     assert targets >= {
         "../../rrdns/prometheus/rules.yml",
