@@ -11,10 +11,9 @@ nodes:
   server2: {primary: 192.0.2.21, secondary: 192.0.2.22}   # CHANGE
   server3: {primary: 192.0.2.31, secondary: 192.0.2.32}   # CHANGE
 
-# Health checks: rrdns connects to port 25 of each address every 3 seconds and sends EHLO. Two failures
-# in a row remove the address from DNS, and three successes bring it back. Every 30 seconds the
-# transaction check also starts a mail transaction. If you set `health.check`, the transaction
-# check runs only if you also set `health.transaction`.
+# Health checks: rrdns sends EHLO to port 25 of each address every 3 seconds. Two failures in a row
+# remove the address from DNS, and three successes bring it back. Every 30 seconds the transaction
+# check also starts a delivery. If you set `health.check`, set `health.transaction` too to keep that.
 #
 # Without further settings, the transaction check stops after MAIL FROM and misses a filter that
 # lets mail through unscanned. Prepare the nodes as docs/filter-nodes.md says, then enable this:
