@@ -1,4 +1,4 @@
-"""The scenarios: each starts its servers, loads them in turn, and returns sections of a report."""
+"""The scenarios: each starts its servers, measures them, and returns sections of the report."""
 
 from collections.abc import Callable, Mapping
 
@@ -10,6 +10,7 @@ from bench.scenarios import (
     catalog,
     domains,
     failing,
+    filters,
     fire,
     floods,
     growth,
@@ -31,8 +32,8 @@ from bench.scenarios import (
 
 Scenario = Callable[[Options], list[Section]]
 
-# Asked for by name only: they make the whole run too long.
-EXTRA = frozenset({"tcpsingle", "members", "growth"})
+# These run only if selected by name, because they would make the full run too long.
+EXTRA = frozenset({"tcpsingle", "members"})
 SCENARIOS: Mapping[str, Scenario] = {
     "mix": udp.mix,
     "closed": udp.closed_loop,
@@ -58,6 +59,7 @@ SCENARIOS: Mapping[str, Scenario] = {
     "secondaries": secondaries.of_four_makes,
     "catalog": catalog.of_a_catalog,
     "members": members.of_a_catalog,
+    "filters": filters.removed_nodes,
     "failover": failing.failover,
     "cluster": failing.cluster,
     "profile": profile.profiles,

@@ -1,0 +1,155 @@
+"""The part that runs in its own namespaces: takes a directory and a plan, and prints JSON."""
+
+import json
+import os
+import socket
+import sys
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import asdict
+from pathlib import Path
+
+from bench.filters.mail import Outcome, send_through
+from bench.filters.programs import NotInstalledError
+from bench.filters.results import Plan, Presence, Result
+from bench.filters.servers import SERVERS, Zone
+from bench.filters.setups import SETUPS, Setup
+from bench.filters.site import Daemon, Node, Site
+from bench.loads.messages import message
+from bench.measure.running import free_port
+from tools.fences import ROOT
+
+_POLL_SECONDS = 0.5
+_QUERY_SECONDS = 10.0
+_START_SECONDS = 120.0
+# Generous, because the filters load their rules during the first messages.
+_FIRST_MAIL_SECONDS = 120.0
+
+# By setup and server: the time of each query, and whether the node was in the answer.
+Answers = dict[str, dict[str, list[tuple[float, bool]]]]
+
+
+def measure(directory: Path, plan: Plan) -> dict[str, Result]:
+    """Run the plan, and return the result of each setup."""
+    site = Site(directory)
+    healthy = [site.node(), site.node()]
+    results: dict[str, Result] = {}
+    nodes: dict[str, Node] = {}
+    events: list[Callable[[], object]] = []
+    for name in plan.setups or SETUPS:
+        try:
+            nodes[name], event = SETUPS[name].build(site)
+        except NotInstalledError as error:
+            results[name] = Result(excluded=f"{error} is not installed")
+        else:
+            events.append(event)
+    site.start()
+
+    with ThreadPoolExecutor(len(nodes) + 1) as pool:
+
+        def send_mail(patience_seconds: float) -> dict[str, Future[Outcome]]:
+            return {
+                name: pool.submit(send_through, node, site.inbox, patience_seconds)
+                for name, node in nodes.items()
+            }
+
+        before = {name: sent.result() for name, sent in send_mail(_FIRST_MAIL_SECONDS).items()}
+        servers = _start_servers(directory, Zone(nodes, healthy, plan.transaction_seconds))
+        warm_up = _watch(servers, nodes, time.monotonic(), plan.warm_up_seconds)
+        began = time.monotonic()
+        for event in events:
+            event()
+        watching = pool.submit(_watch, servers, nodes, began, plan.watch_seconds)
+        time.sleep(plan.settle_seconds)
+        after = {name: sent.result() for name, sent in send_mail(plan.mail_seconds).items()}
+        answers = watching.result()
+
+    for name in nodes:
+        results[name] = Result(
+            after[name].text,
+            {server: Presence.of(seen) for server, seen in answers[name].items()},
+            exclusion(
+                SETUPS[name],
+                before[name],
+                after[name],
+                [server for server, seen in warm_up[name].items() if not seen[-1][1]],
+            ),
+        )
+    return results
+
+
+def exclusion(setup: Setup, before: Outcome, after: Outcome, early: Iterable[str]) -> str | None:
+    """Return why a setup cannot be counted, or None.
+
+    `early` are the servers that had already removed the node before its event.
+    """
+    if not before.works:
+        return f"the node did not work at the start: {before.text}"
+    if after.works == setup.broken:
+        return f"the node should be {'broken' if setup.broken else 'working'}: {after.text}"
+    if setup.broken and (names := ", ".join(early)):
+        return f"removed before it broke, by {names}"
+    return None
+
+
+def _start_servers(directory: Path, zone: Zone) -> dict[str, Daemon]:
+    os.environ["PYTHONPATH"] = str(ROOT)
+    servers = {}
+    for number, server in enumerate(SERVERS):
+        program = server.find()
+        if program is not None:
+            own, port = directory / f"dns{number}", free_port()
+            own.mkdir()
+            servers[server.name] = Daemon(server.write(program, own, port, zone), own, port)
+            servers[server.name].start()
+    deadline = time.monotonic() + _START_SECONDS
+    for name, daemon in servers.items():
+        while _query(daemon.port, next(iter(zone.nodes))) is None:
+            if daemon.process.poll() is not None or time.monotonic() > deadline:
+                raise RuntimeError(f"{name} did not start: {daemon.log}")
+            time.sleep(_POLL_SECONDS)
+    return servers
+
+
+def _watch(
+    servers: Mapping[str, Daemon], nodes: Mapping[str, Node], began: float, seconds: float
+) -> Answers:
+    answers: Answers = {host: defaultdict(list) for host in nodes}
+    while True:
+        for name, daemon in servers.items():
+            for host, node in nodes.items():
+                response = _query(daemon.port, host)
+                if response is None:
+                    raise RuntimeError(f"{name} returned no address for {host}: {daemon.log}")
+                present = b"\0\4" + socket.inet_aton(node.address) in response
+                answers[host][name].append((time.monotonic() - began, present))
+        if time.monotonic() > began + seconds:
+            return answers
+        time.sleep(_POLL_SECONDS)
+
+
+def _query(port: int, host: str) -> bytes | None:
+    """Return the response to an A query, or None if there is none with an answer."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
+        client.settimeout(_QUERY_SECONDS)
+        client.connect(("127.0.0.1", port))
+        try:
+            client.send(message(1, f"{host}.example.com", "A"))
+            response = client.recv(4096)
+        except OSError:
+            return None
+    return response if response[6:8] != b"\0\0" else None
+
+
+def main() -> None:
+    """Measure and print."""
+    if os.getpid() != 1:
+        sys.exit("this module changes routes and mounts: run python -m bench.filters instead")
+    results = measure(Path(sys.argv[1]), Plan(**json.loads(sys.argv[2])))
+    json.dump({name: asdict(result) for name, result in results.items()}, sys.stdout)
+
+
+if __name__ == "__main__":
+    main()

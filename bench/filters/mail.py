@@ -1,0 +1,132 @@
+"""Decides whether a node works, by sending mail through it to the customer's mailbox."""
+
+import smtplib
+import ssl
+import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import dataclass
+from email.message import EmailMessage
+from email.parser import BytesHeaderParser
+from email.utils import formatdate
+from pathlib import Path
+
+from bench.filters.programs import CUSTOMER_DOMAIN, SPAM_PHRASE, VIRUS_PATTERN
+from bench.filters.site import SENDER, Node
+
+RECIPIENT = f"user@{CUSTOMER_DOMAIN}"
+_AUTHOR = "author@sender.test"
+_RETRY_SECONDS = 6.0
+# How long after the clean message an accepted spam or virus may still arrive.
+_GRACE_SECONDS = 10.0
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """Whether the node works, and what happened to the mail."""
+
+    works: bool
+    text: str
+
+
+def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
+    """Send a clean message, spam and, if the node has a scanner, a virus.
+
+    The node works if the clean message arrives in time, spam does not arrive unmarked, and the
+    virus does not arrive.
+    """
+    deadline = time.monotonic() + patience_seconds
+    clean = _message("The minutes of the meeting are attached.", uuid.uuid4().bytes)
+    unwanted = {"spam": _message(f"Collect your {SPAM_PHRASE} today.", uuid.uuid4().bytes)}
+    if node.scans_viruses:
+        # The random bytes defeat the scanners' caches.
+        unwanted["virus"] = _message("See the attachment.", VIRUS_PATTERN + uuid.uuid4().bytes)
+    with ThreadPoolExecutor() as pool:
+        sending = {
+            kind: pool.submit(_send, node.address, message, deadline)
+            for kind, message in unwanted.items()
+        }
+        failure = _send(node.address, clean, deadline)
+    if failure is not None:
+        return Outcome(False, failure)
+    if _arrival(inbox, clean, deadline) is None:
+        return Outcome(False, "accepted, but not delivered")
+    deadline = time.monotonic() + _GRACE_SECONDS
+    for kind, message in unwanted.items():
+        if sending[kind].result() is None:
+            headers = _arrival(inbox, message, deadline)
+            if headers is not None and not (kind == "spam" and _is_marked(headers)):
+                return Outcome(False, f"{kind} is delivered")
+    return Outcome(True, "delivered and filtered")
+
+
+def _message(text: str, attachment: bytes) -> EmailMessage:
+    message = EmailMessage()
+    message["From"], message["To"] = _AUTHOR, RECIPIENT
+    message["Subject"] = "This week"
+    message["Date"] = formatdate()
+    message["Message-ID"] = f"<{uuid.uuid4().hex}@sender.test>"
+    message.set_content(text)
+    message.add_attachment(attachment, "application", "octet-stream", filename="notes.dat")
+    return message
+
+
+def _send(address: str, message: EmailMessage, deadline: float) -> str | None:
+    """Send a message, and retry as a mail server does; return None or the reason for failure."""
+    failure = "timeout"
+    while (seconds_left := deadline - time.monotonic()) > 0:
+        try:
+            _submit(address, message, seconds_left)
+        except (smtplib.SMTPResponseException, smtplib.SMTPRecipientsRefused) as error:
+            is_recipient = isinstance(error, smtplib.SMTPRecipientsRefused)
+            code = error.recipients[RECIPIENT][0] if is_recipient else error.smtp_code
+            if code >= 500:
+                return f"rejected ({code})"
+            failure = f"deferred ({code})"
+            # Greylisting happens earlier, so this reply is the filter's.
+            if isinstance(error, smtplib.SMTPDataError):
+                break
+        except ConnectionRefusedError:
+            failure = "connection refused"
+        except ssl.SSLError:
+            failure = "TLS handshake fails"
+        except OSError:
+            # If the deadline cut a retry short, the earlier reply says more.
+            if time.monotonic() < deadline:
+                failure = "connection lost"
+        else:
+            return None
+        time.sleep(min(_RETRY_SECONDS, max(0.0, deadline - time.monotonic())))
+    return failure
+
+
+def _submit(address: str, message: EmailMessage, timeout_seconds: float) -> None:
+    client = smtplib.SMTP(address, 25, "mail.sender.test", timeout_seconds, (SENDER, 0))
+    with closing(client):
+        client.ehlo()
+        if client.has_extn("starttls"):
+            # Opportunistic TLS does not verify the certificate.
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            client.starttls(context=context)
+        client.send_message(message)
+
+
+def _arrival(inbox: Path, message: EmailMessage, deadline: float) -> dict[str, str] | None:
+    """Wait for a message in the mailbox, and return its headers."""
+    identifier = message["Message-ID"].encode()
+    while True:
+        for path in inbox.glob("*"):
+            if identifier in (content := path.read_bytes()):
+                headers = dict(BytesHeaderParser().parsebytes(content))
+                # A bounce quotes the identifier too.
+                if headers["Delivered-To"] == RECIPIENT:
+                    return headers
+        if time.monotonic() > deadline:
+            return None
+        time.sleep(1.0)
+
+
+def _is_marked(headers: dict[str, str]) -> bool:
+    return any(headers.get(name, "").lower() == "yes" for name in ("X-Spam", "X-Spam-Flag"))

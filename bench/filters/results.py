@@ -1,0 +1,86 @@
+"""The plan of a run, its observations, and the rules by which they are counted."""
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """The setups to run (none: all) and the schedule.
+
+    The servers check working nodes for `warm_up_seconds`, then all events happen. The test mail
+    follows after `settle_seconds`. The answers are watched for `watch_seconds` from the events.
+    """
+
+    setups: Sequence[str] = ()
+    warm_up_seconds: float = 35.0
+    settle_seconds: float = 15.0
+    mail_seconds: float = 60.0
+    watch_seconds: float = 120.0
+    stable_seconds: float = 10.0
+    transaction_seconds: float | None = None
+
+
+# Needs only Postfix and rspamd.
+QUICK = Plan(
+    setups=("postfix-dead", "table-partial", "rspamd-dead", "rspamd-dead-open", "rspamd"),
+    warm_up_seconds=5.0,
+    settle_seconds=3.0,
+    mail_seconds=10.0,
+    watch_seconds=14.0,
+    stable_seconds=2.0,
+    transaction_seconds=1.0,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Presence:
+    """How one server treated one node after the event.
+
+    `absent_since` is the time from the event to the start of an absence that lasted to the end.
+    """
+
+    ever_absent: bool
+    absent_since: float | None
+
+    @staticmethod
+    def of(answers: Sequence[tuple[float, bool]]) -> "Presence":
+        """Summarize pairs of a time and whether the node was in the answer."""
+        since = None
+        for seconds, present in reversed(answers):
+            if present:
+                break
+            since = seconds
+        return Presence(not all(present for _, present in answers), since)
+
+    def counts_as_removed(self, *, broken: bool, plan: Plan) -> bool:
+        """A broken node must stay out; a working node must never be out."""
+        if not broken:
+            return self.ever_absent
+        latest = plan.watch_seconds - plan.stable_seconds
+        return self.absent_since is not None and self.absent_since <= latest
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """One setup: what happened to the mail, and each server's answers.
+
+    `excluded` is the reason why the setup is not counted, if there is one.
+    """
+
+    mail: str = ""
+    servers: dict[str, Presence] = field(default_factory=dict)
+    excluded: str | None = None
+
+
+def read(text: str) -> dict[str, Result]:
+    """Parse the JSON that `bench.filters.inside` prints."""
+    return {
+        name: Result(
+            result["mail"],
+            {server: Presence(**seen) for server, seen in result["servers"].items()},
+            result["excluded"],
+        )
+        for name, result in json.loads(text).items()
+    }
