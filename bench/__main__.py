@@ -1,123 +1,170 @@
-"""`python -m bench`: rrdns beside other authoritative servers, in turn, in one run."""
+"""Benchmark rrdns against other authoritative DNS servers, all in one run."""
 
 import argparse
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
+import time
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
-from bench.loads.dnsperf import QUERIES
 from bench.measure.building import PROGRAMS, build, compiler
 from bench.measure.cores import leave_the_servers_core, load_cpu, server_cpu
 from bench.measure.ending import end_in_order
-from bench.measure.machine import machine
+from bench.measure.isolation import ScenarioError, isolated
+from bench.measure.machine import revision
 from bench.measure.options import Options
-from bench.report.results import Report, write_results
-from bench.report.tables import Section
+from bench.report.results import Report, load, save, unexplained, write_results
 from bench.scenarios import EXTRA, SCENARIOS
 from bench.servers import SERVERS
 from bench.servers.rrdns import native_is_built
 
 HERE = Path(__file__).parent
+SAVED = HERE.parent / "build" / "bench" / "results.json"
 
 
-def main() -> int:
-    """Measure and print; exit 1 where dnsperf or a C compiler is missing, or a part failed."""
-    given = vars(_parser().parse_args())
-    end_in_order()
-    # As for a user, Python compiles rrdns once, not at each start.
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-    chosen = given.pop("scenario")
-    results = given.pop("results")
-    dnsperf, cc = shutil.which("dnsperf"), compiler()
-    if dnsperf is None or cc is None:
-        missing = "dnsperf" if dnsperf is None else "a C compiler (gcc, libc6-dev)"
-        print(f"bench needs {missing}: apt-get install dnsperf gcc libc6-dev", file=sys.stderr)
-        return 1
-    if not chosen and not given["quick"] and results is None:
+def main(arguments: list[str] | None = None) -> int:
+    """Measure and write the report; return 1 if a tool is missing or a scenario has no result."""
+    parser = _parser()
+    given = parser.parse_args(arguments)
+    results, saved = given.results, SAVED
+    if results is not None:
+        saved = results / SAVED.name
+    elif given.render or given.resume or not (given.scenario or given.quick):
         results = HERE
-    with tempfile.TemporaryDirectory(prefix="rrdns-bench-") as directory:
-        programs = {name: build(name, Path(directory), cc) for name in PROGRAMS}
-        given["only"] = frozenset(given["only"] or ())
-        options = Options(
-            dnsperf=dnsperf,
-            client=programs["client"],
-            echo=programs["echo"],
-            smtp=programs["smtp"],
-            resolver=programs["resolver"],
-            **given,
-        )
-        report, failures = _run(
-            options, chosen or [name for name in SCENARIOS if name not in EXTRA]
-        )
+    if (given.render or given.resume) and not saved.exists():
+        parser.error(f"there are no saved results in {saved}")
+    if given.render:
+        report = load(saved)
+    else:
+        dnsperf, cc = shutil.which("dnsperf"), compiler()
+        if dnsperf is None or cc is None:
+            missing = "dnsperf" if dnsperf is None else "a C compiler (gcc, libc6-dev)"
+            print(f"bench needs {missing}: apt-get install dnsperf gcc libc6-dev", file=sys.stderr)
+            return 1
+        report = _measure(given, dnsperf, cc, None if results is None else saved)
     if results is not None:
         for path in write_results(report, results):
             print(f"written: {path}")
-    for failure in failures:
-        print(failure, file=sys.stderr)
-    return 1 if failures else 0
+        for figure in [] if report.quick else unexplained(report):
+            print(f"missed goal without an entry in bench/report/explanations.py: {figure}")
+    for name, reason in report.unfinished.items():
+        print(f"{name} has no result: {reason}", file=sys.stderr)
+    return 1 if report.unfinished else 0
 
 
-def _run(options: Options, chosen: list[str]) -> tuple[Report, list[str]]:
-    """Run the scenarios, and return what they saw and which failed: one does not end the others."""
+def _measure(given: argparse.Namespace, dnsperf: str, cc: str, saved: Path | None) -> Report:
+    end_in_order()
+    # Let Python cache bytecode as it does for users, so that startup times exclude compilation.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+    with tempfile.TemporaryDirectory(prefix="rrdns-bench-") as directory:
+        options = Options(
+            dnsperf=dnsperf,
+            **{name: build(name, Path(directory), cc) for name in PROGRAMS},
+            rounds=given.rounds,
+            seconds=given.seconds,
+            clients=given.clients,
+            outstanding=given.outstanding,
+            rate=given.rate,
+            flood=given.flood,
+            executor=given.executor,
+            quick=given.quick,
+            only=frozenset(given.only or ()),
+        )
+        if given.resume and saved is not None:
+            report = _resumed(saved)
+            options = replace(
+                options, rounds=report.rounds, seconds=report.seconds, quick=report.quick
+            )
+        else:
+            report = _begun(options, given.scenario or [n for n in SCENARIOS if n not in EXTRA])
+        _run(report, options, given.timeout, saved)
+    return report
+
+
+def _begun(options: Options, scenarios: list[str]) -> Report:
     left_out = [server.name for server in options.chosen(SERVERS) if server.find() is None]
     for name in left_out:
-        print(f"{name} is not installed: left out")
+        print(f"{name} is not installed and is skipped")
     report = Report.begun(options, SERVERS, os.getloadavg()[0], left_out)
-    print(f"{machine()}; load average {report.load_average:.1f} at the start.")
+    report.unfinished.update(dict.fromkeys(scenarios, "the run was interrupted"))
+    return report
+
+
+def _resumed(saved: Path) -> Report:
+    report = load(saved)
+    if report.unfinished:
+        names = ", ".join(f"`{name}`" for name in report.unfinished)
+        report.remarks.append(f"The run was resumed at commit {revision()} for {names}.")
+    return report
+
+
+def _run(report: Report, options: Options, timeout_seconds: float, saved: Path | None) -> None:
+    """Run the report's unfinished scenarios, and save the report after each one."""
+    print(f"{report.machine}; load average {os.getloadavg()[0]:.1f}.")
     print(
-        f"{len(QUERIES)} queries, where nothing else is said: A of mx1 to mx4.example.com, MX of "
-        f"customer.test; {options.rounds} rounds of {options.seconds:g} s in turn; one worker each "
-        f"on core {server_cpu()}, the load on core {load_cpu()}; medians."
+        f"{options.rounds} rounds of {options.seconds:g} s; servers on core {server_cpu()},"
+        f" load generator on core {load_cpu()}.",
+        flush=True,
     )
     leave_the_servers_core()
-    failures = []
-    for name in chosen:
+    for name in list(report.unfinished):
+        began = time.monotonic()
         try:
-            sections = SCENARIOS[name](options)
-        except (RuntimeError, OSError, subprocess.SubprocessError) as error:
-            failures.append(f"{name} failed: {error!r}")
-            sections = [Section(name, name, ["This part failed."])]
-        for section in sections:
-            print(f"\n{section.title}:\n\n" + "\n".join(section.lines), flush=True)
-            report.sections.append(section)
-    return report, failures
+            sections = isolated(partial(SCENARIOS[name], options), timeout_seconds)
+        except ScenarioError as error:
+            report.unfinished[name] = str(error)
+            print(f"\n{name} failed: {error}", file=sys.stderr)
+        else:
+            del report.unfinished[name]
+            report.sections.extend(sections)
+            for section in sections:
+                print(f"\n{section.title}:\n\n" + "\n".join(section.lines))
+        if saved is not None:
+            save(report, saved)
+        print(f"\n{name} took {time.monotonic() - began:.0f} s", flush=True)
 
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m bench", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=9)
-    parser.add_argument("--seconds", type=float, default=0.6, help="of each round")
-    parser.add_argument("--clients", type=int, default=10, help="sockets that ask")
-    parser.add_argument(
-        "--outstanding", type=int, default=100, help="dnsperf's queries under way at most"
-    )
-    parser.add_argument(
-        "--rate", type=int, default=20_000, help="queries/s of `fixed`; half of it in `tcpsingle`"
-    )
-    parser.add_argument("--flood", type=int, default=50_000, help="queries/s of the miss flood")
-    parser.add_argument(
+    add = parser.add_argument
+    add("--rounds", type=int, default=9, help="rounds of load per server")
+    add("--seconds", type=float, default=0.6, help="duration of each round")
+    add("--clients", type=int, default=10, help="number of client sockets")
+    add("--outstanding", type=int, default=100, help="maximum of dnsperf's queries in flight")
+    add("--rate", type=int, default=20_000, help="queries/s of the loads that have a fixed rate")
+    add("--flood", type=int, default=50_000, help="queries/s of the flood in `misses`")
+    add(
         "--executor",
         choices=("native", "python"),
         default="native" if native_is_built() else "python",
-        help="of the parts that measure rrdns alone",
+        help="the executor for scenarios that measure only one",
     )
-    parser.add_argument("--quick", action="store_true", help="small sizes, to see that it runs")
-    parser.add_argument("--only", nargs="*", choices=[server.name for server in SERVERS])
-    parser.add_argument(
+    add("--quick", action="store_true", help="use small sizes, as a smoke test")
+    add(
+        "--only",
+        nargs="*",
+        choices=[server.name for server in SERVERS],
+        help="measure only these servers",
+    )
+    add(
         "--scenario",
         nargs="*",
         choices=list(SCENARIOS),
-        help="which to run; default: all but tcpsingle and members",
+        help=f"the scenarios to run; default: all except {', '.join(sorted(EXTRA))}",
     )
-    parser.add_argument(
+    add("--timeout", type=float, default=900.0, help="seconds after which a scenario is aborted")
+    add(
         "--results",
         type=Path,
-        help="a directory for results.md and results.svg; default: bench/ "
-        "where no scenario is named and not --quick",
+        help="the directory for results.md, results.svg and results.json; by default, a full run "
+        "writes the first two to bench/ and the third to build/bench/",
     )
+    saved = parser.add_mutually_exclusive_group().add_argument
+    saved("--render", action="store_true", help="write the report again from results.json")
+    saved("--resume", action="store_true", help="run only the scenarios that results.json lacks")
     return parser
 
 

@@ -19,37 +19,47 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m bench.failover", description=__doc__)
     default = Trial()
     parser.add_argument(
-        "--patience", type=float, default=default.patience, help="seconds for each change"
+        "--patience",
+        type=float,
+        default=default.patience,
+        help="seconds to wait for a changed answer",
     )
     parser.add_argument(
-        "--seconds", type=float, default=default.seconds, help="no failure begins later"
+        "--seconds",
+        type=float,
+        default=default.seconds,
+        help="start no new trial after this many seconds",
     )
     parser.add_argument(
-        "--repeats", type=int, default=default.repeats, help="failures of each kind at most"
+        "--repeats", type=int, default=default.repeats, help="maximum trials per kind of failure"
     )
     parser.add_argument(
         "--settle", type=float, default=default.settle, help="seconds before the first failure"
     )
     parser.add_argument(
-        *("--only",),
+        "--only",
         nargs="*",
         default=default.only,
         choices=[one.name for one in CONTESTANTS],
-        help="without it, a cluster is compared with one server too",
+        help="measure only these servers, and skip the cluster comparison",
     )
     parser.add_argument(
-        "--kinds", nargs="*", type=Kind, default=default.kinds, help="death refusal silence stop"
+        "--kinds",
+        nargs="*",
+        type=Kind,
+        default=default.kinds,
+        help="any of: death refusal silence stop",
     )
     trial = Trial(**vars(parser.parse_args()))
     end_in_order()
     cc = compiler()
     missing = "a C compiler (apt-get install gcc libc6-dev)" if cc is None else lacking()
     if cc is None or missing is not None:
-        print(f"this takes {missing}", file=sys.stderr)
+        print(f"this benchmark requires {missing}", file=sys.stderr)
         return 1
     for contestant in CONTESTANTS:
         if contestant.find() is None:
-            print(f"{contestant.name}: not installed, left out")
+            print(f"{contestant.name} is not installed and is skipped")
     with tempfile.TemporaryDirectory(prefix="rrdns-bench-") as directory:
         smtp = build("smtp", Path(directory), cc)
         sections = [compare(smtp, trial)]

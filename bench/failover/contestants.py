@@ -96,20 +96,20 @@ def write_powerdns(
 CONTESTANTS = (
     Contestant(
         "rrdns",
-        "its defaults: EHLO every 3 s, every 0.5 s while a change is confirmed, fall 2, rise 3;"
-        " without flap damping, so that each round measures a first outage",
+        "defaults (EHLO every 3 s, every 0.5 s to confirm a change, fall 2, rise 3), but without"
+        " flap damping, so that each trial measures a first outage",
         lambda: sys.executable,
         write_rrdns,
     ),
     Contestant(
         "gdnsd",
-        "its defaults: tcp_connect every 10 s, down_thresh 10, up_thresh 20",
+        "defaults (tcp_connect every 10 s, down_thresh 10, up_thresh 20)",
         installed("gdnsd"),
         write_gdnsd,
     ),
     Contestant(
         "gdnsd, 3 s",
-        "rrdns's settings as far as it has them: every 3 s, down_thresh 2, up_thresh 3",
+        "tuned to match rrdns (tcp_connect every 3 s, down_thresh 2, up_thresh 3)",
         installed("gdnsd"),
         partial(
             write_gdnsd,
@@ -119,13 +119,13 @@ CONTESTANTS = (
     ),
     Contestant(
         "PowerDNS",
-        "its defaults: ifportup every 5 s, one failure takes out",
+        "defaults (ifportup every 5 s; one failure removes the node)",
         installed("pdns_server"),
         write_powerdns,
     ),
     Contestant(
         "PowerDNS, 1 s",
-        "ifportup every second",
+        "tuned (ifportup every second)",
         installed("pdns_server"),
         partial(write_powerdns, more="lua-health-checks-interval=1\n"),
     ),

@@ -27,10 +27,10 @@ class Kind(enum.Enum):
 
 
 WORDS = {
-    Kind.DEATH: "process dies (connections are refused)",
-    Kind.REFUSAL: "greets with 421",
-    Kind.SILENCE: "host is silent (packets are dropped)",
-    Kind.STOP: "process is stopped (connects, then silence)",
+    Kind.DEATH: "dead node (refuses connections)",
+    Kind.REFUSAL: "node that greets with 421",
+    Kind.SILENCE: "silent node (drops all packets)",
+    Kind.STOP: "hung node (accepts connections, never greets)",
 }
 
 

@@ -1,6 +1,7 @@
 """Runs the comparison in a network namespace of its own, and makes a table of what was seen."""
 
 import json
+import math
 import os
 import shutil
 import subprocess
@@ -14,9 +15,15 @@ from bench.failover.contestants import CONTESTANTS
 from bench.failover.events import WORDS, Kind
 from bench.failover.watching import Seen
 from bench.measure.ending import run
-from bench.report.tables import Section
+from bench.report.tables import Headline, Section, markdown_table
 
-TITLE = "Failover: seconds until the answers change"
+TITLE = "Failover times"
+# For each column of the report's opening table: the server with its defaults, and tuned.
+_SUMMARY_COLUMNS = {
+    "rrdns": ("rrdns",),
+    "gdnsd": ("gdnsd", "gdnsd, 3 s"),
+    "PowerDNS": ("PowerDNS", "PowerDNS, 1 s"),
+}
 _MARGIN_SECONDS = 120.0
 
 
@@ -26,7 +33,7 @@ def lacking() -> str | None:
         if shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin") is None:
             return f"{program} (apt-get install util-linux iproute2 nftables)"
     if subprocess.run(["unshare", "--net", "true"], capture_output=True, check=False).returncode:
-        return "the privilege to make a network namespace (root)"
+        return "root, to create a network namespace"
     return None
 
 
@@ -68,18 +75,24 @@ def read(output: str) -> dict[str, dict[Kind, Seen]]:
 def section(found: Mapping[str, Mapping[Kind, Seen]], patience: float) -> Section:
     """Return a table: a failure a line, a server a column."""
     kinds = [kind for kind in Kind if any(kind in own for own in found.values())]
+    rows = []
+    for kind in kinds:
+        seen = [own[kind] for own in found.values()]
+        rows.append([f"{WORDS[kind]}: removed", *(shown(one.out, patience) for one in seen)])
+        rows.append(["restored after recovery", *(shown(one.back, patience) for one in seen)])
     lines = [
-        "Median (longest; how many times), from the event to the first answer that knows of it.",
+        "Seconds from the failure or recovery to the first changed answer: the median, then the"
+        " longest time and the number of trials.",
+        "",
+        *markdown_table(["event", *found], rows),
+        "",
         *(f"- {one.name}: {one.settings}" for one in CONTESTANTS if one.name in found),
         "",
-        "| event | " + " | ".join(found) + " |",
-        "|---" + "|--:" * len(found) + "|",
+        f'"Not within {patience:g} s" means that the benchmark stopped waiting, and then had no'
+        " recovery to time. With its defaults, gdnsd needs ten failed checks, or about 100 s. The"
+        " gdnsd and PowerDNS checks in this table only connect, so they never detect a 421"
+        " greeting or a hung node.",
     ]
-    for kind in kinds:
-        out = [shown(own[kind].out, patience) for own in found.values()]
-        back = [shown(own[kind].back, patience) for own in found.values()]
-        lines.append(f"| {WORDS[kind]}: out | {' | '.join(out)} |")
-        lines.append(f"| its return: back | {' | '.join(back)} |")
     figures = {
         f"{direction}/{kind.value}/{name}": max(times)
         for name, own in found.items()
@@ -87,7 +100,31 @@ def section(found: Mapping[str, Mapping[Kind, Seen]], patience: float) -> Sectio
         for direction, values in (("out", seen.out), ("back", seen.back))
         if (times := [one for one in values if one is not None])
     }
-    return Section("failover", TITLE, lines, figures)
+    headlines = [_headline(found, kind, patience) for kind in kinds]
+    return Section("failover", TITLE, lines, figures, headlines=headlines)
+
+
+def _headline(found: Mapping[str, Mapping[Kind, Seen]], kind: Kind, patience: float) -> Headline:
+    cells = {}
+    for column, names in _SUMMARY_COLUMNS.items():
+        times = [_median(found[name][kind].out, patience) for name in names if name in found]
+        if times:
+            cells[column] = "; tuned: ".join(dict.fromkeys(times))
+    trials = max(len(seen.out) for own in found.values() for seen in own.values())
+    note = (
+        f"The median of {trials} trials, until the server's answer changes. **Add the TTL**, 60 s"
+        " by default: resolvers can return the old answer for that long. Each server has its"
+        ' default check settings; "tuned" means checks every 3 s for gdnsd and every second for'
+        " PowerDNS. Their checks here only connect, so they miss a 421 greeting and a hung node."
+        " gdnsd's defaults need about 100 s, longer than a full run waits."
+    )
+    return Headline(f"Failover of a {WORDS[kind]}", cells, note)
+
+
+def _median(values: Sequence[float | None], patience: float) -> str:
+    """Format the median; a trial that the benchmark gave up on counts as the longest."""
+    middle = median(math.inf if one is None else one for one in values)
+    return f"not within {patience:g} s" if math.isinf(middle) else f"{middle:.1f} s"
 
 
 def shown(values: Sequence[float | None], patience: float) -> str:

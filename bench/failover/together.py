@@ -27,10 +27,10 @@ from bench.measure.control import ask
 from bench.measure.cpu import spent, usage
 from bench.measure.ending import end_in_order, run
 from bench.measure.running import end, free_port
-from bench.report.tables import Section
+from bench.report.tables import Section, figure_table, relative
 from bench.servers.world import installed
 
-TITLE = "A cluster of three, and one server alone"
+TITLE = "Failover in a cluster of three"
 ALONE, MEMBERS = "alone", ("ns1", "ns2", "ns3")
 _NODES = ("127.60.0.1", "127.60.0.2", "127.60.0.3")
 _OVERRIDDEN = "node2"
@@ -76,7 +76,7 @@ class Seen:
 def compare(program: Path, plan: Plan) -> Section:
     """Let nodes die; raises RuntimeError where that fails."""
     if find_etcd() is None:
-        return Section("together", TITLE, ["Not measured: it takes etcd."])
+        return Section("together", TITLE, ["Not measured: it requires etcd."])
     words = ["unshare", "--net", sys.executable, "-m", "bench.failover.together"]
     words += [str(program), *(str(value) for value in asdict(plan).values())]
     limit = 2 * _READY_SECONDS + plan.rest_seconds + 3 * plan.outage_seconds
@@ -94,35 +94,38 @@ def section(seen: Seen, plan: Plan) -> Section:
     spreads = [max(own := [one[name] for name in MEMBERS]) - min(own) for one in seen.out]
     busiest = max(seen.cores[name] for name in MEMBERS)
     p99 = sorted(seen.waits)[len(seen.waits) * 99 // 100]
+    values = {
+        "failover of the single server, s": _median_and_longest(alone),
+        "failover of the last cluster member, s": _median_and_longest(last),
+        "from the first member to the last, s": _median_and_longest(spreads),
+        "from an override to the last member's answer, s": _median_and_longest(seen.overrides),
+        "core usage when idle: busiest member": f"{busiest:.1%}",
+        "core usage when idle: single server": f"{seen.cores[ALONE]:.1%}",
+        "etcd writes per member and second when idle": f"{seen.writes:.2f}",
+        "p99 latency while etcd is paused, slow or down, ms": f"{p99 * 1e3:.1f}",
+    }
     lines = [
-        f"All watch {plan.targets} targets with rrdns's defaults. A node dies {len(alone)} times:"
-        " its connections are refused. Seconds to the changed answer: median (longest).",
+        f"Three cluster members and a single server check the same {plan.targets} addresses, with"
+        f" the defaults but without flap damping. One node dies {len(alone)} times and refuses"
+        " connections.",
         "",
-        "| figure | |",
-        "|---|--:|",
-        f"| one server alone | {median(alone):.2f} ({max(alone):.2f}) |",
-        f"| the last of three members | {median(last):.2f} ({max(last):.2f}) |",
-        f"| from the first member to the last | {median(spreads):.2f} ({max(spreads):.2f}) |",
-        f"| at rest, of a core: a member (the busiest), the one alone | {busiest:.1%}, "
-        f"{seen.cores[ALONE]:.1%} |",
-        f"| at rest, writes to etcd for each member and second | {seen.writes:.2f} |",
-        f"| from an override at one member to the last member's answer "
-        f"| {median(seen.overrides):.2f} ({max(seen.overrides):.2f}) |",
-        f"| p99 of answers, asked every 5 ms, while etcd is paused, slow and gone | {p99 * 1e3:.1f}"
-        " ms |",
+        *figure_table(values),
     ]
     figures = {
-        "ratio": median(last) / median(alone),
         "apart": max(spreads),
         "core": busiest * 100,
         "writes": seen.writes,
         "override": max(seen.overrides),
         "p99": p99 * 1e3,
     }
-    return Section("together", TITLE, lines, figures)
+    return Section("together", TITLE, lines, figures).with_samples({"ratio": relative(last, alone)})
 
 
-# --- inside the namespace -----------------------------------------------------------------------
+def _median_and_longest(seconds: Sequence[float]) -> str:
+    return f"median {median(seconds):.2f}, longest {max(seconds):.2f}"
+
+
+# Everything below runs inside the network namespace.
 
 
 def configuration(directory: Path, port: int, targets: int, cluster: str) -> str:
@@ -186,7 +189,7 @@ async def _settle(top: Path) -> None:
     end = time.monotonic() + _READY_SECONDS
     while not _are_settled(top):
         if time.monotonic() > end:
-            raise RuntimeError(f"not all servers see all nodes within {_READY_SECONDS:g} s")
+            raise RuntimeError(f"not every server saw all nodes up within {_READY_SECONDS:g} s")
         await asyncio.sleep(0.5)
 
 

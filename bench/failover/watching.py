@@ -119,4 +119,4 @@ async def _settled(asker: Asker, seconds: float, source: random.Random) -> None:
         await asyncio.sleep(seconds + source.uniform(*_PAUSE_SECONDS))
         if await asker.answers():
             return
-    raise RuntimeError(f"{asker.name} is not answered with all of its nodes")
+    raise RuntimeError(f"{asker.name} does not return all of its nodes")

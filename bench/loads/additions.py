@@ -7,12 +7,12 @@ import socket
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
-from statistics import median
 
 from bench.loads.messages import message
 from bench.measure.control import connected, receive, send
 from bench.measure.cpu import resident_bytes
 from bench.measure.running import Running
+from bench.report.tables import with_spread
 
 SINGLE = 200
 MANY = 10_000
@@ -55,7 +55,7 @@ def measure(server: Running, single: int, many: int) -> Additions:
             receive(connection)
             asker.send(message(number, name, "MX"))
             if asker.recv(4096)[3] & 0x0F:
-                raise RuntimeError(f"{name} was acknowledged, and is not answered")
+                raise RuntimeError(f"{name} was added but is not served")
             seconds.append(time.monotonic() - began)
     connection.close()
     names = [f"more{number}.example.org" for number in range(many)]
@@ -85,11 +85,13 @@ def _come_and_go(server: Running, names: Sequence[str]) -> int:
     return added
 
 
-def lines_of(added: Additions) -> list[str]:
-    """Return lines of a Markdown table of two columns."""
-    return [
-        f"| one more domain, from its request to its answer, ms (median of {len(added.seconds)}) "
-        f"| {median(added.seconds) * 1e3:.1f} |",
-        f"| octets of each of {added.count:,} more domains | {added.octets:,.0f} |",
-        f"| memory after their removal by that before them | {added.kept:.3f} |",
-    ]
+def rows_of(added: Additions) -> dict[str, str]:
+    """Return the table rows for the additions, as labels and values."""
+    times = [one * 1e3 for one in added.seconds]
+    return {
+        f"add a domain by API until it is served, ms (median of {len(times)})": with_spread(
+            times, 1
+        ),
+        f"bytes per domain for {added.count:,} domains added by API": f"{added.octets:,.0f}",
+        "memory after removing them, ratio to before adding them": f"{added.kept:.3f}",
+    }

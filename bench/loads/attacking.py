@@ -103,8 +103,8 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kind", choices=list(KINDS))
     parser.add_argument("port", type=int)
-    parser.add_argument("--sources", type=int, default=16, help="addresses that it has")
-    parser.add_argument("--connections", type=int, default=10, help="from each of them")
+    parser.add_argument("--sources", type=int, default=16, help="number of source addresses")
+    parser.add_argument("--connections", type=int, default=10, help="connections per address")
     given = parser.parse_args()
     # Who measures, on the same core, is not to wait for the attacker.
     os.nice(10)

@@ -113,7 +113,7 @@ def _wait_until_stopped(processes: Sequence[int]) -> None:
     end = time.monotonic() + _STOP_SECONDS
     while not all(_is_stopped(pid) for pid in processes):
         if time.monotonic() > end:
-            raise RuntimeError("a server does not stop")
+            raise RuntimeError("a server did not stop on SIGSTOP")
         time.sleep(0.001)
 
 

@@ -11,6 +11,7 @@ from bench.loads.dnsperf import Answered
 from bench.loads.flood import Flood, Flooding
 from bench.measure.control import ask
 from bench.measure.running import Round, Running
+from bench.report.tables import display
 
 _START_SECONDS = 0.5  # a Python takes a moment to start
 _OVERLAP_SECONDS = 1.0  # the flood begins before the good queries and ends after them
@@ -69,15 +70,15 @@ def flood_table(rounds: Mapping[str, Mapping[str, Sequence[Flooded]]]) -> list[s
     got no answer by intent, or was lost in a socket's buffer.
     """
     lines = [
-        "| server | flood | good answers/s | good lost | latency ms | cores used"
-        " | flood sent/s | answered/s | dropped/s |",
+        "| server | flood | ordinary answers/s | ordinary lost | mean latency, ms | cores used"
+        " | flood sent/s | flood answered/s | dropped by rrdns/s |",
         "|---|---|--:|--:|--:|--:|--:|--:|--:|",
     ]
     for name, by_kind in rounds.items():
         for kind, own in by_kind.items():
             good = [one.good.answered for one in own]
             cells = [
-                *(name, kind, f"{median(one.rate for one in good):,.0f}"),
+                *(display(name), kind, f"{median(one.rate for one in good):,.0f}"),
                 f"{median(one.lost / one.sent for one in good):.2%}",
                 f"{median(one.latency_seconds for one in good) * 1000:.2f}",
                 f"{median(map(_cores, own)):.2f}",

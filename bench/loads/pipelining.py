@@ -170,9 +170,9 @@ def main() -> None:
     """Run from the command line and print the figures as JSON."""
     parser = argparse.ArgumentParser(prog="python -m bench.loads.pipelining", description=__doc__)
     parser.add_argument("port", type=int)
-    parser.add_argument("queries", type=Path, help="a name and a type a line")
+    parser.add_argument("queries", type=Path, help="a file with one name and type per line")
     parser.add_argument("--connections", type=int, default=4)
-    parser.add_argument("--depth", type=int, default=100, help="queries under way on each")
+    parser.add_argument("--depth", type=int, default=100, help="queries in flight per connection")
     parser.add_argument("--seconds", type=float, default=3.0)
     parser.add_argument("--anew", action="store_true", help="connect for each query")
     options = parser.parse_args()

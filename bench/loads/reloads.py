@@ -21,6 +21,7 @@ from bench.measure.control import ask
 from bench.measure.cpu import resident_bytes
 from bench.measure.options import Options
 from bench.measure.running import Running, workplace
+from bench.report.tables import p99_us, with_spread
 
 CHANGES = 1_000
 _FILES = 4
@@ -75,22 +76,20 @@ def measure(options: Options, server: Running, names: Sequence[str], count: int)
     return Reloads(seconds, sizes, quiet, busy)
 
 
-def lines_of(reloads: Reloads) -> list[str]:
-    """Return lines of a Markdown table of two columns."""
-    lines = [
-        f"| reload with {CHANGES:,} changes, s (median of {len(reloads.seconds)}) "
-        f"| {median(reloads.seconds):.2f} |",
-        f"| memory in the end by that after the first few reloads | {reloads.growth:.3f} |",
-    ]
-    for kind, rounds in (("no reload", reloads.quiet), ("reloads all the time", reloads.busy)):
+def rows_of(reloads: Reloads) -> dict[str, str]:
+    """Return the table rows for the reloads, as labels and values."""
+    count = len(reloads.seconds)
+    rows = {
+        f"reload with {CHANGES:,} changes, s (median of {count})": with_spread(reloads.seconds),
+        "memory after all reloads, ratio to after the first few": f"{reloads.growth:.3f}",
+    }
+    for kind, rounds in (("without", reloads.quiet), ("during continuous", reloads.busy)):
         rate = median(one.sent / one.seconds for one in rounds)
-        latency = median(one.p99_seconds for one in rounds) * 1e6
         lost = sum(one.lost for one in rounds) / sum(one.sent for one in rounds)
-        lines.append(
-            f"| p99 latency at {rate:,.0f} queries/s with {kind}, us (lost) "
-            f"| {latency:,.0f} ({lost:.2%}) |"
+        rows[f"p99 latency at {rate:,.0f} queries/s {kind} reloads, µs"] = (
+            f"{with_spread(p99_us(rounds), 0)}, {lost:.2%} lost"
         )
-    return lines
+    return rows
 
 
 def _written(directory: Path, kept: Sequence[str], changes: int, number: int) -> Path:

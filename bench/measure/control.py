@@ -39,7 +39,7 @@ def receive(connection: http.client.HTTPConnection) -> str:
     reply = connection.getresponse()
     text = reply.read().decode()
     if reply.status // 100 != 2:
-        raise RuntimeError(f"the control socket says {reply.status}: {text[:2000]}")
+        raise RuntimeError(f"the control socket returned {reply.status}: {text[:2000]}")
     return text
 
 

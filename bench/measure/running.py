@@ -69,7 +69,7 @@ class Running:
         measured = self.observe(drive)
         answered = measured.answered
         if answered.good != answered.completed or not answered.completed:
-            raise RuntimeError(f"{self.name}: {answered.good} good of {answered}")
+            raise RuntimeError(f"{self.name}: only {answered.good} valid answers in {answered}")
         return measured
 
     def observe(self, drive: Callable[[int], Answered]) -> Round:

@@ -1,20 +1,21 @@
-"""What rrdns aims at, beside what was measured."""
+"""The performance goals of rrdns, and the rule that decides whether a run meets them."""
 
+import enum
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from bench.report.tables import Section
+from bench.report.tables import Section, display
 
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """A figure and the most (or, with `at_least`, the least) that it should be.
+    """An upper limit for one figure, or with `at_least` a lower limit.
 
-    `figure` is a section's key, a dot, and the figure's name there. A figure is printed with
-    `unit` behind it and `digits` after the point.
+    `figure` is a section's key, a dot, and the figure's name in that section. `label` is always
+    printed next to the section's title. Values are printed with `digits` decimals and `unit`.
     """
 
-    work: str
+    label: str
     figure: str
     limit: float
     unit: str = ""
@@ -22,127 +23,153 @@ class Goal:
     at_least: bool = False
 
     def shown(self, value: float) -> str:
-        """Return a value of this figure as text."""
-        return f"{value:,.{self.digits}f}{self.unit}"
+        """Format a value with its unit; add decimals if it would round to the limit."""
+        digits = self.digits
+        while value != self.limit and round(value, digits) == self.limit and digits < 4:
+            digits += 1
+        return f"{value:,.{digits}f}{self.unit}"
+
+    @property
+    def bound(self) -> str:
+        """The limit as text, such as "at most 2.00 ms"."""
+        return f"{'at least' if self.at_least else 'at most'} {self.shown(self.limit)}"
 
     def is_met(self, value: float) -> bool:
-        """Return whether a value is good enough."""
+        """Return whether a value is within the limit."""
         return value >= self.limit if self.at_least else value <= self.limit
 
 
-def _by_others(work: str, key: str, subject: str, limits: Mapping[str, float]) -> list[Goal]:
+class Verdict(enum.Enum):
+    """How a measured figure compares with its goal."""
+
+    MET = "met"
+    ON_A_PAR = "on a par"
+    MISSED = "missed"
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """A goal, the section that measured it, the measured value, and its quartiles if known."""
+
+    goal: Goal
+    section: Section
+    value: float
+    spread: Sequence[float] | None
+
+    @property
+    def verdict(self) -> Verdict:
+        """On a par means that the median misses the limit, but the better quartile meets it."""
+        if self.goal.is_met(self.value):
+            return Verdict.MET
+        if any(map(self.goal.is_met, self.spread or ())):
+            return Verdict.ON_A_PAR
+        return Verdict.MISSED
+
+
+def outcomes(sections: Sequence[Section]) -> list[Outcome]:
+    """Return the outcome of every goal that the sections measured, in the sections' order."""
+    found = []
+    for section in sections:
+        for goal in GOALS:
+            key, _, name = goal.figure.partition(".")
+            if key == section.key and name in section.figures:
+                value, spread = section.figures[name], section.spreads.get(name)
+                found.append(Outcome(goal, section, value, spread))
+    return found
+
+
+def _cpu(key: str, limits: Mapping[str, float], subject: str = "rrdns") -> list[Goal]:
+    prefix = "" if subject == "rrdns" else f"{subject}: "
     return [
-        Goal(f"{work}: CPU per query by {name}'s", f"{key}.{subject}/{name}", limit, " x")
+        Goal(f"{prefix}CPU ratio to {display(name)}", f"{key}.{subject}/{name}", limit)
         for name, limit in limits.items()
     ]
 
 
-def _failover(event: str, kind: str, limit_seconds: float) -> list[Goal]:
+def _failover(node: str, kind: str, limit_seconds: float) -> list[Goal]:
     return [
-        Goal(f"node {event}: out, longest", f"failover.out/{kind}/rrdns", limit_seconds, " s", 1),
-        Goal("its return: back, longest", f"failover.back/{kind}/rrdns", 6.0, " s", 1),
+        Goal(f"slowest removal of a {node}", f"failover.out/{kind}/rrdns", limit_seconds, " s", 1),
+        Goal(f"slowest return of a {node}", f"failover.back/{kind}/rrdns", 6.0, " s", 1),
     ]
 
 
 _MIX = {"gdnsd": 1.0, "nsd": 0.85, "knot": 0.92, "bind": 0.6, "powerdns": 0.02, "echo": 1.2}
-_PYTHON = {"nsd": 1.6}
-_DOMAINS = {"gdnsd": 0.95, "nsd": 0.8, "knot": 0.85}
-_SIGNED = {"nsd": 0.85, "knot": 0.85}
 _TCP = {"nsd": 1.0, "knot": 1.0, "gdnsd": 1.0}
-_TCP_ANEW = {"nsd": 1.0, "gdnsd": 1.0}
 
 GOALS: Sequence[Goal] = (
-    *_by_others("five queries over UDP, native", "mix", "rrdns", _MIX),
-    *_by_others("the same by dnsperf, native", "closed", "rrdns", _MIX),
-    *_by_others("five queries over UDP, Python", "mix", "rrdns-python", _PYTHON),
-    *_by_others("the same by dnsperf, Python", "closed", "rrdns-python", _PYTHON),
-    # 1.5 times the 0.35 s and 0.30 s that commit 4fbb1533 takes on the machine of results.md.
-    Goal("small configuration: start", "small.start_seconds", 0.52, " s"),
-    Goal("small configuration: CPU until the first answer", "small.cpu_seconds", 0.45, " s"),
-    Goal("20 targets: memory of all processes", "small.mb", 60, " MB", 0),
-    *_by_others("100,000 domains, random MX, native", "domains", "rrdns", _DOMAINS),
-    Goal("100,000 domains: start by the fastest other's", "domains.start", 1.0, " x"),
-    Goal("100,000 domains: memory by the smallest other's", "domains.memory", 1.0, " x"),
-    Goal("100,000 domains: start", "domains.start_seconds", 0.6, " s"),
-    *_by_others("100,000 whole zones, random names", "whole", "rrdns", {"nsd": 1.0}),
-    Goal("100,000 whole zones: start by nsd's", "whole.start/nsd", 1.0, " x"),
-    Goal("100,000 whole zones: memory by nsd's", "whole.memory/nsd", 0.6, " x"),
-    Goal("one record by IXFR into one of them, to its answer", "wholechange.ms", 5.0, " ms", 1),
-    Goal("the same with 10 whole zones", "wholechange.few_ms", 5.0, " ms", 1),
-    Goal("a changed profile, to its MX in one of them", "wholechange.profile_seconds", 1.0, " s"),
-    Goal("1,000,000 domains: file to answering", "million.start_seconds", 3.0, " s"),
-    Goal("1,000,000 domains: the whole process", "million.megabytes", 250, " MB", 0),
-    Goal("1,000,000 domains: octets each beyond the names", "million.octets", 64, "", 0),
-    Goal("random MX over 1,000,000 domains by that over one", "million.ratio", 1.3, " x"),
-    Goal("1,000,000 domains: memory after the reloads by before", "million.growth", 1.05, " x"),
-    Goal("one more domain with 1,000,000: request to answer", "million.addition_ms", 50, " ms", 0),
-    Goal("one more domain with 1,000,000: octets", "million.addition_octets", 1024, "", 0),
-    Goal("memory after 10,000 came and went by before", "million.addition_kept", 1.1, " x"),
-    Goal("p99 of answers beside reloads of 1,000,000", "million.reload_p99_ms", 1.0, " ms"),
-    Goal("two loops on two cores: rate by one loop's", "loops.ratio", 1.7, " x", at_least=True),
-    Goal("audit with 200 questions a second: of a core", "audit.core", 0.3),
-    Goal("p99 of answers beside the audit by that without", "audit.p99", 1.2, " x"),
-    *_by_others("TCP, 100 under way, written together, native", "tcp100", "rrdns", _TCP),
-    *_by_others("TCP, 10 under way, written together, native", "tcp10", "rrdns", _TCP),
-    *_by_others("TCP, a connection for each query, native", "tcpanew", "rrdns", _TCP_ANEW),
-    Goal("verdict to first changed answer", "publish.verdict_ms", 2.0, " ms"),
-    Goal("five names of a signed zone: CPU with DO by that without", "signed.by_plain", 1.15, " x"),
-    *_by_others("five names of a signed zone, with DO", "signed", "rrdns", _SIGNED),
-    Goal("verdict to first changed answer, signed", "signedverdict.verdict_ms", 5.0, " ms"),
-    Goal("100,000 domains: all signed after", "signeddomains.seconds", 60.0, " s", 0),
-    Goal("the same: CPU meanwhile, of a core", "signeddomains.core", 0.6),
-    Goal("the same: p99 of answers by that afterwards", "signeddomains.p99", 2.0, " x"),
-    Goal("100,000 signed domains: octets each", "signeddomains.octets", 700, "", 0),
-    Goal("100,000 signed domains: restart", "signeddomains.restart_seconds", 3.0, " s"),
-    Goal("one changed zone among 10,000, in Python", "zones.python_ms", 5.0, " ms"),
-    Goal("one changed zone, more for the compiled executor", "zones.native_ms", 2.0, " ms"),
-    Goal(
-        "p99 by NSD's, both at half of the slower one's maximum", "latency.p99equal/nsd", 1.0, " x"
-    ),
-    Goal("scrape with 5,000 checked addresses", "probes.scrape_seconds", 2.0, " s"),
-    Goal("good answers beside a flood of misses", "misses.kept/rrdns", 0.9, " x", at_least=True),
+    *_cpu("mix", _MIX),
+    *_cpu("mix", {"nsd": 1.6}, "rrdns-python"),
+    *_cpu("closed", _MIX),
+    *_cpu("closed", {"nsd": 1.6}, "rrdns-python"),
+    # The two startup limits are 1.5 times what commit 4fbb1533 took on an AMD EPYC.
+    Goal("startup time", "small.start_seconds", 0.52, " s"),
+    Goal("CPU time for startup", "small.cpu_seconds", 0.45, " s"),
+    Goal("memory", "small.mb", 60, " MB", 0),
+    *_cpu("domains", {"gdnsd": 0.95, "nsd": 0.8, "knot": 0.85}),
+    Goal("startup time, ratio to the fastest other server", "domains.start", 1.0),
+    Goal("memory, ratio to the smallest other server", "domains.memory", 1.0),
+    Goal("startup time", "domains.start_seconds", 0.6, " s"),
+    *_cpu("whole", {"nsd": 1.0}),
+    Goal("startup time, ratio to NSD", "whole.start/nsd", 1.0),
+    Goal("memory, ratio to NSD", "whole.memory/nsd", 0.6),
+    Goal("NOTIFY to changed answer, with many zones", "wholechange.ms", 5.0, " ms", 1),
+    Goal("NOTIFY to changed answer, with 10 zones", "wholechange.few_ms", 5.0, " ms", 1),
+    Goal("profile change, with many zones", "wholechange.profile_seconds", 1.0, " s"),
+    Goal("startup time", "million.start_seconds", 3.0, " s"),
+    Goal("resident memory", "million.megabytes", 250, " MB", 0),
+    Goal("memory per domain, excluding its name", "million.octets", 64, " bytes", 0),
+    Goal("CPU for random domains, ratio to one domain", "million.ratio", 1.3),
+    Goal("memory after the reloads, ratio to before", "million.growth", 1.05),
+    Goal("time to add a domain", "million.addition_ms", 50, " ms", 0),
+    Goal("memory per added domain", "million.addition_octets", 1024, " bytes", 0),
+    Goal("memory after adding and removing domains, ratio to before", "million.addition_kept", 1.1),
+    Goal("p99 latency during reloads", "million.reload_p99_ms", 1.0, " ms"),
+    Goal("throughput of two loops, ratio to one", "loops.ratio", 1.7, at_least=True),
+    Goal("CPU usage", "audit.core", 0.3, " cores"),
+    Goal("p99 latency during the audit, ratio to before", "audit.p99", 1.2),
+    *_cpu("tcp100", _TCP),
+    *_cpu("tcp10", _TCP),
+    *_cpu("tcpanew", {"nsd": 1.0, "gdnsd": 1.0}),
+    Goal("failed health check to changed answer", "publish.verdict_ms", 2.0, " ms"),
+    Goal("CPU ratio to unsigned answers", "signed.rrdns/rrdns without DO", 1.15),
+    *_cpu("signed", {"nsd": 0.85, "knot": 0.85}),
+    Goal("failed health check to changed answer", "signedverdict.verdict_ms", 5.0, " ms"),
+    Goal("time to sign all domains", "signeddomains.seconds", 60.0, " s", 0),
+    Goal("CPU usage while signing", "signeddomains.core", 0.6, " cores"),
+    Goal("p99 latency while signing, ratio to afterwards", "signeddomains.p99", 2.0),
+    Goal("memory per domain", "signeddomains.octets", 700, " bytes", 0),
+    Goal("restart time", "signeddomains.restart_seconds", 3.0, " s"),
+    Goal("total with the Python executor", "zones.python_ms", 5.0, " ms"),
+    Goal("additional time for the native executor", "zones.native_ms", 2.0, " ms"),
+    Goal("p99 latency at the common rate, ratio to NSD", "latency.p99equal/nsd", 1.0),
+    Goal("time to scrape /metrics", "probes.scrape_seconds", 2.0, " s"),
+    Goal("ordinary queries answered, ratio to no flood", "misses.kept/rrdns", 0.9, at_least=True),
     *(
-        Goal(f"verdict to the changed answer of {name}, median", f"secondaries.{name}", 1.5, " s")
+        Goal(f"override to changed answer of {display(name)}", f"secondaries.{name}", 1.5, " s")
         for name in ("knot", "bind", "nsd", "powerdns")
     ),
-    Goal("NOTIFY after the changed answer, longest", "secondaries.told", 0.1, " s"),
-    Goal("transfer of 100,000 domains' catalog by Knot's", "catalog.by/knot", 5.0, " x"),
-    Goal("the same by BIND's", "catalog.by/bind", 1.0, " x"),
-    Goal("p99 of answers meanwhile by before", "catalog.p99", 2.0, " x"),
-    Goal("a death seen by a cluster of three by that of one alone", "together.ratio", 1.0, " x"),
-    Goal("from its first member to its last", "together.apart", 0.5, " s"),
-    Goal("a member at rest with 200 targets, of a core", "together.core", 5.0, " %", 1),
-    Goal("its writes to etcd, each second", "together.writes", 1.0),
-    Goal("an override at one member, until all answer so", "together.override", 1.0, " s"),
-    Goal("p99 of a member's answers while etcd is in trouble", "together.p99", 20.0, " ms", 1),
+    Goal("longest delay of a NOTIFY", "secondaries.told", 0.1, " s"),
+    Goal("transfer time, ratio to Knot", "catalog.by/knot", 5.0),
+    Goal("transfer time, ratio to BIND", "catalog.by/bind", 1.0),
+    Goal("p99 latency during transfers, ratio to none", "catalog.p99", 2.0),
+    Goal("failover time, ratio to a single server", "together.ratio", 1.0),
+    Goal("longest time from the first member to the last", "together.apart", 0.5, " s"),
+    Goal("core usage of an idle member", "together.core", 5.0, "%", 1),
+    Goal("etcd writes of an idle member", "together.writes", 1.0, " per second"),
+    Goal("longest time for an override to reach all members", "together.override", 1.0, " s"),
+    Goal("p99 latency during etcd outages", "together.p99", 20.0, " ms", 1),
     *(
-        Goal(f"good answers over TCP under fire by {name}'s", key, 1.0, " x", at_least=True)
+        Goal(f"ordinary queries answered, ratio to {display(name)}", key, 1.0, at_least=True)
         for name, key in (("nsd", "fire.kept/nsd"), ("knot", "fire.kept/knot"))
     ),
-    Goal("a hanging node under the worst attack: out by without any", "attacks.out", 2.0, " x"),
-    Goal("p99 of answers over UDP meanwhile", "attacks.udp_ms", 50.0, " ms", 1),
-    Goal("the same over TCP, a connection each", "attacks.tcp_ms", 50.0, " ms", 1),
-    Goal("longest override meanwhile", "attacks.override_ms", 1000.0, " ms", 0),
-    *_failover("process dies", "death", 4.0),
-    *_failover("greets with 421", "refusal", 4.0),
-    *_failover("host is silent", "silence", 8.0),
-    *_failover("process is stopped", "stop", 25.0),
+    Goal("slowest failover, ratio to no attack", "attacks.out", 2.0),
+    Goal("highest p99 latency over UDP", "attacks.udp_ms", 50.0, " ms", 1),
+    Goal("highest p99 latency over TCP", "attacks.tcp_ms", 50.0, " ms", 1),
+    Goal("slowest override", "attacks.override_ms", 1000.0, " ms", 0),
+    Goal("highest ratio of CPU time", "growth.cpu", 12, digits=1),
+    Goal("highest ratio of memory", "growth.memory", 12, digits=1),
+    *_failover("dead node", "death", 4.0),
+    *_failover("node that greets with 421", "refusal", 4.0),
+    *_failover("silent node", "silence", 8.0),
+    *_failover("hung node", "stop", 25.0),
 )
-
-
-def goal_table(sections: Sequence[Section]) -> list[str]:
-    """Return the lines of a Markdown table: each goal that these sections measured."""
-    figures = {
-        f"{section.key}.{name}": value
-        for section in sections
-        for name, value in section.figures.items()
-    }
-    lines = ["| work | goal | measured | |", "|---|--:|--:|---|"]
-    for goal in GOALS:
-        if goal.figure not in figures:
-            continue
-        value = figures[goal.figure]
-        bound = (">= " if goal.at_least else "<= ") + goal.shown(goal.limit)
-        verdict = "met" if goal.is_met(value) else "**missed**"
-        lines.append(f"| {goal.work} | {bound} | {goal.shown(value)} | {verdict} |")
-    return lines

@@ -1,10 +1,15 @@
-"""Figures of several rounds to sections of a report."""
+"""The sections of a report, and the statistics and tables that the scenarios share."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from statistics import median
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from statistics import median, quantiles
 
+from bench.loads.dnsperf import Answered
 from bench.measure.running import Round
+
+_NAMES = {"nsd": "NSD", "knot": "Knot", "bind": "BIND", "powerdns": "PowerDNS"}
+# With fewer samples, a single outlier would move a quartile.
+_MIN_SAMPLES = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,59 +41,110 @@ class Section:
     spreads: Mapping[str, Sequence[float]] = field(default_factory=dict)
     headlines: Sequence[Headline] = ()
 
+    def with_samples(self, samples: Mapping[str, Sequence[float]]) -> "Section":
+        """Return a copy with one more figure per list of samples: its median, with its spread."""
+        medians = {name: median(values) for name, values in samples.items()}
+        spreads = {name: found for name, values in samples.items() if (found := spread(values))}
+        return replace(
+            self, figures={**self.figures, **medians}, spreads={**self.spreads, **spreads}
+        )
 
-def ratio(ours: Sequence[Round], theirs: Sequence[Round]) -> float:
-    """Return the median, over rounds in pairs, of our CPU per query by theirs."""
-    return median(
+
+def display(server: str) -> str:
+    """Return a server's name as its makers spell it."""
+    return _NAMES.get(server, server)
+
+
+def spread(samples: Sequence[float]) -> tuple[float, float] | None:
+    """Return the first and third quartile, or None if there are too few samples."""
+    if len(samples) < _MIN_SAMPLES:
+        return None
+    first, _, third = quantiles(samples, n=4, method="inclusive")
+    return first, third
+
+
+def with_spread(samples: Sequence[float], digits: int = 2) -> str:
+    """Format the median of the samples, followed by their spread in parentheses."""
+    middle, found = f"{median(samples):,.{digits}f}", spread(samples)
+    return f"{middle} ({found[0]:,.{digits}f} to {found[1]:,.{digits}f})" if found else middle
+
+
+def relative(samples: Sequence[float], baseline: Sequence[float]) -> list[float]:
+    """Divide each sample by the median of the baseline, for rounds that cannot be paired."""
+    middle = median(baseline)
+    return [one / middle for one in samples]
+
+
+def markdown_table(
+    heads: Sequence[str], rows: Iterable[Sequence[str]], text_columns: int = 1
+) -> list[str]:
+    """Return the lines of a table; all but the first `text_columns` are aligned to the right."""
+    rule = "|---" * text_columns + "|--:" * (len(heads) - text_columns) + "|"
+    return [f"| {' | '.join(heads)} |", rule, *(f"| {' | '.join(row)} |" for row in rows)]
+
+
+def figure_table(values: Mapping[str, str]) -> list[str]:
+    """Return the lines of a table with one labelled value per row."""
+    return markdown_table(("measurement", "result"), values.items())
+
+
+def cpu_ratios(ours: Sequence[Round], theirs: Sequence[Round]) -> list[float]:
+    """Return the ratio of our CPU time per query to theirs, for each pair of rounds."""
+    return [
         our.cpu_us_per_query / their.cpu_us_per_query
         for our, their in zip(ours, theirs, strict=True)
-    )
+    ]
 
 
 def cpu_us(rounds: Sequence[Round]) -> float:
-    """Return the median of the CPU microseconds per query."""
+    """Return the median CPU time per query, in microseconds."""
     return median(one.cpu_us_per_query for one in rounds)
 
 
-def ratios(rounds: Mapping[str, Sequence[Round]], subjects: Sequence[str]) -> dict[str, float]:
-    """Return CPU per query of each subject by each other server's, named ``subject/server``."""
-    return {
-        f"{subject}/{name}": ratio(rounds[subject], own)
+def p99_us(rounds: Iterable[Answered]) -> list[float]:
+    """Return each round's 99th percentile of latency, in microseconds."""
+    return [one.p99_seconds * 1e6 for one in rounds]
+
+
+def table(rounds: Mapping[str, Sequence[Round]], subjects: Sequence[str]) -> list[str]:
+    """Return a table of CPU time per query, with one row per server.
+
+    Each measured server in `subjects` gets a column with its ratio to the server of the row.
+    """
+    present = [subject for subject in subjects if subject in rounds]
+    heads = ["server", "queries/s", "core usage", "CPU per query, µs"]
+    heads += [f"{subject}: ratio to this row" for subject in present]
+    rows = [
+        [
+            display(name),
+            f"{median(one.answered.rate for one in own):,.0f}",
+            f"{median(one.cpu_seconds / one.answered.seconds for one in own):.0%}",
+            with_spread([one.cpu_us_per_query for one in own]),
+            *(
+                "-" if subject == name else with_spread(cpu_ratios(rounds[subject], own))
+                for subject in present
+            ),
+        ]
+        for name, own in rounds.items()
+    ]
+    return markdown_table(heads, rows)
+
+
+def compared(
+    key: str,
+    title: str,
+    rounds: Mapping[str, Sequence[Round]],
+    subjects: Sequence[str],
+    method: str = "",
+) -> Section:
+    """Return a section that compares CPU time per query, with figures named ``subject/server``."""
+    lines = [*([method, ""] if method else []), *table(rounds, subjects)]
+    samples = {
+        f"{subject}/{name}": cpu_ratios(rounds[subject], own)
         for subject in subjects
         if subject in rounds
         for name, own in rounds.items()
         if name != subject
     }
-
-
-def table(rounds: Mapping[str, Sequence[Round]], subjects: Sequence[str]) -> list[str]:
-    """Return the lines of a Markdown table, a server a line.
-
-    "Of a core" is how busy the server was. The last columns are CPU per query of each subject by
-    the line's server: medians of pairs. A subject that was not measured has no column.
-    """
-    present = [subject for subject in subjects if subject in rounds]
-    heads = [
-        *("server", "answered", "queries/s", "of a core", "CPU us/query", "lowest to highest"),
-        *(f"{subject}'s by its" for subject in present),
-    ]
-    lines = [f"| {' | '.join(heads)} |", "|---" + "|--:" * (len(heads) - 1) + "|"]
-    for name, own in rounds.items():
-        costs = [one.cpu_us_per_query for one in own]
-        cells = [
-            *(name, f"{sum(one.answered.completed for one in own):,}"),
-            f"{median(one.answered.rate for one in own):,.0f}",
-            f"{median(one.cpu_seconds / one.answered.seconds for one in own):.0%}",
-            *(f"{median(costs):.2f}", f"{min(costs):.2f} to {max(costs):.2f}"),
-            *(f"{ratio(rounds[subject], own):.2f}" for subject in present),
-        ]
-        lines.append(f"| {' | '.join(cells)} |")
-    return lines
-
-
-def compared(
-    key: str, title: str, rounds: Mapping[str, Sequence[Round]], subjects: Sequence[str]
-) -> Section:
-    """Return the section of rounds: table, ratios, each server's CPU per query."""
-    costs = {name: cpu_us(own) for name, own in rounds.items()}
-    return Section(key, title, table(rounds, subjects), ratios(rounds, subjects), costs)
+    bars = {name: cpu_us(own) for name, own in rounds.items()}
+    return Section(key, title, lines, bars=bars).with_samples(samples)

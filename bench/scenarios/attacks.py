@@ -21,7 +21,7 @@ from bench.measure.control import ask
 from bench.measure.cores import load_cpu, pinned
 from bench.measure.options import Options
 from bench.measure.running import Running, free_port, started
-from bench.report.tables import Section
+from bench.report.tables import Section, markdown_table
 from bench.servers.rrdns import variant
 from bench.servers.world import Server
 
@@ -66,7 +66,7 @@ def _program(words: list[str], environment: Mapping[str, str] = os.environ) -> I
         assert process.stdout is not None
         try:
             if not process.stdout.readline():
-                raise RuntimeError(f"the attacker ended: {words}")
+                raise RuntimeError(f"the attack program exited: {words}")
             yield
         finally:
             process.kill()
@@ -109,22 +109,22 @@ def _hanging_file(server: Running, _ports: Ports) -> Iterator[None]:
 ATTACKS = (
     Attack("none", _nothing),
     Attack(
-        "1,000 TCP connections of 20 addresses pipeline good queries",
+        "1,000 TCP connections from 20 addresses pipeline valid queries",
         partial(_flood, "pipelined", 20, 50),
     ),
-    Attack("200 TCP connections, each for 100 KB of queries", partial(_flood, "bursts", 20, 10)),
+    Attack("200 TCP connections send 100 KB of queries each", partial(_flood, "bursts", 20, 10)),
     Attack(
-        "50 TCP connections with messages of 64 KiB full of options",
+        "50 TCP connections send 64 KiB messages full of EDNS options",
         partial(_flood, "huge", 1, 50),
     ),
-    Attack("a node that knows no key exchange but one of 8192 bits", _handshakes),
-    Attack("nobody reads the log, and its pipe is full", _nothing, is_log_read=False),
+    Attack("a node offers only an 8192-bit TLS key exchange", _handshakes),
+    Attack("the log goes to a full pipe", _nothing, is_log_read=False),
     Attack(
-        f"90 readers of pages and of `explain`, with {_CROWD:,} addresses",
+        f"90 clients poll the HTTP endpoints, with {_CROWD:,} addresses configured",
         partial(_flood, "pages", 9, 10),
         addresses=_CROWD,
     ),
-    Attack("reloads from a disk that hangs", _hanging_file),
+    Attack("reloads read from a hung disk", _hanging_file),
 )
 
 
@@ -132,11 +132,16 @@ def on_the_checks(options: Options) -> list[Section]:
     """Let a node hang under each attack; ask over UDP and TCP, and set overrides meanwhile."""
     rows = {attack.words: _under(attack, options) for attack in ATTACKS}
     ordinary = rows[ATTACKS[0].words].out_seconds
+    heads = (
+        *("attack", "failover, s", "UDP p99, ms", "TCP p99, ms"),
+        *("slowest override, ms", "slowest status request, ms"),
+    )
     lines = [
-        "| attack | the hanging node is out after, s | UDP p99, ms | TCP p99, ms"
-        " | longest override, ms | longest `status`, ms |",
-        "|---|--:|--:|--:|--:|--:|",
-        *(f"| {words} | {_shown(row)} |" for words, row in rows.items()),
+        "One trial per attack: a node hangs, while clients send queries and an operator sets"
+        " overrides. The timeouts are shortened to 2 s, so the failover times can be compared only"
+        " with each other.",
+        "",
+        *markdown_table(heads, ([words, *_cells(row)] for words, row in rows.items())),
     ]
     figures = {
         "out": max(row.out_seconds for row in rows.values()) / ordinary,
@@ -144,14 +149,14 @@ def on_the_checks(options: Options) -> list[Section]:
         "tcp_ms": max(percentile(row.tcp) for row in rows.values()) * 1e3,
         "override_ms": max(max(row.overrides) for row in rows.values()) * 1e3,
     }
-    title = f"Under fire: a node hangs while somebody attacks, {options.executor} executor"
+    title = f"Failover under attack, {options.executor} executor"
     return [Section("attacks", title, lines, figures)]
 
 
-def _shown(row: Noticed) -> str:
+def _cells(row: Noticed) -> list[str]:
     clients = [f"{percentile(times) * 1e3:.1f}" for times in (row.udp, row.tcp)]
     operator = [f"{max(times) * 1e3:.0f}" for times in (row.overrides, row.statuses)]
-    return " | ".join([f"{row.out_seconds:.1f}", *clients, *operator])
+    return [f"{row.out_seconds:.1f}", *clients, *operator]
 
 
 def _under(attack: Attack, options: Options) -> Noticed:

@@ -3,16 +3,15 @@
 import time
 from functools import partial
 from pathlib import Path
-from statistics import median
 
 from bench.loads import client
 from bench.loads.client import Stream, write_messages
-from bench.loads.dnsperf import QUERIES, Answered
+from bench.loads.dnsperf import QUERIES
 from bench.loads.names import domain_names
 from bench.measure.cpu import cpu_seconds
 from bench.measure.options import Options
 from bench.measure.running import started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, figure_table, p99_us, relative, with_spread
 from bench.servers.resolver import Resolver, resolving
 from bench.servers.rrdns import variant
 from bench.servers.world import Job
@@ -42,18 +41,20 @@ def of_many_domains(options: Options) -> list[Section]:
             seconds = time.monotonic() - began
             core = (cpu_seconds(one.pid) - used) / seconds
             rate = (resolver.asked - asked) / seconds
+    p99 = relative(p99_us(busy), p99_us(quiet))
+    values = {
+        f"audit queries per second (limit {RATE})": f"{rate:.0f}",
+        f"cores used by server and audit, scaled to {RATE} queries/s": f"{core / rate * RATE:.2f}",
+        "p99 latency before the audit, µs": with_spread(p99_us(quiet), 0),
+        "p99 latency during the audit, ratio to before": with_spread(p99),
+    }
     lines = [
-        "| figure | |",
-        "|---|--:|",
-        f"| questions a second, allowed {RATE} | {rate:.0f} |",
-        f"| CPU of the server and its audit, of a core | {core:.1%} |",
-        f"| the same at {RATE} questions a second | {core / rate * RATE:.1%} |",
-        f"| p99 latency at {options.rate:,} queries/s without the audit, us | {_p99(quiet):,.0f} |",
-        f"| with the audit, us | {_p99(busy):,.0f} |",
+        f"The audit shares the server's core. Latency is measured at {options.rate:,} queries/s.",
+        "",
+        *figure_table(values),
     ]
-    figures = {"core": core / rate * RATE, "p99": _p99(busy) / _p99(quiet)}
-    title = f"Audit of {len(job.domains):,} domains beside the answers"
-    return [Section("audit", title, lines, figures)]
+    title = f"Audit of {len(job.domains):,} domains"
+    return [Section("audit", title, lines, {"core": core / rate * RATE}).with_samples({"p99": p99})]
 
 
 def _wait_for_the_audit(resolver: Resolver) -> None:
@@ -61,9 +62,5 @@ def _wait_for_the_audit(resolver: Resolver) -> None:
     end = time.monotonic() + _PATIENCE_SECONDS
     while resolver.asked < RATE:
         if time.monotonic() > end:
-            raise RuntimeError("the server began no audit")
+            raise RuntimeError("the server did not start an audit")
         time.sleep(0.1)
-
-
-def _p99(rounds: list[Answered]) -> float:
-    return median(one.p99_seconds for one in rounds) * 1e6

@@ -21,7 +21,7 @@ from bench.loads.names import domain_names
 from bench.measure.cpu import cpu_seconds
 from bench.measure.options import Options
 from bench.measure.running import free_port, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, display, markdown_table, relative, with_spread
 from bench.scenarios.secondaries import CATALOG, SECRET, beside, transfers
 from bench.servers.rrdns import variant
 from bench.servers.secondaries import KINDS
@@ -58,39 +58,44 @@ def of_a_catalog(options: Options) -> list[Section]:
                 took.setdefault(kind, []).append(time.monotonic() - began)
                 cores.setdefault(kind, []).append(cpu_seconds(pid) - before)
         quiet, busy = _latency(options, own, ours.port, records)
-    lines = [
-        f"Signed with TSIG, over TCP; {rounds} in turn.",
-        "",
-        "| primary | median s | CPU s | rrdns's by its |",
-        "|---|--:|--:|--:|",
-        *(
-            f"| {kind} | {median(own):.3f} | {median(cores[kind]):.3f} |"
-            f" {median(took['rrdns']) / median(own):.2f} |"
-            for kind, own in took.items()
-        ),
-        "",
-        f"p99 of rrdns's answers: {quiet * 1e6:,.0f} us, and {busy * 1e6:,.0f} us while the catalog"
-        " is transferred without a pause.",
+    ratios = {kind: relative(took["rrdns"], own) for kind, own in took.items() if kind != "rrdns"}
+    rows = [
+        (
+            *(display(kind), with_spread(own, 3), f"{median(cores[kind]):.2f}"),
+            with_spread(ratios[kind]) if kind in ratios else "-",
+        )
+        for kind, own in took.items()
     ]
-    figures = {f"by/{kind}": median(took["rrdns"]) / median(own) for kind, own in took.items()}
-    figures["p99"] = busy / quiet
-    title = f"Transfer of a catalog of {len(names):,} domains"
-    return [Section("catalog", title, lines, figures)]
+    p99 = relative(busy, quiet)
+    lines = [
+        f"The median of {rounds} transfers from each primary, over TCP and signed with TSIG.",
+        "",
+        *markdown_table(("primary", "time, s", "CPU, s", "rrdns's time: ratio to this row"), rows),
+        "",
+        f"At 1,000 queries/s, rrdns's p99 latency is {with_spread(quiet, 0)} µs. During continuous"
+        f" transfers, the ratio to that is {with_spread(p99)}. It can be below 1: the p99 of a"
+        " short round depends on a few queries, and an idle core takes time to wake up.",
+    ]
+    samples = {f"by/{kind}": values for kind, values in ratios.items()} | {"p99": p99}
+    title = f"Transfer of a catalog zone with {len(names):,} domains"
+    return [Section("catalog", title, lines).with_samples(samples)]
 
 
-def _latency(options: Options, own: Path, port: int, records: int) -> tuple[float, float]:
+def _latency(
+    options: Options, own: Path, port: int, records: int
+) -> tuple[list[float], list[float]]:
     """Return the p99 of answers without transfers, and with one after the other."""
     stream = Stream(options.seconds, options.clients, rate=1000.0, blocking=True)
     load = partial(client.drive, stream, options.client, write_messages(own, QUERIES), port)
     quiet, busy = [], []
     with ThreadPoolExecutor(1) as thread:
         for _ in range(options.size(options.rounds, 1)):
-            quiet.append(load().p99_seconds)
+            quiet.append(load().p99_seconds * 1e6)
             end_at = time.monotonic() + options.seconds
             transfers = thread.submit(_transfer_until, end_at, port, records)
-            busy.append(load().p99_seconds)
+            busy.append(load().p99_seconds * 1e6)
             transfers.result()
-    return median(quiet), median(busy)
+    return quiet, busy
 
 
 def _transfer_until(end_at: float, port: int, records: int) -> None:

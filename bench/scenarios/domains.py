@@ -1,6 +1,7 @@
 """100,000 filtered domains: CPU per query for random ones, time to start, memory."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -11,7 +12,7 @@ from bench.measure.cpu import proportional_bytes, resident_bytes
 from bench.measure.options import Options
 from bench.measure.rounds import measured
 from bench.measure.running import Running, started, workplace
-from bench.report.tables import Section, compared
+from bench.report.tables import Headline, Section, compared, display, markdown_table
 from bench.servers import OTHERS, RRDNS
 from bench.servers.rrdns import NATIVE, PYTHON
 from bench.servers.world import Job
@@ -36,12 +37,16 @@ def many_domains(options: Options) -> list[Section]:
         rounds = measured(up, load, options.rounds, load)
         starts = {one.name: one.start_seconds for one in up}
         lines = footprint(up, sizes, resident)
-    cost = compared("domains", f"{count:,} domains, random MX", rounds, _SUBJECTS)
-    figures = {**cost.figures, **beside_the_best(starts, sizes)}
-    title = f"{count:,} domains: start and memory"
+    method = "MX queries over UDP for random domains, at full load."
+    cost = compared("domains", f"{count:,} domains", rounds, _SUBJECTS, method)
+    cells = {display(name): f"{starts[name]:.1f} s, {sizes[name]:.0f} MB" for name in starts}
     return [
-        Section("domains", cost.title, cost.lines, figures, cost.bars),
-        Section("footprint", title, lines),
+        replace(
+            cost,
+            lines=[*cost.lines, "", *lines],
+            figures={**cost.figures, **beside_the_best(starts, sizes)},
+            headlines=[Headline(f"Startup time and memory with {count:,} domains", cells)],
+        )
     ]
 
 
@@ -49,17 +54,18 @@ def footprint(
     servers: list[Running], sizes: Mapping[str, float], resident: Mapping[str, float]
 ) -> list[str]:
     """Return the lines of a Markdown table of start times and memory (megabytes), by server."""
+    rows = [
+        (
+            *(display(one.name), f"{one.start_seconds:.2f}"),
+            *(f"{sizes[one.name]:.0f}", f"{resident[one.name]:.0f}"),
+        )
+        for one in servers
+    ]
     return [
-        "From the start of the program to its first answer. Proportional memory counts pages that",
-        "processes share once, resident memory for each.",
+        "Startup is timed once, from launch to the first answer. Proportional memory counts a"
+        " shared page once; resident memory counts it for each process.",
         "",
-        "| server | start s | memory MB, proportional | resident |",
-        "|---|--:|--:|--:|",
-        *(
-            f"| {one.name} | {one.start_seconds:.2f} | {sizes[one.name]:.0f}"
-            f" | {resident[one.name]:.0f} |"
-            for one in servers
-        ),
+        *markdown_table(("server", "startup, s", "proportional memory, MB", "resident, MB"), rows),
     ]
 
 

@@ -5,8 +5,9 @@ from bench.failover.run import TITLE, Trial, compare, lacking
 from bench.measure.options import Options
 from bench.report.tables import Section
 
-# gdnsd's defaults take longer than this, and are given up; all others are not.
-_WHOLE = Trial(patience=45.0, seconds=40.0, repeats=3)
+# Waiting for gdnsd's defaults would take five minutes per trial, so the benchmark gives up on them.
+# `seconds` is long enough for every other server to complete all trials.
+_WHOLE = Trial(patience=45.0, seconds=120.0, repeats=3)
 _QUICK = Trial(patience=10.0, seconds=0.0, repeats=1, settle=1.0)
 
 
@@ -14,7 +15,7 @@ def failover(options: Options) -> list[Section]:
     """Let nodes fail and return, and see when the answers of each server know of it."""
     missing = lacking()
     if missing is not None:
-        return [Section("failover", TITLE, [f"Not measured: it takes {missing}."])]
+        return [Section("failover", TITLE, [f"Not measured: it requires {missing}."])]
     return [compare(options.smtp, _QUICK if options.quick else _WHOLE)]
 
 
@@ -22,6 +23,6 @@ def cluster(options: Options) -> list[Section]:
     """Let a node die that a cluster of three watches, and one server alone."""
     missing = lacking()
     if missing is not None:
-        return [Section("together", together.TITLE, [f"Not measured: it takes {missing}."])]
+        return [Section("together", together.TITLE, [f"Not measured: it requires {missing}."])]
     plan = together.Plan(1, 20, 1.0, 0.1, 1, 0.4) if options.quick else together.Plan(11)
     return [together.compare(options.smtp, plan)]

@@ -36,10 +36,14 @@ def under_fire(options: Options) -> list[Section]:
         for server in in_turn(servers, min(options.rounds, _ROUNDS)):
             rounds[server.name]["no"].append(Flooded(server.observe(good), None, None))
             rounds[server.name]["yes"].append(_beside(server, good, greedy))
-    title = (
-        f"Under fire over TCP: {_CONNECTIONS} connections with {_DEPTH} queries under way on each,"
-        f" beside {GOOD_RATE:,} good ones/s"
-    )
+    lines = [
+        f"{_CONNECTIONS} connections keep {_DEPTH} queries in flight each, while dnsperf tries to"
+        f" send {GOOD_RATE:,} ordinary queries/s over TCP. dnsperf has at most {_GOOD_CONNECTIONS}"
+        " queries in flight, so slow answers make it send fewer: the rate falls although no query"
+        f" is lost. Medians of {min(options.rounds, _ROUNDS)} rounds.",
+        "",
+        *flood_table(rounds),
+    ]
     # The greedy clients also take time from the good one. So only servers can be compared.
     share = {name: kept(by_kind) for name, by_kind in rounds.items()}
     figures = {
@@ -47,7 +51,7 @@ def under_fire(options: Options) -> list[Section]:
         for name, other in share.items()
         if "rrdns" in share and other
     }
-    return [Section("fire", title, flood_table(rounds), figures)]
+    return [Section("fire", "Flood of pipelined TCP queries", lines, figures)]
 
 
 def _beside(server: Running, good: "partial[Answered]", greedy: "partial[Answered]") -> Flooded:

@@ -32,12 +32,18 @@ def misses(options: Options) -> list[Section]:
             for kind, rate in (("no", 0), ("yes", options.flood)):
                 one = measure(server, good, options.seconds, rate)
                 rounds[server.name][kind].append(one)
-    title = (
-        f"Miss flood of {options.flood:,} queries/s beside {GOOD_RATE:,} good ones/s "
-        "(A of mx1.example.com)"
-    )
+    lines = [
+        f"{GOOD_RATE:,} ordinary UDP queries/s, with and without a flood of {options.flood:,}"
+        " queries/s for which rrdns has no precompiled answer: ANY, class CH, names below a"
+        " delegation, and malformed packets. rrdns answers those in Python, at about 100 times the"
+        " usual cost, so it limits their CPU time and drops the rest on purpose. The other servers"
+        " answer much more of such a flood, and a legitimate query of these kinds is likely to be"
+        f" dropped by rrdns while it lasts. Medians of {min(options.rounds, _ROUNDS)} rounds.",
+        "",
+        *flood_table(rounds),
+    ]
     figures = {f"kept/{name}": kept(by_kind) for name, by_kind in rounds.items()}
-    return [Section("misses", title, flood_table(rounds), figures)]
+    return [Section("misses", "Flood of unusual and malformed queries", lines, figures)]
 
 
 def rate_limiting(options: Options) -> list[Section]:
@@ -45,7 +51,7 @@ def rate_limiting(options: Options) -> list[Section]:
     kinds = {
         "off": "responses_per_second: 0",
         "on, client exempt": "responses_per_second: 200",
-        "on, nothing over": f"responses_per_second: {_UNREACHED}, all_per_second: 0, exempt: []",
+        "on, below the limit": f"responses_per_second: {_UNREACHED}, all_per_second: 0, exempt: []",
     }
     servers = [variant(name, options.executor, limits=limits) for name, limits in kinds.items()]
     with workplace() as directory, started(servers) as up:
@@ -53,5 +59,6 @@ def rate_limiting(options: Options) -> list[Section]:
         messages = write_messages(directory, QUERIES)
         load = partial(client.drive, stream, options.client, messages)
         rounds = measured(up, load, options.rounds)
-    title = f"rrdns's rate limiting, {options.executor} executor, 500 queries under way"
-    return [compared("limits", title, rounds, ["off"])]
+    title = f"Cost of response rate limiting, {options.executor} executor"
+    method = "UDP at full load, with three rrdns servers that differ only in `limits`."
+    return [compared("limits", title, rounds, ["off"], method)]

@@ -11,10 +11,9 @@ from bench.measure.control import ask
 from bench.measure.cpu import peak_bytes, spent, usage
 from bench.measure.options import Options
 from bench.measure.running import Running, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, markdown_table
 from bench.servers.rrdns import variant
 
-MAX_RATIO = 12
 OVERRIDES = 6
 # Longer than the server waits to combine changes, so that each override is published alone.
 _PAUSE_SECONDS = 0.2
@@ -31,28 +30,36 @@ class Cost(NamedTuple):
 def tenfold_input(options: Options) -> list[Section]:
     """Run a server with each kind of input at two sizes."""
     jobs: dict[str, tuple[int, Callable[[Options, int], Cost]]] = {
-        "profiles: start": (300, _profiles),
-        "ALIAS comments in a zone file: start": (2000, _alias_comments),
-        "hosts: start": (400, _hosts),
-        "hosts: override of a node that all use": (400, _override_of("server1")),
-        "hosts: override that concerns one host": (400, _override_of("own.example.com")),
+        "startup, by number of profiles": (300, _profiles),
+        "startup, by number of ALIAS comments in a zone file": (2000, _alias_comments),
+        "startup, by number of hosts": (400, _hosts),
+        "override that affects all hosts, by number of hosts": (400, _override_of("server1")),
+        "override that affects one host, by number of hosts": (
+            400,
+            _override_of("own.example.com"),
+        ),
     }
-    lines = [
-        f"| input | sizes | CPU, s | ratio | peak memory, MB | ratio | at most {MAX_RATIO} |",
-        "|---|--:|--:|--:|--:|--:|---|",
-    ]
-    figures = {}
+    rows, figures = [], {"cpu": 0.0, "memory": 0.0}
     for name, (full_size, measure) in jobs.items():
         size = options.size(full_size, 10)
         small, large = measure(options, size), measure(options, 10 * size)
         cpu, memory = large.seconds / small.seconds, large.megabytes / small.megabytes
-        figures |= {f"{name}, CPU ratio": cpu, f"{name}, memory ratio": memory}
-        lines.append(
-            f"| {name} | {size:,} / {10 * size:,} | {small.seconds:.3f} / {large.seconds:.3f}"
-            f" | {cpu:.1f} | {small.megabytes:.0f} / {large.megabytes:.0f} | {memory:.1f}"
-            f" | {'yes' if max(cpu, memory) <= MAX_RATIO else 'NO'} |"
+        figures = {"cpu": max(figures["cpu"], cpu), "memory": max(figures["memory"], memory)}
+        rows.append(
+            (
+                *(name, f"{size:,} / {10 * size:,}"),
+                *(f"{small.seconds:.3f} / {large.seconds:.3f}", f"{cpu:.1f}"),
+                *(f"{small.megabytes:.0f} / {large.megabytes:.0f}", f"{memory:.1f}"),
+            )
         )
-    return [Section("growth", "Ten times the input", lines, figures)]
+    heads = ("operation", "sizes", "CPU, s", "ratio", "peak memory, MB", "ratio")
+    lines = [
+        f"One startup, or the median of {options.size(OVERRIDES, 2)} overrides, at each size. A"
+        " ratio of 10 means linear growth.",
+        "",
+        *markdown_table(heads, rows),
+    ]
+    return [Section("growth", "Growth with ten times the input", lines, figures)]
 
 
 def _profiles(options: Options, count: int) -> Cost:

@@ -10,7 +10,7 @@ from bench.loads.dnsperf import QUERIES, Answered
 from bench.measure.options import Options
 from bench.measure.rounds import in_turn
 from bench.measure.running import started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, display, markdown_table, p99_us, with_spread
 from bench.servers.gdnsd import GDNSD
 from bench.servers.knot import KNOT
 from bench.servers.nsd import NSD
@@ -44,33 +44,32 @@ def at_half_of_the_maximum(options: Options) -> list[Section]:
                 stream = Stream(options.seconds, options.clients, rate=rates[one.name])
                 drive = partial(client.drive, stream, options.client, messages)
                 rounds[kind][one.name].append(drive(one.port))
-    lines = [
-        "The highest rate is what 500 queries under way bring; the client is what limits the fast",
-        f"ones. The common rate is half of the lower one of {_SUBJECT}'s and {NSD.name}'s.",
-        "",
-        "| server | highest/s | half of its own/s | p50 us | p99 us | lost"
-        " | common/s | p50 us | p99 us | lost |",
-        "|---" + "|--:" * 9 + "|",
+    heads = ("server", "load", "queries/s", "p50, µs", "p99, µs", "lost")
+    rows = [
+        (display(name), label, f"{kinds[kind][name]:,.0f}", *_cells(rounds[kind][name]))
+        for kind, label in (("own", "half of its maximum"), ("equal", "common rate"))
+        for name in highest
     ]
-    for name, rate in highest.items():
-        cells = [name, f"{rate:,.0f}"]
-        for kind, rates in kinds.items():
-            cells += [f"{rates[name]:,.0f}", *_cells(rounds[kind][name])]
-        lines.append(f"| {' | '.join(cells)} |")
-    figures = {
-        figure: ratio_of_p99(rounds[kind], _SUBJECT, NSD.name)
-        for kind, figure in (("own", f"p99/{NSD.name}"), ("equal", f"p99equal/{NSD.name}"))
-        if NSD.name in rounds[kind]
-    }
-    return [Section("latency", "Latency at half of the highest rate", lines, figures)]
+    lines = [
+        "Each server gets half of its own maximum rate, and then a common rate: half of the maximum"
+        " of rrdns or NSD, whichever is lower. The load generator limits the maximum of the fastest"
+        f" servers. Medians of {len(rounds['own'][_SUBJECT])} rounds.",
+        "",
+        *markdown_table(heads, rows, 2),
+    ]
+    samples = {}
+    if NSD.name in highest:
+        ratios = samples[f"p99equal/{NSD.name}"] = p99_ratios(rounds["equal"], _SUBJECT, NSD.name)
+        lines += ["", f"At the common rate, rrdns's p99 ratio to NSD is {with_spread(ratios)}."]
+    return [Section("latency", "UDP latency", lines).with_samples(samples)]
 
 
-def ratio_of_p99(rounds: Mapping[str, Sequence[Answered]], ours: str, theirs: str) -> float:
-    """Return the median, over rounds in pairs, of our 99th percentile by theirs."""
-    return median(
+def p99_ratios(rounds: Mapping[str, Sequence[Answered]], ours: str, theirs: str) -> list[float]:
+    """Return the ratio of our p99 latency to theirs, for each pair of rounds."""
+    return [
         our.p99_seconds / their.p99_seconds
         for our, their in zip(rounds[ours], rounds[theirs], strict=True)
-    )
+    ]
 
 
 def _common(highest: Mapping[str, float]) -> float:
@@ -81,6 +80,6 @@ def _cells(rounds: Sequence[Answered]) -> list[str]:
     lost = sum(one.lost for one in rounds) / sum(one.sent for one in rounds)
     return [
         f"{median(one.p50_seconds for one in rounds) * 1e6:,.0f}",
-        f"{median(one.p99_seconds for one in rounds) * 1e6:,.0f}",
+        with_spread(p99_us(rounds), 0),
         f"{lost:.2%}",
     ]

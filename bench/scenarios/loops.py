@@ -20,12 +20,13 @@ from bench.measure.cores import all_cpus
 from bench.measure.options import Options
 from bench.measure.rounds import in_turn
 from bench.measure.running import Round, Running, free_port, running, workplace
-from bench.report.tables import Section, cpu_us
-from bench.servers.echo import ECHO, echo
+from bench.report.tables import Section, cpu_us, with_spread
+from bench.servers.echo import echo
 from bench.servers.rrdns import variant
 from bench.servers.world import Job, Server
 
 SUBJECT = "rrdns"
+_TITLE = "Two UDP loops on two cores"
 _SOCKETS = 1000
 _EACH = 6  # of one loop: 6,000 queries fit into a buffer of 4 MiB, of two loops twice as many
 _BURSTS = 20
@@ -45,7 +46,7 @@ def two_loops(options: Options) -> list[Section]:
     """Compare the rates of bursts, and rate and CPU time under a load that shares the cores."""
     cores = all_cpus()[:2]
     if len(cores) < 2:
-        return [Section("loops", "Two loops", ["Only one core here: not measured."])]
+        return [Section("loops", _TITLE, ["Not measured: it requires two cores."])]
     with workplace() as directory, ExitStack() as stack:
         places = [
             stack.enter_context(_placed(server, loops, cores[:loops], directory))
@@ -54,17 +55,20 @@ def two_loops(options: Options) -> list[Section]:
         ]
         _burst(places, options.size(_BURSTS, 1))
         _share(options, places, write_messages(directory, QUERIES), cores)
-    figures = {
-        name: ratio_of_rates(two.bursts, one.bursts)
-        for name, (one, two) in {"ratio": places[:2], ECHO: places[2:]}.items()
-    }
-    lines = [*_burst_lines(places), "", *_shared_lines(places, len(cores))]
-    return [Section("loops", "Two loops on two cores beside one on one", lines, figures)]
+    ratios = rate_ratios(places[1].bursts, places[0].bursts)
+    lines = [
+        *_burst_lines(places),
+        "",
+        f"For rrdns, the throughput ratio of two loops to one is {with_spread(ratios)}.",
+        "",
+        *_shared_lines(places, len(cores)),
+    ]
+    return [Section("loops", _TITLE, lines).with_samples({"ratio": ratios})]
 
 
-def ratio_of_rates(ours: Sequence[Burst], theirs: Sequence[Burst]) -> float:
-    """Return the median, over bursts in pairs, of our rate by theirs."""
-    return median(our.rate / their.rate for our, their in zip(ours, theirs, strict=True))
+def rate_ratios(ours: Sequence[Burst], theirs: Sequence[Burst]) -> list[float]:
+    """Return the ratio of our throughput to theirs, for each pair of bursts."""
+    return [our.rate / their.rate for our, their in zip(ours, theirs, strict=True)]
 
 
 @contextmanager
@@ -100,20 +104,19 @@ def _share(options: Options, places: Sequence[Place], messages: Path, cores: Seq
 
 def _burst_lines(places: Sequence[Place]) -> list[str]:
     lines = [
-        "A burst that waits in the sockets' buffers: the load takes nothing from the server. The",
-        f"kernel deals {_SOCKETS:,} clients out among two loops by chance, so that one of them",
-        "gets some percent more than half.",
+        f"Each of {len(places[0].bursts)} bursts is queued in the socket buffers while the server"
+        " is stopped, so the load generator takes no CPU time from it. The kernel distributes the"
+        f" {_SOCKETS:,} clients by hash, so one of two loops gets slightly more than half.",
         "",
-        "| server | loops | answers/s | lowest to highest | CPU us/query | not answered |",
-        "|---|--:|--:|--:|--:|--:|",
+        "| server | loops | answers/s | CPU per query, µs | unanswered |",
+        "|---|--:|--:|--:|--:|",
     ]
     for place in places:
         rates = [one.rate for one in place.bursts]
         missing = sum(one.asked - one.answered for one in place.bursts)
         cost = median(one.cpu_seconds / one.answered * 1e6 for one in place.bursts)
         lines.append(
-            f"| {place.server.name} | {place.loops} | {median(rates):,.0f}"
-            f" | {min(rates):,.0f} to {max(rates):,.0f} | {cost:.2f}"
+            f"| {place.server.name} | {place.loops} | {with_spread(rates, 0)} | {cost:.2f}"
             f" | {missing / sum(one.asked for one in place.bursts):.2%} |"
         )
     return lines
@@ -121,10 +124,10 @@ def _burst_lines(places: Sequence[Place]) -> list[str]:
 
 def _shared_lines(places: Sequence[Place], cores: int) -> list[str]:
     lines = [
-        "A load that shares the cores: one client on the other core, or one on each of both. What",
-        "server and load take together is the limit: with all cores busy, more loops do not help.",
+        "Under continuous load, the load generator shares the two cores with the server. Once both"
+        " cores are busy, a second loop cannot help:",
         "",
-        "| server | loops | answers/s | server's CPU us/query | load's | cores busy |",
+        "| server | loops | answers/s | CPU per query, µs | load generator's, µs | cores busy |",
         "|---|--:|--:|--:|--:|--:|",
     ]
     for place in places:

@@ -12,7 +12,7 @@ from bench.measure.control import ask
 from bench.measure.cpu import cpu_seconds
 from bench.measure.options import Options
 from bench.measure.running import free_port, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, display
 from bench.scenarios.catalog import MEMBERS
 from bench.scenarios.secondaries import SECRET, beside, transfers
 from bench.servers import secondaries
@@ -30,7 +30,8 @@ def of_a_catalog(options: Options) -> list[Section]:
     """Let each consumer begin with nothing, and follow a domain that comes later."""
     names = domain_names(options.size(MEMBERS, 200))
     lines = [
-        "| consumer | all answered after s | transfers/s | rrdns's CPU s | its own | one more: s |",
+        "| secondary | serves all domains after, s | transfers/s | rrdns's CPU, s"
+        " | secondary's CPU, s | serves an added domain after, s |",
         "|---|--:|--:|--:|--:|--:|",
     ]
     figures = {}
@@ -42,11 +43,13 @@ def of_a_catalog(options: Options) -> list[Section]:
             all_after, ours, own, one_more = found
             rate = len(names) / all_after
             lines.append(
-                f"| {kind} | {all_after:.0f} | {rate:,.0f} | {ours:.1f} | {own:.1f} |"
+                f"| {display(kind)} | {all_after:.0f} | {rate:,.0f} | {ours:.1f} | {own:.1f} |"
                 f" {one_more:.1f} |"
             )
             figures[kind] = all_after
-    return [Section("members", f"A catalog of {len(names):,} domains, consumed", lines, figures)]
+    title = f"Secondaries load a catalog of {len(names):,} domains"
+    missing = ["Not measured: it requires Knot or BIND."]
+    return [Section("members", title, lines if figures else missing, figures)]
 
 
 def _consumed(

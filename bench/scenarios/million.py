@@ -7,12 +7,20 @@ from statistics import median
 from bench.loads import additions, client
 from bench.loads.client import Stream, write_messages
 from bench.loads.names import domain_names, questions, typical, wire_octets
-from bench.loads.reloads import Reloads, lines_of, measure
+from bench.loads.reloads import measure, rows_of
 from bench.measure.cpu import peak_bytes, resident_bytes
 from bench.measure.options import Options
 from bench.measure.rounds import in_turn
 from bench.measure.running import Round, Running, started, workplace
-from bench.report.tables import Section, cpu_us, ratio
+from bench.report.tables import (
+    Headline,
+    Section,
+    cpu_ratios,
+    cpu_us,
+    figure_table,
+    p99_us,
+    with_spread,
+)
 from bench.servers.rrdns import variant
 from bench.servers.world import Job
 
@@ -43,49 +51,45 @@ def a_million(options: Options) -> list[Section]:
         )
         in_the_end = peak_bytes(one.pid)
     octets = octets_beyond(resident - alone_bytes, names)
-    grown = ratio(rounds["all"], rounds["one"])
+    grown = cpu_ratios(rounds["all"], rounds["one"])
     length = wire_octets(names) / len(names)
-    lines = [
-        "| figure | |",
-        "|---|--:|",
-        f"| start of the program to its first answer, s (median of {len(starts)}) "
-        f"| {median(starts):.2f} |",
-        f"| resident memory, MB | {resident / _MEGABYTE:.0f} |",
-        f"| highest until then, MB | {peak / _MEGABYTE:.0f} |",
-        f"| the same program with one domain, MB | {alone_bytes / _MEGABYTE:.0f} |",
-        f"| octets a domain beyond its name ({length:.1f} on average) | {octets:.0f} |",
-        f"| CPU us/query, MX of one domain | {cpu_us(rounds['one']):.2f} |",
-        f"| CPU us/query, MX of random domains | {cpu_us(rounds['all']):.2f} |",
-        f"| random by one, median of pairs | {grown:.2f} |",
-        *lines_of(reloads),
-        *additions.lines_of(added),
-        f"| highest memory in the end, MB | {in_the_end / _MEGABYTE:.0f} |",
-    ]
+    values = {
+        f"startup, s (median of {len(starts)})": f"{median(starts):.2f}",
+        "resident memory, MB": f"{resident / _MEGABYTE:.0f}",
+        "peak memory during startup, MB": f"{peak / _MEGABYTE:.0f}",
+        "resident memory with a single domain, MB": f"{alone_bytes / _MEGABYTE:.0f}",
+        f"bytes per domain, excluding its name ({length:.1f} on average)": f"{octets:.0f}",
+        "CPU per MX query for one domain, µs": f"{cpu_us(rounds['one']):.2f}",
+        "CPU for random domains, ratio to one domain": with_spread(grown),
+        **rows_of(reloads),
+        **additions.rows_of(added),
+        "peak memory at the end, MB": f"{in_the_end / _MEGABYTE:.0f}",
+    }
     figures = {
         "start_seconds": median(starts),
         "megabytes": resident / _MEGABYTE,
         "octets": octets,
-        "ratio": grown,
-        **_figures(reloads),
-        "addition_ms": median(added.seconds) * 1e3,
+        "growth": reloads.growth,
         "addition_octets": added.octets,
         "addition_kept": added.kept,
     }
+    samples = {
+        "ratio": grown,
+        "reload_p99_ms": [one / 1e3 for one in p99_us(reloads.busy)],
+        "addition_ms": [one * 1e3 for one in added.seconds],
+    }
     title = f"{len(names):,} domains, {options.executor} executor"
-    return [Section("million", title, lines, figures)]
+    headline = Headline(
+        f"Startup time and resident memory with {len(names):,} domains",
+        {"rrdns": f"{median(starts):.1f} s, {resident / _MEGABYTE:.0f} MB"},
+    )
+    section = Section("million", title, figure_table(values), figures, headlines=[headline])
+    return [section.with_samples(samples)]
 
 
 def octets_beyond(grown_bytes: int, names: list[str]) -> float:
     """Return the memory of a domain that is not its name in wire format."""
     return (grown_bytes - wire_octets(names)) / len(names)
-
-
-def _figures(reloads: Reloads) -> dict[str, float]:
-    return {
-        "growth": reloads.growth,
-        "reload_seconds": median(reloads.seconds),
-        "reload_p99_ms": median(one.p99_seconds for one in reloads.busy) * 1e3,
-    }
 
 
 def _one_and_all(options: Options, server: Running, names: list[str]) -> dict[str, list[Round]]:

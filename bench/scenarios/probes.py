@@ -19,7 +19,7 @@ from bench.measure.cpu import resident_bytes, spent, usage
 from bench.measure.options import Options
 from bench.measure.rounds import in_turn
 from bench.measure.running import Running, free_port, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, figure_table, p99_us, with_spread
 from bench.servers.rrdns import variant
 
 TARGETS = 5_000
@@ -31,7 +31,7 @@ _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 _LOOK_SECONDS = 0.25
 _SCRAPES = 5
 _KEPT_SECONDS = 1.5  # by then the server makes a large page anew
-_SUBJECT, _WITHOUT = "with probes", "without"
+_SUBJECT, _WITHOUT = "with", "without"
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,27 +143,32 @@ def _section(
     gaps = intervals(probing.starts)
     cost = probing.cpu_seconds / probing.probes
     late = sum(one > interval * 1.1 for one in gaps) / len(gaps)
-    lines = [
-        "| figure | |",
-        "|---|--:|",
-        f"| targets probed within {probing.seconds:.0f} s | {len(probing.starts):,} of {count:,} |",
-        f"| probes/s | {probing.probes / probing.seconds:,.0f} |",
-        f"| CPU us/probe | {cost * 1e6:.0f} |",
-        f"| share of one core | {probing.cpu_seconds / probing.seconds:.1%} |",
-        f"| start to start, s: shortest, median, 99th percentile, longest | {gaps[0]:.2f}, "
-        f"{median(gaps):.2f}, {gaps[int(len(gaps) * 0.99)]:.2f}, {gaps[-1]:.2f} |",
-        f"| over 1.1 times the interval | {late:.2%} |",
-        f"| open files at most | {probing.sockets} |",
-        f"| resident memory, MB | {probing.resident / 1e6:.0f} |",
-        f"| a scrape of /metrics, s | {scrape:.2f} |",
-    ]
+    values = {
+        f"addresses checked in {probing.seconds:.0f} s": f"{len(probing.starts):,} of {count:,}",
+        "health checks per second": f"{probing.probes / probing.seconds:,.0f}",
+        "CPU per health check, µs": f"{cost * 1e6:.0f}",
+        "core usage": f"{probing.cpu_seconds / probing.seconds:.1%}",
+        "interval between checks, s: shortest, median, p99, longest": (
+            f"{gaps[0]:.2f}, {median(gaps):.2f}, {gaps[int(len(gaps) * 0.99)]:.2f}, {gaps[-1]:.2f}"
+        ),
+        "checks that start more than 10% late": f"{late:.2%}",
+        "open files of the main process, maximum": str(probing.sockets),
+        "resident memory, MB": f"{probing.resident / 1e6:.0f}",
+        "time to scrape /metrics, s": f"{scrape:.2f}",
+    }
     for name, rounds in latency.items():
-        p50, p99 = (median(times) * 1e6 for times in _percentiles(rounds))
+        p50 = median(one.p50_seconds for one in rounds) * 1e6
         lost = sum(one.lost for one in rounds) / sum(one.sent for one in rounds)
-        lines.append(
-            f"| latency at {options.rate:,} queries/s {name}{'' if name == _SUBJECT else ' probes'}"
-            f", us: p50, p99 (lost) | {p50:,.0f}, {p99:,.0f} ({lost:.2%}) |"
+        values[f"latency at {options.rate:,} queries/s {name} health checks, µs"] = (
+            f"p50 {p50:,.0f}, p99 {with_spread(p99_us(rounds), 0)}, {lost:.2%} lost"
         )
+    lines = [
+        "rrdns runs EHLO checks against an SMTP server on loopback. The latency without health"
+        " checks is that of a second rrdns on the same core, while the first keeps checking. So"
+        " both compete with the checks for the core, and either can come out ahead.",
+        "",
+        *figure_table(values),
+    ]
     figures = {
         "us": cost * 1e6,
         "late": late,
@@ -171,9 +176,5 @@ def _section(
         "scrape_seconds": scrape,
         "core": probing.cpu_seconds / probing.seconds,
     }
-    title = f"Probes of {count:,} SMTP targets every {interval} s, {options.executor} executor"
+    title = f"Health checks of {count:,} addresses every {interval} s, {options.executor} executor"
     return Section("probes", title, lines, figures)
-
-
-def _percentiles(rounds: Sequence[Answered]) -> tuple[list[float], list[float]]:
-    return [one.p50_seconds for one in rounds], [one.p99_seconds for one in rounds]

@@ -8,10 +8,9 @@ request is: so reading the greeting, and HTTP, are in the figures.
 import re
 import socket
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from statistics import median
 from typing import Any
 
 from bench.loads.messages import message
@@ -20,7 +19,7 @@ from bench.loads.smtp import Peer, serving
 from bench.measure.control import ask, connected, receive, send
 from bench.measure.options import Options
 from bench.measure.running import Running, free_port, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, markdown_table, with_spread
 from bench.servers.rrdns import variant
 from bench.servers.world import Job
 
@@ -54,12 +53,12 @@ class Watch:
             reply = self.asking.recv(4096)
             if (address in reply) == answered:
                 return time.monotonic()
-        raise TimeoutError(f"the answers do not change within {_PATIENCE_SECONDS:g} s")
+        raise TimeoutError(f"the answers did not change within {_PATIENCE_SECONDS:g} s")
 
 
 def after_a_verdict(options: Options) -> list[Section]:
     """Change the health of one node again and again, by probes and by overrides."""
-    title = f"Publish after a change of health, {options.executor} executor"
+    title = f"Health state change to changed answer, {options.executor} executor"
     return [measure(options, "publish", title)]
 
 
@@ -97,20 +96,30 @@ def measure(
 
         by_probe = [_by_probe(watch, peer, changed) for _ in range(count)]
         by_override = [_by_override(watch, one, changed) for _ in range(count)]
-    lines = [
-        f"| from, to the first changed answer ({len(names):,} domains, {NODES} nodes) "
-        "| median ms | lowest to highest |",
-        "|---|--:|--:|",
-        _line("a failed probe's greeting", by_probe),
-        _line("an operator's request", by_override),
-        _line("of which compiling and publishing, by the server's own metric", compiled),
-    ]
-    figures = {
-        "verdict_ms": median(by_probe) * 1e3,
-        "override_ms": median(by_override) * 1e3,
-        "compile_ms": median(compiled) * 1e3,
+    samples = {
+        name: [one * 1e3 for one in seconds]
+        for name, seconds in (
+            ("verdict_ms", by_probe),
+            ("override_ms", by_override),
+            ("compile_ms", compiled),
+        )
     }
-    return Section(key, title, lines, figures)
+    labels = (
+        "from a 421 greeting to the first changed answer",
+        "from an override request to the first changed answer",
+        "of which compiling and publishing, by the server's own metric",
+    )
+    rows = [
+        (label, with_spread(times), f"{max(times):.2f}")
+        for label, times in zip(labels, samples.values(), strict=True)
+    ]
+    lines = [
+        f"{count} changes of each kind, with {len(names):,} domains and {NODES} nodes. One failed"
+        " check removes the node here, and the wait for that check is not included.",
+        "",
+        *markdown_table(("interval", "median, ms", "longest, ms"), rows),
+    ]
+    return Section(key, title, lines).with_samples(samples)
 
 
 def nodes(watched_port: int) -> str:
@@ -162,10 +171,3 @@ def _publish_seconds(server: Running) -> float:
     if found is None:
         raise RuntimeError("no rrdns_table_publish_seconds in the metrics")
     return float(found[1])
-
-
-def _line(what: str, seconds: Sequence[float]) -> str:
-    return (
-        f"| {what} | {median(seconds) * 1e3:.2f} "
-        f"| {min(seconds) * 1e3:.2f} to {max(seconds) * 1e3:.2f} |"
-    )

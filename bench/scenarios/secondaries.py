@@ -8,13 +8,12 @@ from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from statistics import median
 
 from bench.loads.messages import message
 from bench.measure.control import ask
 from bench.measure.options import Options
 from bench.measure.running import Running, end, free_port, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Section, display, markdown_table, with_spread
 from bench.servers import secondaries
 from bench.servers.rrdns import variant
 from bench.servers.secondaries import KINDS, Place
@@ -86,21 +85,20 @@ def of_four_makes(options: Options) -> list[Section]:
                     for kind, at in seen_by_all(answered=answered).items():
                         times[kind].append(at - began)
                     times[_TOLD].append(told_at.result() - began)
+    notified = times.pop(_TOLD)
+    # The answers are polled, so a NOTIFY can arrive before the changed answer is seen.
+    delay = max(0.0, *(at - seen for at, seen in zip(notified, times["rrdns"], strict=True)))
+    rows = [(display(kind), with_spread(own), f"{max(own):.2f}") for kind, own in times.items()]
     lines = [
-        "A node is taken out and comes back. Seconds from the override to the changed answer.",
+        f"The time from an override to each server's changed answer, for {len(notified)} overrides"
+        f" that remove or restore a node. The answers are polled every {_LOOK_SECONDS:g} s.",
         "",
-        "| server | median | longest | how many |",
-        "|---|--:|--:|--:|",
-        *(
-            f"| {kind} | {median(own):.2f} | {max(own):.2f} | {len(own)} |"
-            for kind, own in times.items()
-        ),
+        *markdown_table(("server", "median, s", "longest, s"), rows),
+        "",
+        f"No NOTIFY came over {max(delay, _LOOK_SECONDS):.2f} s after rrdns's changed answer.",
     ]
-    figures = {kind: median(found) for kind, found in times.items()}
-    figures["told"] = max(
-        at - answered for at, answered in zip(times[_TOLD], times["rrdns"], strict=True)
-    )
-    return [Section("secondaries", "Secondaries follow a verdict", lines, figures)]
+    section = Section("secondaries", "Failover through secondaries", lines, {"told": delay})
+    return [section.with_samples(times)]
 
 
 def _order(server: Running, state: str) -> None:
@@ -123,7 +121,7 @@ def _told_at(told: socket.socket) -> float:
     while packet := _acknowledged(told, _PATIENCE_SECONDS):
         if packet[12:].startswith(b"\7example\3com\0"):
             return time.monotonic()
-    raise RuntimeError(f"rrdns tells of no change within {_PATIENCE_SECONDS} s")
+    raise RuntimeError(f"rrdns sent no NOTIFY within {_PATIENCE_SECONDS} s")
 
 
 def _changed_at(port: int, *, answered: bool) -> float:
@@ -142,7 +140,7 @@ def _changed_at(port: int, *, answered: bool) -> float:
             if reply[6:8] != b"\0\0" and (address in reply) is answered:
                 return time.monotonic()
             time.sleep(_LOOK_SECONDS)
-    raise RuntimeError(f"the secondary on port {port} does not follow within {_PATIENCE_SECONDS} s")
+    raise RuntimeError(f"the answer on port {port} did not change within {_PATIENCE_SECONDS} s")
 
 
 @contextmanager

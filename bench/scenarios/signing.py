@@ -4,7 +4,6 @@ import re
 import time
 from dataclasses import replace
 from functools import partial
-from statistics import median
 
 from bench.loads import client
 from bench.loads.client import Stream, write_messages
@@ -16,7 +15,7 @@ from bench.measure.cpu import cpu_seconds, resident_bytes
 from bench.measure.options import Options
 from bench.measure.rounds import in_turn
 from bench.measure.running import Round, Running, free_port, running, started, workplace
-from bench.report.tables import Section, ratio, ratios, table
+from bench.report.tables import Section, compared, figure_table, p99_us, relative, with_spread
 from bench.scenarios import publish
 from bench.servers.knot import KNOT
 from bench.servers.nsd import NSD
@@ -35,7 +34,7 @@ _ASKED_BEFORE = 500
 
 def of_signed_answers(options: Options) -> list[Section]:
     """Ask for five names of a signed zone, and change a node's health in one."""
-    title = "In a signed zone: publish after a change of health"
+    title = "Health state change to changed answer, in a signed zone"
     # With many domains, the server would be busy signing them meanwhile.
     verdict = publish.measure(options, "signedverdict", title, _FEW_DOMAINS, dnssec=True, state=".")
     return [_five_names(options), verdict, _many_domains(options)]
@@ -56,10 +55,11 @@ def _five_names(options: Options) -> Section:
         for name, one, messages in in_turn(loads, options.rounds):
             load = partial(client.drive, stream, options.client, messages)
             rounds[name].append(one.measure(load))
-    figures = {"by_plain": ratio(rounds[_SUBJECT], rounds[_PLAIN])}
-    figures |= ratios(rounds, [_SUBJECT])
-    title = "Five names of a signed zone over UDP, with DO"
-    return Section("signed", title, table(rounds, [_SUBJECT]), figures)
+    method = (
+        "UDP queries with the DNSSEC OK (DO) bit for five names, at full load. The last row is the"
+        " same rrdns, queried without that bit."
+    )
+    return compared("signed", "Signed answers", rounds, [_SUBJECT], method)
 
 
 def _many_domains(options: Options) -> Section:
@@ -102,30 +102,32 @@ def _many_domains(options: Options) -> Section:
         with running(again, program, job, server_cpu()) as one:
             restart = one.start_seconds
             made = _metric(one, "rrdns_dnssec_signatures_total")
-    p99 = [
-        median(each.p99_seconds for each in rounds) * 1e6
-        for rounds in (busy or quiet, quiet, first[:1] or quiet)
-    ]
+    p99 = relative(p99_us(busy or quiet), p99_us(quiet))
+    values = {
+        "time to sign all domains, s": f"{seconds:.1f}",
+        "cores used while signing": f"{core / seconds:.3f}",
+        "resident memory per domain, bytes": f"{octets:,.0f}",
+        "p99 latency after signing, µs": with_spread(p99_us(quiet), 0),
+        "p99 latency while signing, ratio to afterwards": with_spread(p99),
+        "p99 latency in the first round, for domains signed on demand, µs": with_spread(
+            p99_us(first[:1] or quiet), 0
+        ),
+        "restart to the first answer, s": f"{restart:.2f}",
+        "signatures computed during that restart": f"{made:,.0f}",
+    }
     lines = [
-        "| figure | |",
-        "|---|--:|",
-        f"| until all are signed, s | {seconds:.1f} |",
-        f"| CPU of the server meanwhile, of a core | {core / seconds:.0%} |",
-        f"| resident memory, octets a domain | {octets:,.0f} |",
-        f"| p99 latency at {_RATE:,.0f} queries/s with DO meanwhile, us | {p99[0]:,.0f} |",
-        f"| afterwards, us | {p99[1]:,.0f} |",
-        f"| in the first seconds, for names that nobody has asked for, us | {p99[2]:,.0f} |",
-        f"| restart to the first answer, s | {restart:.2f} |",
-        f"| signatures made until then | {made:,.0f} |",
+        f"Timed once, while the server answers {_RATE:,.0f} queries/s with the DO bit.",
+        "",
+        *figure_table(values),
     ]
     figures = {
         "seconds": seconds,
         "core": core / seconds,
         "octets": octets,
-        "p99": p99[0] / p99[1],
         "restart_seconds": restart,
     }
-    return Section("signeddomains", f"{len(names):,} signed domains with one key", lines, figures)
+    title = f"Signing {len(names):,} domains with one key"
+    return Section("signeddomains", title, lines, figures).with_samples({"p99": p99})
 
 
 def _pending(server: Running) -> float:

@@ -8,7 +8,7 @@ from bench.measure.control import ask
 from bench.measure.cpu import cpu_seconds, proportional_bytes
 from bench.measure.options import Options
 from bench.measure.running import free_port, started, workplace
-from bench.report.tables import Section
+from bench.report.tables import Headline, Section, figure_table, with_spread
 from bench.scenarios.probes import hosts_and_nodes
 from bench.servers.rrdns import variant
 
@@ -36,13 +36,16 @@ def twenty_targets(options: Options) -> list[Section]:
                     ask(one.directory / "rrdns.sock", "GET", path)
                 time.sleep(_SETTLED_SECONDS)
                 sizes.append(proportional_bytes(one.pid) / 1e6)
-    figures = {"start_seconds": median(starts), "cpu_seconds": median(costs), "mb": median(sizes)}
-    lines = [
-        "| figure | |",
-        "|---|--:|",
-        f"| start of the program to its first answer, s | {figures['start_seconds']:.2f} |",
-        f"| CPU until then, s | {figures['cpu_seconds']:.2f} |",
-        f"| memory of all processes, proportional, MB | {figures['mb']:.0f} |",
-    ]
-    title = f"A small configuration with {TARGETS} targets, {options.executor} executor"
-    return [Section("small", title, lines, figures)]
+    values = {
+        "startup to the first answer, s": with_spread(starts),
+        "CPU time for startup, s": with_spread(costs),
+        "proportional memory of all processes, MB": with_spread(sizes, 0),
+    }
+    lines = [f"The median of {len(starts)} starts.", "", *figure_table(values)]
+    headline = Headline(
+        f"Startup time and memory with {TARGETS} health-checked addresses",
+        {"rrdns": f"{median(starts):.1f} s, {median(sizes):.0f} MB"},
+    )
+    title = f"A small configuration with {TARGETS} addresses, {options.executor} executor"
+    samples = {"start_seconds": starts, "cpu_seconds": costs, "mb": sizes}
+    return [Section("small", title, lines, headlines=[headline]).with_samples(samples)]

@@ -26,13 +26,18 @@ def pipelined(options: Options) -> list[Section]:
     with workplace() as directory:
         queries = write_queries(directory)
         for depth in DEPTHS:
-            title = f"TCP, {CONNECTIONS} connections, {depth} under way on each, written together"
+            title = f"TCP with {depth} pipelined queries per connection"
+            method = (
+                f"{CONNECTIONS} connections, on which the client writes many queries at once."
+                " Resolvers rarely do that, so this is a best case."
+            )
             load = partial(pipelining.drive, queries, CONNECTIONS, depth, options.seconds)
-            loads[f"tcp{depth}"] = (title, load)
+            loads[f"tcp{depth}"] = (title, method, load)
         seconds = options.seconds / options.size(_SHORTER, 1)
         load = partial(pipelining.drive, queries, 1, _AT_ONCE, seconds, anew=True)
-        anew = {"tcpanew": (f"TCP, a connection for each query, {_AT_ONCE} at a time", load)}
         often = replace(options, rounds=options.rounds * options.size(_MORE_ROUNDS, 1))
+        method = f"{_AT_ONCE} connections at a time, in {often.rounds} rounds of {seconds:.1f} s."
+        anew = {"tcpanew": ("TCP with one connection per query", method, load)}
         return [*_sections(options, loads), *_sections(often, anew)]
 
 
@@ -41,23 +46,24 @@ def single_writes(options: Options) -> list[Section]:
     loads = {}
     with workplace() as directory:
         queries = write_queries(directory)
-        under_way = CONNECTIONS * DEPTHS[0]
+        in_flight = CONNECTIONS * DEPTHS[0]
         fixed = options.rate // 2
         for key, rate, pace in (
-            ("tcpsingle", None, "closed loop"),
-            ("tcpfixed", fixed, f"fixed {fixed:,} queries/s"),
+            ("tcpsingle", None, "at its maximum rate"),
+            ("tcpfixed", fixed, f"at {fixed:,} queries/s"),
         ):
-            load = Load(options.seconds, CONNECTIONS, under_way, rate, transport="tcp")
-            title = f"TCP, dnsperf, {CONNECTIONS} connections, a write for each query, {pace}"
-            loads[key] = (title, partial(drive, load, options.dnsperf, queries))
+            load = Load(options.seconds, CONNECTIONS, in_flight, rate, transport="tcp")
+            title = f"TCP with dnsperf {pace}"
+            method = f"{CONNECTIONS} connections, with a separate write for each query."
+            loads[key] = (title, method, partial(drive, load, options.dnsperf, queries))
         return _sections(options, loads)
 
 
 def _sections(
-    options: Options, loads: Mapping[str, tuple[str, Callable[[int], Answered]]]
+    options: Options, loads: Mapping[str, tuple[str, str, Callable[[int], Answered]]]
 ) -> list[Section]:
     with started(options.chosen([*RRDNS, *OTHERS])) as up:
         return [
-            compared(key, title, measured(up, load, options.rounds), (NATIVE, PYTHON))
-            for key, (title, load) in loads.items()
+            compared(key, title, measured(up, load, options.rounds), (NATIVE, PYTHON), method)
+            for key, (title, method, load) in loads.items()
         ]

@@ -9,7 +9,7 @@ from bench.loads.client import Stream, write_messages
 from bench.loads.dnsperf import QUERIES, Answered, Load, drive, random_names, write_queries
 from bench.measure.options import Options
 from bench.measure.rounds import measured
-from bench.measure.running import started, workplace
+from bench.measure.running import Round, started, workplace
 from bench.report.tables import Section, compared
 from bench.servers import OTHERS, RRDNS, SERVERS
 from bench.servers.echo import echo
@@ -24,33 +24,43 @@ _WARM_UP_SECONDS = 0.2
 def mix(options: Options) -> list[Section]:
     """As many queries as keep the server's core busy."""
     stream = Stream(options.seconds, options.clients)
-    title = f"Five queries over UDP, {stream.window} under way, many asked in one system call"
-    return [_by_client(options, "mix", title, QUERIES, stream, _with_echo(options))]
+    method = (
+        "Five queries in rotation: the A records of four MX hosts, and a customer's MX records."
+        f" The client sends them in batches and keeps {stream.window} in flight."
+    )
+    rounds = _by_client(options, QUERIES, stream, _with_echo(options))
+    return [compared("mix", "UDP at full load", rounds, SUBJECTS, method)]
 
 
 def closed_loop(options: Options) -> list[Section]:
     """As fast as dnsperf asks."""
-    title = (
-        f"The same by dnsperf, {options.outstanding} under way: "
-        "it cannot ask more than about the slower of them answer"
+    method = (
+        f"The same five queries, with {options.outstanding} in flight. dnsperf sends each query"
+        " separately, and cannot keep the faster servers busy."
     )
-    return [_by_dnsperf(options, "closed", title, None, _with_echo(options))]
+    rounds = _by_dnsperf(options, None, _with_echo(options))
+    return [compared("closed", "UDP with dnsperf", rounds, SUBJECTS, method)]
 
 
 def fixed_rate(options: Options) -> list[Section]:
     """The same rate for all, low enough that nobody is busy."""
-    title = f"The same by dnsperf at {options.rate:,} queries/s: nobody is busy"
-    servers = [echo(options.echo), *RRDNS, *OTHERS]
-    return [_by_dnsperf(options, "fixed", title, options.rate, servers)]
+    method = (
+        f"The same five queries, from dnsperf at {options.rate:,} queries/s. A query costs more"
+        " than at full load, because the server has to wake up more often. PowerDNS is left out:"
+        " its Lua records do not reach this rate."
+    )
+    rounds = _by_dnsperf(options, options.rate, [echo(options.echo), *RRDNS, *OTHERS])
+    return [compared("fixed", "UDP at a low, fixed rate", rounds, SUBJECTS, method)]
 
 
 def random_subdomains(options: Options) -> list[Section]:
     """Names that do not exist, each asked for once in a long while."""
     count = options.size(RANDOM_NAMES, 5_000)
     names = random_names(count, ("example.com", CUSTOMER))
-    title = f"Random-subdomain flood: {count:,} names that do not exist"
+    method = f"UDP queries for {count:,} names that do not exist, at full load."
     stream = Stream(options.seconds, options.clients, expected="NXDOMAIN")
-    return [_by_client(options, "nxdomain", title, names, stream, [*RRDNS, *OTHERS])]
+    rounds = _by_client(options, names, stream, [*RRDNS, *OTHERS])
+    return [compared("nxdomain", "Random-subdomain flood", rounds, SUBJECTS, method)]
 
 
 def _with_echo(options: Options) -> list[Server]:
@@ -59,36 +69,32 @@ def _with_echo(options: Options) -> list[Server]:
 
 def _by_client(
     options: Options,
-    key: str,
-    title: str,
     queries: Sequence[tuple[str, str]],
     stream: Stream,
     servers: Sequence[Server],
-) -> Section:
+) -> dict[str, list[Round]]:
     with workplace() as directory:
         messages = write_messages(directory, queries)
         load = partial(client.drive, stream, options.client, messages)
         short = replace(stream, seconds=min(options.seconds, _WARM_UP_SECONDS))
         warm_up = partial(client.drive, short, options.client, messages)
-        return _compared(options, key, title, servers, load, warm_up)
+        return _rounds(options, servers, load, warm_up)
 
 
 def _by_dnsperf(
-    options: Options, key: str, title: str, rate: int | None, servers: Sequence[Server]
-) -> Section:
+    options: Options, rate: int | None, servers: Sequence[Server]
+) -> dict[str, list[Round]]:
     load = Load(options.seconds, options.clients, options.outstanding, rate=rate)
     with workplace() as directory:
         driven = partial(drive, load, options.dnsperf, write_queries(directory))
-        return _compared(options, key, title, servers, driven)
+        return _rounds(options, servers, driven)
 
 
-def _compared(
+def _rounds(
     options: Options,
-    key: str,
-    title: str,
     servers: Sequence[Server],
     load: Callable[[int], Answered],
     warm_up: Callable[[int], Answered] | None = None,
-) -> Section:
+) -> dict[str, list[Round]]:
     with started(options.chosen(servers)) as up:
-        return compared(key, title, measured(up, load, options.rounds, warm_up), SUBJECTS)
+        return measured(up, load, options.rounds, warm_up)

@@ -8,6 +8,7 @@ import socket
 import sys
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -28,7 +29,7 @@ from bench.measure.running import (
     started,
     workplace,
 )
-from bench.report.tables import Section, compared
+from bench.report.tables import Section, compared, with_spread
 from bench.scenarios.domains import footprint
 from bench.servers.knot import KNOT
 from bench.servers.nsd import NSD
@@ -76,13 +77,10 @@ def _beside_others(options: Options, names: Sequence[str], zones: Path) -> list[
         rounds = measured(up, load, options.rounds, load)
         starts = {one.name: one.start_seconds for one in up}
         lines = footprint(up, sizes, resident)
-    cost = compared("whole", f"{count:,} whole zones, random names", rounds, (NATIVE,))
+    method = "UDP queries for random names at full load. Each zone has a file with 12 records."
+    cost = compared("whole", f"{count:,} hosted zones", rounds, (NATIVE,), method)
     figures = {**cost.figures, **beside("start", starts), **beside("memory", sizes)}
-    title = f"{count:,} whole zones: start and memory"
-    return [
-        Section("whole", cost.title, cost.lines, figures, cost.bars),
-        Section("wholefootprint", title, lines),
-    ]
+    return [replace(cost, lines=[*cost.lines, "", *lines], figures=figures)]
 
 
 def beside(what: str, values: Mapping[str, float]) -> dict[str, float]:
@@ -98,9 +96,6 @@ def questions(names: Sequence[str], count: int, seed: int = 3) -> list[tuple[str
     return [(prefix + name, rrtype) for name, prefix, rrtype in asked]
 
 
-# --- changes ----------------------------------------------------------------------------------
-
-
 def _changes(options: Options, names: Sequence[str], zones: Path) -> Section:
     """Change a record at a primary of one more zone, and the MX of all."""
     many, much, profile = _followed(options, names, zones)
@@ -108,25 +103,22 @@ def _changes(options: Options, names: Sequence[str], zones: Path) -> Section:
         write_whole_zones(directory, names[:FEW])
         few, little, small = _followed(options, names[:FEW], directory)
     lines = [
-        "A primary changes one record of one more zone, and sends NOTIFY: milliseconds from there",
-        "to the changed answer, over IXFR, and of CPU for all that follows from it. Then the MX of",
-        "the profile changes: from SIGHUP to the new MX of one of the zones. Secondaries may",
-        "transfer the zones. The servers have settled before each.",
+        f"A primary changes one record of a zone {len(many)} times and sends NOTIFY; rrdns fetches"
+        " the change by IXFR. The last column is the time from a reload that changes the MX records"
+        " of the zones' profile to the first new answer. Outgoing transfers are enabled.",
         "",
-        "| whole zones | median | longest | CPU ms | how many | changed profile, s |",
-        "|---|--:|--:|--:|--:|--:|",
+        "| hosted zones | NOTIFY to changed answer, ms | longest, ms | CPU per change, ms"
+        " | profile change, s |",
+        "|---|--:|--:|--:|--:|",
         _line(len(names), many, much, profile),
         _line(FEW, few, little, small),
     ]
-    figures = {"ms": median(many), "few_ms": median(few), "profile_seconds": profile}
-    return Section("wholechange", "One changed record among whole zones", lines, figures)
+    section = Section("wholechange", "Changes to hosted zones", lines, {"profile_seconds": profile})
+    return section.with_samples({"ms": many, "few_ms": few})
 
 
 def _line(count: int, took: Sequence[float], cpu: float, profile: float) -> str:
-    return (
-        f"| {count:,} | {median(took):.1f} | {max(took):.1f} | {cpu:.1f} | {len(took)} "
-        f"| {profile:.2f} |"
-    )
+    return f"| {count:,} | {with_spread(took, 1)} | {max(took):.1f} | {cpu:.1f} | {profile:.2f} |"
 
 
 def _followed(
@@ -183,7 +175,7 @@ def _wait_for(file: Path) -> None:
     end_at = time.monotonic() + _PATIENCE_SECONDS
     while not file.exists():
         if time.monotonic() > end_at:
-            raise RuntimeError(f"{file} is not there within {_PATIENCE_SECONDS} s")
+            raise RuntimeError(f"{file} was not written within {_PATIENCE_SECONDS} s")
         time.sleep(0.1)
 
 
@@ -213,4 +205,4 @@ def _seconds_until(port: int, query: bytes, wanted: bytes) -> float:
             if wanted in reply:
                 return time.monotonic()
             time.sleep(_LOOK_SECONDS)
-    raise RuntimeError(f"no answer has {wanted!r} within {_PATIENCE_SECONDS} s")
+    raise RuntimeError(f"no answer contained {wanted!r} within {_PATIENCE_SECONDS} s")

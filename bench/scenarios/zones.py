@@ -3,10 +3,9 @@
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from statistics import median
 
 from bench.measure.options import Options
-from bench.report.tables import Section
+from bench.report.tables import Section, markdown_table, with_spread
 from rrdns.executor.python import PythonExecutor
 from rrdns.model.hosts import Host, Member
 from rrdns.model.index import index_of
@@ -36,24 +35,23 @@ class Publish:
 def one_changed_zone(options: Options) -> list[Section]:
     """Change one zone after another, and publish each change."""
     found = measure(options.size(ZONES, 200), options.size(CHANGES, 3), options.executor)
-    parts: Mapping[str, list[float]] = {
-        "snapshot": [one.snapshot for one in found],
-        "table": [one.table for one in found],
-        "the Python executor takes it over": [one.python for one in found],
-        "all in Python": [one.snapshot + one.table + one.python for one in found],
-        "more with the compiled executor": [one.native for one in found],
+    python = [(one.snapshot + one.table + one.python) * 1e3 for one in found]
+    native = [one.native * 1e3 for one in found]
+    steps: Mapping[str, list[float]] = {
+        "build the snapshot": [one.snapshot * 1e3 for one in found],
+        "compile the answer table": [one.table * 1e3 for one in found],
+        "switch the Python executor to it": [one.python * 1e3 for one in found],
+        "total with the Python executor": python,
+        "additional time for the native executor": native,
     }
-    lines = ["| a publish after one changed zone | median ms | highest |", "|---|--:|--:|"]
-    lines += [
-        f"| {what} | {median(seconds) * 1e3:.2f} | {max(seconds) * 1e3:.2f} |"
-        for what, seconds in parts.items()
+    rows = [(step, with_spread(times), f"{max(times):.2f}") for step, times in steps.items()]
+    lines = [
+        f"{len(found)} changes, timed by calling rrdns's functions directly, without a server.",
+        "",
+        *markdown_table(("step", "median, ms", "longest, ms"), rows),
     ]
-    figures = {
-        "python_ms": median(parts["all in Python"]) * 1e3,
-        "native_ms": median(parts["more with the compiled executor"]) * 1e3,
-    }
-    title = f"One changed zone among {options.size(ZONES, 200):,}"
-    return [Section("zones", title, lines, figures)]
+    title = f"Publishing a change to one of {options.size(ZONES, 200):,} zones"
+    return [Section("zones", title, lines).with_samples({"python_ms": python, "native_ms": native})]
 
 
 def measure(zones: int, changes: int, executor: str) -> list[Publish]:
