@@ -1,1 +1,1 @@
-"""What rrdns costs beside other authoritative servers: CPU per query and rate, in one run."""
+"""The benchmark: rrdns's speed, memory and failover times, compared with other DNS servers."""

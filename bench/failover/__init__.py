@@ -1,1 +1,1 @@
-"""How long answers still name a node that failed: rrdns beside gdnsd and PowerDNS, in one run."""
+"""Measures how long rrdns, gdnsd and PowerDNS keep returning a node that has failed."""

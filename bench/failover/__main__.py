@@ -1,4 +1,4 @@
-"""`python -m bench.failover`: nodes fail and return, and rrdns, gdnsd and PowerDNS are watched."""
+"""Measure how fast rrdns, gdnsd and PowerDNS remove failed nodes and restore recovered ones."""
 
 import argparse
 import sys
@@ -15,7 +15,7 @@ from bench.measure.machine import machine
 
 
 def main() -> int:
-    """Print the table; exit 1 where something is missing that it takes."""
+    """Print the failover tables; return 1 if a required program or privilege is missing."""
     parser = argparse.ArgumentParser(prog="python -m bench.failover", description=__doc__)
     default = Trial()
     parser.add_argument(

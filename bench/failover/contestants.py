@@ -1,4 +1,4 @@
-"""The servers that look after nodes, with their defaults and with settings for speed."""
+"""The DNS servers whose failover is compared, with default and with tuned health checks."""
 
 import sys
 from collections.abc import Callable, Mapping
@@ -15,7 +15,7 @@ Hosts = Mapping[Kind, tuple[str, ...]]
 
 @dataclass(frozen=True, slots=True)
 class Contestant:
-    """One server with its settings: `write` makes its files and returns its command line."""
+    """A DNS server with its settings; `write` creates its files and returns its command line."""
 
     name: str
     settings: str
@@ -24,7 +24,7 @@ class Contestant:
 
 
 def write_rrdns(program: str, directory: Path, port: int, hosts: Hosts) -> list[str]:
-    """Set up rrdns with its defaults: each kind of failure is a role that three nodes have."""
+    """Configure rrdns with its defaults, and one host of three nodes for each kind of failure."""
     nodes = "".join(f"  {kind.value}: {{{kind.value}: {own[0]}}}\n" for kind, own in hosts.items())
     healthy = sorted({address for own in hosts.values() for address in own[1:]})
     nodes += "".join(
@@ -52,7 +52,7 @@ nodes:
 def write_gdnsd(
     program: str, directory: Path, port: int, hosts: Hosts, thresholds: str = ""
 ) -> list[str]:
-    """Set up gdnsd with its check by connecting; `thresholds` are more settings of it."""
+    """Configure gdnsd with its tcp_connect check; `thresholds` adds settings to that check."""
     (directory / "zones").mkdir()
     resources = "".join(
         f"    {kind.value} => {{ service_types => smtp, "
@@ -80,7 +80,7 @@ plugins => {{
 def write_powerdns(
     program: str, directory: Path, port: int, hosts: Hosts, more: str = ""
 ) -> list[str]:
-    """Set up PowerDNS with LUA records (ifportup); `more` are lines of its configuration."""
+    """Configure PowerDNS with LUA records (ifportup); `more` adds lines to pdns.conf."""
     names = "".join(
         f'{kind.value} 60 LUA A "{ifportup(own, PORT)}"\n' for kind, own in hosts.items()
     )

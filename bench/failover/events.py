@@ -1,6 +1,6 @@
-"""What happens to nodes: each kind of failure has a host of three nodes, of which one fails.
+"""Simulated node failures. Each kind has a host with three nodes, one of which fails.
 
-Every server has nodes of its own, so that all can be watched at once and none waits for another.
+Every DNS server has its own nodes, so that all servers can be measured at the same time.
 """
 
 import enum
@@ -18,7 +18,7 @@ _TABLE = "bench_failover"
 
 
 class Kind(enum.Enum):
-    """A failure; the value is the first label of the host whose node it befalls."""
+    """A kind of failure; the value is the first label of the host whose node fails that way."""
 
     DEATH = "death"
     REFUSAL = "refusal"
@@ -35,7 +35,7 @@ WORDS = {
 
 
 def addresses(server: int) -> dict[Kind, tuple[str, ...]]:
-    """Return the addresses of each host for the server with a number; the first one fails."""
+    """Return each host's addresses for the DNS server with this index; the first address fails."""
     return {
         kind: (f"127.{10 + server}.{number}.1", *(f"127.{10 + server}.0.{n}" for n in (2, 3)))
         for number, kind in enumerate(Kind, 1)
@@ -44,7 +44,7 @@ def addresses(server: int) -> dict[Kind, tuple[str, ...]]:
 
 @dataclass(slots=True)
 class Victim:
-    """A node that can be made to fail and to return."""
+    """A node that can be made to fail and to recover."""
 
     kind: Kind
     program: Path
@@ -52,7 +52,7 @@ class Victim:
     peer: Peer
 
     def fail(self) -> None:
-        """Let the node fail in its way."""
+        """Make the node fail in the way that its `kind` names."""
         match self.kind:
             case Kind.DEATH:
                 smtp.stop(self.peer)
@@ -64,7 +64,7 @@ class Victim:
                 self.peer.freeze()
 
     def recover(self) -> None:
-        """Let it be as if nothing had happened."""
+        """Undo the failure."""
         match self.kind:
             case Kind.DEATH:
                 self.peer = smtp.start(self.program, PORT, self.address)
@@ -78,7 +78,7 @@ class Victim:
 
 @contextmanager
 def victims(program: Path, hosts: Mapping[Kind, tuple[str, ...]]) -> Iterator[dict[Kind, Victim]]:
-    """Run the SMTP servers of one DNS server's hosts; return those that can fail."""
+    """Run the SMTP servers for one DNS server's hosts; yield the nodes that can be made to fail."""
     healthy = [
         smtp.start(program, PORT, address)
         for address in {address for own in hosts.values() for address in own[1:]}
@@ -95,9 +95,9 @@ def victims(program: Path, hosts: Mapping[Kind, tuple[str, ...]]) -> Iterator[di
 
 
 def prepare_namespace() -> None:
-    """Turn loopback on, and make the rule that drops packets to silent hosts.
+    """Bring up loopback, and add the firewall rule that drops packets to silent nodes.
 
-    Changes the network namespace that this process is in: it must be its own.
+    Call this only in a private network namespace.
     """
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     _nft(

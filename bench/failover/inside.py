@@ -1,4 +1,4 @@
-"""The part that runs in a network namespace of its own, and prints what it saw as JSON."""
+"""Runs the failover trials in a private network namespace, and prints the times as JSON."""
 
 import argparse
 import asyncio
@@ -21,7 +21,7 @@ from bench.measure.running import end, free_port
 
 @contextmanager
 def _running(contestant: Contestant, program: str, directory: Path, hosts: Hosts) -> Iterator[int]:
-    """Run a server, and return the port of 127.0.0.1 that it will answer on."""
+    """Run a DNS server, and yield its port on 127.0.0.1."""
     port = free_port()
     directory.mkdir()
     command = contestant.write(program, directory, port, hosts)
@@ -61,7 +61,7 @@ async def _watch_all(options: argparse.Namespace, stack: ExitStack) -> dict[str,
 
 
 def main() -> int:
-    """Prepare the namespace, watch all servers at once, print what was seen."""
+    """Prepare the namespace, measure all servers at the same time, and print the results."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--smtp", type=Path, required=True, help="the compiled programs/smtp.c")
     parser.add_argument("--patience", type=float, required=True)

@@ -1,4 +1,4 @@
-"""What askers wait for while etcd is paused, slow and gone: a cluster's answers never need it."""
+"""Measures a cluster's DNS latency while etcd is paused, slow and down."""
 
 import asyncio
 import os
@@ -9,14 +9,14 @@ from collections.abc import Iterable
 from bench.failover.watching import Asker
 
 _PACE_SECONDS = 0.005
-# Slow: it works for a tenth of the time.
+# To simulate a slow etcd, let it run for only a tenth of the time.
 _WORKS_SECONDS, _PAUSES_SECONDS = 0.03, 0.3
 
 
 async def waits(askers: Iterable[Asker], etcd: int, seconds: float) -> list[float]:
-    """Ask every 5 ms while etcd has each trouble for some seconds; return how long answers took.
+    """Query every 5 ms while etcd is paused, slow and down, each for `seconds`; return latencies.
 
-    `etcd` is its process, which is gone afterwards.
+    `etcd` is the process ID. The process is dead afterwards.
     """
     found: list[float] = []
     over = asyncio.Event()
@@ -30,7 +30,7 @@ async def waits(askers: Iterable[Asker], etcd: int, seconds: float) -> list[floa
         await asyncio.sleep(_PAUSES_SECONDS)
     os.kill(etcd, signal.SIGKILL)
     await asyncio.sleep(seconds)
-    # Python 3.11 may lose a cancellation that comes together with an answer.
+    # Use an event, because Python 3.11 can lose a cancellation that coincides with an answer.
     over.set()
     await asyncio.gather(*asking)
     return found

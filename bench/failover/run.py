@@ -1,4 +1,4 @@
-"""Runs the comparison in a network namespace of its own, and makes a table of what was seen."""
+"""Starts the failover comparison in a private network namespace, and formats its results."""
 
 import json
 import math
@@ -28,7 +28,7 @@ _MARGIN_SECONDS = 120.0
 
 
 def lacking() -> str | None:
-    """Return what is missing here for a network namespace in which packets are dropped."""
+    """Return what this machine lacks to drop packets in a network namespace, or None."""
     for program in ("unshare", "ip", "nft"):
         if shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin") is None:
             return f"{program} (apt-get install util-linux iproute2 nftables)"
@@ -39,7 +39,7 @@ def lacking() -> str | None:
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """What is tried: see `python -m bench.failover --help`; empty `only` means all servers."""
+    """The options of `python -m bench.failover`; an empty `only` means all servers."""
 
     patience: float = 250.0
     seconds: float = 240.0
@@ -50,7 +50,7 @@ class Trial:
 
 
 def compare(smtp: Path, trial: Trial) -> Section:
-    """Watch all servers at once; raises RuntimeError where that fails."""
+    """Measure the failover of all servers at the same time; raises RuntimeError on failure."""
     words = [
         *("unshare", "--net", sys.executable, "-m", "bench.failover.inside"),
         *("--smtp", str(smtp), "--patience", str(trial.patience)),
@@ -65,7 +65,7 @@ def compare(smtp: Path, trial: Trial) -> Section:
 
 
 def read(output: str) -> dict[str, dict[Kind, Seen]]:
-    """Read what the part in the namespace printed."""
+    """Parse the JSON that `bench.failover.inside` printed."""
     return {
         name: {Kind(label): Seen(**seen) for label, seen in own.items()}
         for name, own in json.loads(output).items()
@@ -73,7 +73,7 @@ def read(output: str) -> dict[str, dict[Kind, Seen]]:
 
 
 def section(found: Mapping[str, Mapping[Kind, Seen]], patience: float) -> Section:
-    """Return a table: a failure a line, a server a column."""
+    """Return the failover table, with two rows per kind of failure and one column per server."""
     kinds = [kind for kind in Kind if any(kind in own for own in found.values())]
     rows = []
     for kind in kinds:
@@ -128,7 +128,7 @@ def _median(values: Sequence[float | None], patience: float) -> str:
 
 
 def shown(values: Sequence[float | None], patience: float) -> str:
-    """Return times as a cell: a dash where nothing was tried, "not within" where none came."""
+    """Format the times of several trials as a table cell; None is a trial that timed out."""
     times = [one for one in values if one is not None]
     late = "" if len(times) == len(values) else f"not within {patience:g} s"
     if not times:

@@ -1,6 +1,6 @@
-"""A cluster of three beside one server alone: when each notices a death, and what it costs.
+"""Compares the failover time and idle cost of a three-server cluster with a single server.
 
-All four watch the same nodes at the same time, in a network namespace of their own.
+All four servers check the same nodes at the same time, in a private network namespace.
 """
 
 import argparse
@@ -43,10 +43,10 @@ find_etcd = installed("etcd")
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """How often a node dies, how many targets all watch, and for how long they rest.
+    """The sizes and durations of the cluster comparison.
 
-    The next death comes after `apart_seconds` to twice that, so that none keeps step with checks.
-    Then a member gets so many `overrides`, and etcd has each of its troubles for `outage_seconds`.
+    The pause between two node failures is random, from `apart_seconds` to twice that, so that
+    failures are not in step with the checks. Each etcd outage lasts `outage_seconds`.
     """
 
     deaths: int = 21
@@ -59,11 +59,11 @@ class Plan:
 
 @dataclass(slots=True)
 class Seen:
-    """The seconds from each death to the changed answer, by server; and what a rest took.
+    """The raw measurements of the cluster comparison; times are in seconds.
 
-    `cores` is the share of a core that each server took; `writes` are etcd's for each member and
-    second. `overrides` are the seconds from an override at one member to the last one's answer,
-    `waits` those that members' answers took while etcd was in trouble.
+    `out` has each server's failover time for each failure. `cores` is each idle server's share of a
+    core, and `writes` the etcd writes per member and second. `overrides` are the times until an
+    override reached the last member. `waits` are DNS latencies during the etcd outages.
     """
 
     out: list[dict[str, float]] = field(default_factory=list)
@@ -74,7 +74,7 @@ class Seen:
 
 
 def compare(program: Path, plan: Plan) -> Section:
-    """Let nodes die; raises RuntimeError where that fails."""
+    """Run the cluster comparison in a network namespace; raises RuntimeError on failure."""
     if find_etcd() is None:
         return Section("together", TITLE, ["Not measured: it requires etcd."])
     words = ["unshare", "--net", sys.executable, "-m", "bench.failover.together"]
@@ -88,7 +88,7 @@ def compare(program: Path, plan: Plan) -> Section:
 
 
 def section(seen: Seen, plan: Plan) -> Section:
-    """Return the table and its figures."""
+    """Return the report section for the cluster comparison."""
     alone = [one[ALONE] for one in seen.out]
     last = [max(one[name] for name in MEMBERS) for one in seen.out]
     spreads = [max(own := [one[name] for name in MEMBERS]) - min(own) for one in seen.out]
@@ -129,7 +129,7 @@ def _median_and_longest(seconds: Sequence[float]) -> str:
 
 
 def configuration(directory: Path, port: int, targets: int, cluster: str) -> str:
-    """Return a server's configuration; `cluster` is its key of that name, empty for one alone."""
+    """Return a server's configuration; `cluster` is that YAML key, or empty for a single server."""
     rest = "".join(
         f"  rest{number}: {{rest: 127.61.{number // 250}.{number % 250 + 1},"
         f" health: {{port: {_REST_PORT}}}}}\n"
@@ -212,7 +212,7 @@ async def _rest(pids: dict[str, int], endpoint: str, seconds: float, seen: Seen)
 
 
 async def _override(control: Path, ports: Sequence[int], state: str) -> float:
-    """Give an override for a node to one member; return the seconds until all answer so."""
+    """Set an override on one member; return the seconds until the answers of all members change."""
     body = {"state": state}
     overriding = asyncio.to_thread(ask, control, "PUT", f"/api/v1/nodes/{_OVERRIDDEN}", body)
     with ExitStack() as stack:
@@ -283,7 +283,7 @@ async def _watch(program: Path, plan: Plan, stack: ExitStack) -> Seen:
 
 
 def main() -> int:
-    """Prepare the namespace, watch all servers, print what was seen as JSON."""
+    """Prepare the namespace, measure all servers, and print the results as JSON."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=Path, help="the compiled programs/smtp.c")
     parser.add_argument("deaths", type=int)

@@ -1,4 +1,4 @@
-"""Makes nodes fail and return, and sees when the answers know of it."""
+"""Makes nodes fail and recover, and times how long the DNS answers take to change."""
 
 import asyncio
 import random
@@ -12,16 +12,16 @@ from bench.loads.messages import message
 
 _LOOK_SECONDS = 0.05
 _LOST_SECONDS = 0.5
-# So that failures do not keep step with the checks.
+# The pause between trials is random, so that failures are not in step with the health checks.
 _PAUSE_SECONDS = (1.0, 4.0)
 _READY_SECONDS = 60.0
 
 
 @dataclass(slots=True)
 class Seen:
-    """How long it took, in seconds and time after time, until the answers changed.
+    """The seconds until a node was removed (`out`) and restored (`back`), for each trial.
 
-    None stands for longer than the patience was.
+    None means that the benchmark stopped waiting.
     """
 
     out: list[float | None] = field(default_factory=list)
@@ -30,9 +30,9 @@ class Seen:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """How long to wait for a change, how often a node fails at most, and until when it may.
+    """The limits of the failover trials: the wait for a change, their number, and a deadline.
 
-    `settling_seconds` go by before the first failure.
+    The first trial starts after `settling_seconds`.
     """
 
     patience: float
@@ -41,12 +41,12 @@ class Plan:
     last_begin: float
 
     def may_go_on(self) -> bool:
-        """Return whether a failure may still begin (`last_begin` is monotonic time)."""
+        """Return whether another trial may start (`last_begin` is monotonic time)."""
         return time.monotonic() < self.last_begin
 
 
 class Asker:
-    """Asks a server for one host again and again, and knows whether an address is answered."""
+    """Polls a DNS server for one host, to see whether the answer contains a given address."""
 
     def __init__(self, port: int, kind: Kind, address: str) -> None:
         self.name = f"{kind.value}.example.com, port {port}"
@@ -61,7 +61,7 @@ class Asker:
         self._socket.close()
 
     async def answers(self) -> bool | None:
-        """Ask once: is the address in the answer? None: no answer with any address came."""
+        """Return whether the answer to one query has the address; None if it is empty or lost."""
         primaries = asyncio.get_running_loop().sock_recv(self._socket, 4096)
         try:
             self._socket.send(self._query)
@@ -75,9 +75,9 @@ class Asker:
     async def took(
         self, event: Callable[[], None], *, answered: bool, patience: float
     ) -> float | None:
-        """Let something happen, and ask until the address is answered, or is not.
+        """Trigger an event, then poll until the address is present (`answered`) or absent.
 
-        Returns the seconds since the event began; None for more than `patience`.
+        Returns the seconds since the event, or None after `patience` seconds.
         """
         began = time.monotonic()
         await asyncio.to_thread(event)
@@ -89,10 +89,9 @@ class Asker:
 
 
 async def watch(asker: Asker, victim: Victim, plan: Plan, seed: int) -> Seen:
-    """Let one node fail and return, again and again as far as the plan lets.
+    """Make one node fail and recover as often as the plan allows, but at least once.
 
-    The first time is always done. Raises RuntimeError where the server does not come to answer
-    with the node.
+    Raises RuntimeError if the server does not return the node while it is healthy.
     """
     seen = Seen()
     source = random.Random(seed)
@@ -103,7 +102,7 @@ async def watch(asker: Asker, victim: Victim, plan: Plan, seed: int) -> Seen:
         seen.out.append(await asker.took(victim.fail, answered=False, patience=plan.patience))
         back = await asker.took(victim.recover, answered=True, patience=plan.patience)
         if seen.out[-1] is None:
-            # A server that does not notice a failure does not notice its end either.
+            # A node that was never removed has no recovery time.
             break
         seen.back.append(back)
         if back is None:
@@ -112,7 +111,7 @@ async def watch(asker: Asker, victim: Victim, plan: Plan, seed: int) -> Seen:
 
 
 async def _settled(asker: Asker, seconds: float, source: random.Random) -> None:
-    """Wait until the node is answered and stays so: first checks may take it out for a moment."""
+    """Wait until the server returns the node steadily: its first checks may remove it briefly."""
     end = time.monotonic() + _READY_SECONDS
     while time.monotonic() < end:
         await asker.took(lambda: None, answered=True, patience=_READY_SECONDS)

@@ -1,1 +1,1 @@
-"""What a server is loaded with."""
+"""Load generators and simulated nodes for the benchmark."""

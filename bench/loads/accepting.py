@@ -1,4 +1,4 @@
-"""A port on all of loopback that accepts connections and closes them: the nodes seem to be up."""
+"""A TCP listener that accepts and closes connections, so that loopback nodes appear to be up."""
 
 import socket
 import threading
@@ -10,7 +10,7 @@ _TIMEOUT_SECONDS = 0.2
 
 @contextmanager
 def accepting() -> Iterator[int]:
-    """Accept connections to any address of 127.0.0.0/8 on one port, which is returned."""
+    """Accept connections on one port of every address in 127.0.0.0/8; yield that port."""
     ending = threading.Event()
 
     def accept() -> None:

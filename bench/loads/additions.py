@@ -1,6 +1,6 @@
-"""Domains added over the API of a server with many others: their time and memory.
+"""Measures the time and memory for adding domains by API to a server that already has many.
 
-A request is acknowledged when the domain is on the disk; the first question for it follows then.
+The API replies once the domain is on disk. The first query for it is sent after that reply.
 """
 
 import socket
@@ -22,7 +22,7 @@ _DOMAINS = "/api/v1/domains"
 
 @dataclass(frozen=True, slots=True)
 class Additions:
-    """Seconds from each request to its answer, and resident octets: before, with more, after."""
+    """The seconds until each added domain was served, and resident bytes at three stages."""
 
     seconds: Sequence[float]
     before: int
@@ -32,17 +32,17 @@ class Additions:
 
     @property
     def octets(self) -> float:
-        """The memory of one more domain."""
+        """The memory per added domain, in bytes."""
         return (self.added - self.before) / self.count
 
     @property
     def kept(self) -> float:
-        """Memory after the additions and removals by that before them."""
+        """The ratio of memory after adding and removing the domains to memory before."""
         return self.removed / self.before
 
 
 def measure(server: Running, single: int, many: int) -> Additions:
-    """Add domains one by one and ask for each, then add and remove many."""
+    """Add and query `single` domains one at a time, then add and remove `many` in bulk."""
     seconds = []
     connection = connected(server.directory / "rrdns.sock")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
@@ -59,7 +59,7 @@ def measure(server: Running, single: int, many: int) -> Additions:
             seconds.append(time.monotonic() - began)
     connection.close()
     names = [f"more{number}.example.org" for number in range(many)]
-    # The first time, the allocator takes memory that it keeps.
+    # Warm up first: the allocator keeps the memory that the first additions need.
     _come_and_go(server, names[: many // 10])
     before = resident_bytes(server.pid)
     added = _come_and_go(server, names)
@@ -67,8 +67,8 @@ def measure(server: Running, single: int, many: int) -> Additions:
 
 
 def _come_and_go(server: Running, names: Sequence[str]) -> int:
-    """Add many domains and remove them; return the resident octets between."""
-    # Requests of several clients are carried out together, which makes this quicker.
+    """Add many domains and remove them again; return the resident bytes while they exist."""
+    # The server batches concurrent requests, so many connections make the removal faster.
     clients = [connected(server.directory / "rrdns.sock") for _ in range(_AT_ONCE)]
     for start in range(0, len(names), _AT_ONCE):
         send(clients[0], "PUT", _DOMAINS, {"names": names[start : start + _AT_ONCE]})

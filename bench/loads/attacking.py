@@ -1,6 +1,6 @@
-"""An attacker as a program of its own: `python attacking.py KIND PORT`, until it is killed.
+"""Floods a test server until it is killed: `python attacking.py KIND PORT`.
 
-It says `attacking` once it begins. All of it stays on loopback, from addresses of its own.
+Prints `attacking` when it starts. All traffic stays on loopback, from its own source addresses.
 """
 
 import argparse
@@ -12,13 +12,13 @@ from functools import partial
 
 Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
-# mx1.example.com A, with its length before it.
+# A query for the A records of mx1.example.com, with the TCP length prefix.
 QUERY = (
     bytes.fromhex("0021 0001 0000 0001 0000 0000 0000")
     + b"\3mx1\7example\3com\0"
     + bytes.fromhex("0001 0001")
 )
-# The same with an OPT of 64 KiB: 16,000 empty options of a type that nobody knows.
+# A query with a 64 KiB OPT record: 16,000 empty options of an unassigned type.
 _OPTIONS = bytes.fromhex("fde80000") * 16_000
 HUGE = (
     (len(QUERY) - 2 + 11 + len(_OPTIONS)).to_bytes(2, "big")
@@ -38,7 +38,7 @@ _BURST = QUERY * 3000  # 100 KB
 
 
 async def stream(data: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Send the data again and again, and read what comes, until the server ends it."""
+    """Send the data repeatedly and read the replies, until the server closes the connection."""
 
     async def read() -> None:
         while await reader.read(1 << 16):
@@ -55,7 +55,7 @@ async def stream(data: bytes, reader: asyncio.StreamReader, writer: asyncio.Stre
 
 
 async def burst(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Send as much as fits at once, see the first answers, and leave."""
+    """Send as much as the socket buffer takes, read the first answers, and disconnect."""
     writer.write(_BURST)
     await reader.read(1 << 16)
 
@@ -69,7 +69,7 @@ KINDS: Mapping[str, Callable[[asyncio.StreamReader, asyncio.StreamWriter], Await
 
 
 async def attack(kind: str, source: str, port: int) -> None:
-    """Attack over one connection after the other."""
+    """Attack over one connection, and reconnect whenever it closes."""
     while True:
         try:
             reader, writer = await asyncio.open_connection(
@@ -87,7 +87,7 @@ async def attack(kind: str, source: str, port: int) -> None:
 
 
 async def main(kind: str, port: int, sources: int, connections: int) -> None:
-    """Attack from all sources."""
+    """Attack from all source addresses at the same time."""
     sys.stdout.write("attacking\n")
     sys.stdout.flush()
     await asyncio.gather(
@@ -106,6 +106,6 @@ if __name__ == "__main__":
     parser.add_argument("--sources", type=int, default=16, help="number of source addresses")
     parser.add_argument("--connections", type=int, default=10, help="connections per address")
     given = parser.parse_args()
-    # Who measures, on the same core, is not to wait for the attacker.
+    # Lower the priority, so that the measuring client on the same core is not delayed.
     os.nice(10)
     asyncio.run(main(**vars(given)))

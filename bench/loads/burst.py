@@ -1,8 +1,8 @@
-"""How fast a server answers what waits for it, with nobody else at work on its cores.
+"""Measures a server's throughput on queued queries, with no load generator on its cores.
 
-The server is stopped (SIGSTOP), queries are put into its sockets' buffers, and it continues
-(SIGCONT). The clients' sockets hold the answers, and the kernel notes when each came; so the load
-takes no time from the server meanwhile, even where the server has all cores.
+The server is stopped (SIGSTOP), its socket buffers are filled with queries, and it is resumed
+(SIGCONT). The answers wait in the clients' sockets with kernel timestamps. So the load generator
+takes no CPU time from the server, even if the server uses every core.
 """
 
 import os
@@ -27,9 +27,9 @@ _SPARE_FILES = 256
 
 @dataclass(frozen=True, slots=True)
 class Burst:
-    """How many were asked and answered, and the seconds from the first answer to the last.
+    """The queries sent and answered in one burst, and the seconds from first to last answer.
 
-    `cpu_seconds` is what the server took for all of it.
+    `cpu_seconds` is the server's CPU time for the whole burst.
     """
 
     asked: int
@@ -44,7 +44,7 @@ class Burst:
 
 
 class Clients:
-    """Many sockets, so that a kernel that deals them out among loops deals evenly."""
+    """Many client sockets, so that the kernel spreads queries evenly over the server's loops."""
 
     def __init__(self, port: int, count: int) -> None:
         _allow_files(count + _SPARE_FILES)
@@ -63,7 +63,7 @@ class Clients:
         return each * len(self._sockets)
 
     def read(self) -> list[float]:
-        """Return the times at which the answers came that have come, in seconds."""
+        """Return the arrival times, in seconds, of the answers received so far."""
         control_bytes = socket.CMSG_SPACE(16)
         times = []
         for one in self._sockets:
@@ -83,9 +83,9 @@ class Clients:
 
 
 def burst(root: int, clients: Clients, queries: Sequence[tuple[str, str]], each: int) -> Burst:
-    """Let a server, whose first process is `root`, answer a burst.
+    """Queue a burst of queries for the server with process ID `root`, and time its answers.
 
-    Raises RuntimeError where it cannot be stopped or answers less than half.
+    Raises RuntimeError if the server cannot be stopped or answers fewer than half of them.
     """
     processes = [process.pid for process in family(root)]
     for pid in processes:

@@ -1,7 +1,7 @@
-"""Our own load over UDP: it asks many queries in one system call (`programs/client.c`).
+"""Runs the benchmark's own UDP client (`programs/client.c`), which sends queries in batches.
 
-dnsperf writes each query by itself, and can ask about as many a second as the slower of the servers
-answer. This one keeps a server's core busy, and sees how long each answer took.
+dnsperf sends each query separately, and is no faster than the slower servers. This client keeps a
+server's core busy, and records the latency of every answer.
 """
 
 import json
@@ -21,10 +21,10 @@ RCODES = {"NOERROR": 0, "NXDOMAIN": 3, "REFUSED": 5}
 
 @dataclass(frozen=True, slots=True)
 class Stream:
-    """How the client drives a server: `window` queries under way at most, from `sockets` sockets.
+    """The settings of the UDP client: at most `window` queries in flight from `sockets` sockets.
 
-    `rate` is queries per second, asked whether answers come or not; None: a closed loop. `blocking`
-    sleeps where no answer has come; without it the client takes all of its core.
+    `rate` is a fixed number of queries per second; None sends as fast as answers arrive. With
+    `blocking`, the client sleeps while it waits; otherwise it polls and uses its whole core.
     """
 
     seconds: float
@@ -35,7 +35,7 @@ class Stream:
     blocking: bool = False
 
     def command(self, program: Path, messages: Path, port: int) -> list[str]:
-        """Return the command line against 127.0.0.1 and a port."""
+        """Return the command line that loads the given port of 127.0.0.1."""
         return [
             *(str(program), str(port), str(messages), f"{self.seconds:g}", str(self.sockets)),
             *(str(self.window), f"{self.rate or 0:.1f}", str(RCODES[self.expected])),
@@ -50,7 +50,7 @@ def write_messages(
     *,
     dnssec_ok: bool = False,
 ) -> Path:
-    """Write a list of names and types as messages in dnsperf's binary form; return its path."""
+    """Write (name, type) pairs as DNS messages in dnsperf's binary format; return the path."""
     path = directory / file
     packets = (message(0, name, rrtype, dnssec_ok=dnssec_ok) for name, rrtype in queries)
     path.write_bytes(b"".join(map(framed, packets)))
@@ -58,7 +58,7 @@ def write_messages(
 
 
 def read_report(output: str) -> Answered:
-    """Read what the client printed."""
+    """Parse the JSON that the client printed."""
     seen = json.loads(output)
     return Answered(
         sent=seen["sent"],
@@ -74,16 +74,16 @@ def read_report(output: str) -> Answered:
 
 
 def drive(stream: Stream, program: Path, messages: Path, port: int) -> Answered:
-    """Run the client on the load's core; raises RuntimeError where it fails."""
+    """Run the client on the load generator's core; raises RuntimeError if it fails."""
     return drive_from([load_cpu()], stream, program, messages, port)
 
 
 def drive_from(
     cores: Sequence[int | None], stream: Stream, program: Path, messages: Path, port: int
 ) -> Answered:
-    """Run a client on each of these cores, and return what they saw together.
+    """Run one client on each of the cores, and return their combined results.
 
-    Latencies are the highest of any client's. Raises RuntimeError where one fails.
+    Each latency is the highest among the clients. Raises RuntimeError if a client fails.
     """
     command = stream.command(program, messages, port)
     seen = []
@@ -103,7 +103,7 @@ def drive_from(
 
 
 def together(seen: Sequence[Answered]) -> Answered:
-    """Return what several clients saw at the same time as if it were one."""
+    """Combine the results of several clients that ran at the same time."""
     return Answered(
         sent=sum(one.sent for one in seen),
         completed=sum(one.completed for one in seen),

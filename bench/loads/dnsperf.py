@@ -1,4 +1,4 @@
-"""The load: dnsperf with a list of queries, and what it reports."""
+"""Runs dnsperf with a list of queries, and parses its statistics."""
 
 import random
 import re
@@ -22,10 +22,10 @@ MIN_LINES = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """How dnsperf drives a server: at most `outstanding` queries under way from `clients` sockets.
+    """The settings of dnsperf: at most `outstanding` queries in flight from `clients` sockets.
 
-    `rate` is queries per second; None: as fast as answers come (a closed loop). `expected` is the
-    RCODE of a good answer.
+    `rate` is a fixed number of queries per second; None sends as fast as answers arrive. `expected`
+    is the RCODE of a valid answer.
     """
 
     seconds: float
@@ -36,7 +36,7 @@ class Load:
     expected: str = "NOERROR"
 
     def command(self, dnsperf: str, port: int, queries: Path) -> list[str]:
-        """Return the command line against 127.0.0.1 and a port."""
+        """Return the command line that loads the given port of 127.0.0.1."""
         pace = [] if self.rate is None else ["-Q", str(self.rate)]
         return [
             *(dnsperf, "-m", self.transport, "-s", "127.0.0.1", "-p", str(port)),
@@ -47,10 +47,10 @@ class Load:
 
 @dataclass(frozen=True, slots=True)
 class Answered:
-    """What the load saw in one round; `good` are the answers with the expected RCODE.
+    """A load generator's results for one round; `good` counts answers with the expected RCODE.
 
-    Latencies are the mean, the median and the 99th percentile over all answers, and
-    `load_cpu_seconds` is what the load itself took; 0 where that was not measured.
+    The latencies are the mean, the median and the 99th percentile. `load_cpu_seconds` is the load
+    generator's own CPU time. A value that was not measured is 0.
     """
 
     sent: int
@@ -70,7 +70,7 @@ class Answered:
 
 
 def parse(output: str, expected: str = "NOERROR") -> Answered:
-    """Read dnsperf's statistics; raises ValueError where they are missing."""
+    """Parse dnsperf's statistics; raises ValueError if they are missing."""
 
     def number(label: str) -> float:
         found = re.search(rf"^\s*{re.escape(label)}:\s+([\d.]+)", output, re.MULTILINE)
@@ -92,9 +92,9 @@ def parse(output: str, expected: str = "NOERROR") -> Answered:
 def write_queries(
     directory: Path, queries: Sequence[tuple[str, str]] = QUERIES, file: str = "queries.txt"
 ) -> Path:
-    """Write a list of names and types in dnsperf's form and return its path.
+    """Write (name, type) pairs in dnsperf's text format, and return the path.
 
-    A short list is repeated: dnsperf rewinds the file at its end, which takes time from the load.
+    A short list is repeated, because rewinding the file slows dnsperf down.
     """
     path = directory / file
     times = -(-MIN_LINES // len(queries))
@@ -112,7 +112,7 @@ def random_names(count: int, parents: Sequence[str], seed: int = 1) -> list[tupl
 
 
 def drive(load: Load, dnsperf: str, queries: Path, port: int) -> Answered:
-    """Run dnsperf on its core and return what it saw; raises RuntimeError where it fails."""
+    """Run dnsperf on the load generator's core; raises RuntimeError if it fails."""
     command = [*pinned(load_cpu()), *load.command(dnsperf, port, queries)]
     done = subprocess.run(
         command, capture_output=True, text=True, timeout=load.seconds + 30, check=False

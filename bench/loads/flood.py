@@ -1,7 +1,7 @@
-"""A flood over UDP that waits for no answer, and counts those that come.
+"""Sends a UDP flood at a fixed rate, and prints the counts of queries and answers as JSON.
 
-dnsperf slows down if answers are missing; this program does not. It prints what it saw as
-JSON; `bench` runs it beside a dnsperf that asks good queries.
+Unlike dnsperf, this program does not slow down when answers are missing. The benchmark runs it
+alongside a dnsperf that sends ordinary queries.
 """
 
 import argparse
@@ -23,7 +23,7 @@ _DRAIN_SECONDS = 0.2
 
 @dataclass(frozen=True, slots=True)
 class Flood:
-    """What a flood saw: queries sent, answers received, and for how long it sent."""
+    """The result of a flood: queries sent, answers received, and its duration."""
 
     sent: int
     answered: int
@@ -31,7 +31,7 @@ class Flood:
 
 
 def run(port: int, rate: int, seconds: float) -> Flood:
-    """Send misses at a rate (queries per second) for some seconds; wait a little for the last."""
+    """Send unusual and malformed queries at `rate` per second, then wait briefly for answers."""
     sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(_SOCKETS)]
     for one in sockets:
         one.connect(("127.0.0.1", port))
@@ -42,7 +42,7 @@ def run(port: int, rate: int, seconds: float) -> Flood:
     while (elapsed := time.monotonic() - began) < seconds:
         due = int(elapsed * rate)
         while sent < due:
-            # What finds a buffer full is lost, as on a wire.
+            # A query that does not fit into the socket buffer is lost, as on a real network.
             with contextlib.suppress(OSError):
                 sockets[sent % _SOCKETS].send(packets[sent % len(packets)])
             sent += 1
@@ -69,7 +69,7 @@ def _read(sockets: list[socket.socket]) -> int:
 
 
 class Flooding:
-    """A flood in a process of its own on the load's core, until `result` is asked for."""
+    """A flood that runs in a separate process on the load generator's core."""
 
     def __init__(self, port: int, rate: int, seconds: float) -> None:
         self._seconds = seconds
@@ -84,7 +84,7 @@ class Flooding:
         )
 
     def result(self) -> Flood:
-        """Wait for its end and return what it saw; raises RuntimeError where it fails."""
+        """Wait for the flood to finish and return its counts; raises RuntimeError if it fails."""
         with self._process:
             try:
                 output, errors = self._process.communicate(timeout=self._seconds + 30)

@@ -1,7 +1,7 @@
-"""A node that makes handshakes expensive: `python hostile.py ADDRESS:PORT`, until it is killed.
+"""An SMTP node with expensive TLS handshakes: `python hostile.py ADDRESS:PORT`.
 
-It takes STARTTLS and knows no other key exchange than that over a finite field of 8192 bits, which
-costs who accepts it half a second of a core. It needs the `environment` that is made here.
+It offers STARTTLS with only an 8192-bit finite-field key exchange, which costs a client that
+accepts it half a second of CPU time. Run it with the variables that `environment` returns.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ _BEFORE_TLS = (b"220 hostile ESMTP\r\n", b"250-hostile\r\n250 STARTTLS\r\n", b"2
 
 
 def environment(directory: Path) -> dict[str, str]:
-    """Return the environment for such a node; its settings go into the directory."""
+    """Write the node's OpenSSL settings to the directory, and return its environment."""
     path = directory / "hostile.cnf"
     path.write_text(_SETTINGS)
     return {**os.environ, "OPENSSL_CONF": str(path)}

@@ -1,11 +1,11 @@
-"""Queries as octets, for what dnsperf's list of names and types cannot say."""
+"""Builds DNS queries in wire format, including those that dnsperf's text format cannot express."""
 
 import struct
 from pathlib import Path
 
 TYPES = {"A": 1, "TXT": 16, "MX": 15, "AAAA": 28, "ANY": 255}
 CLASS_IN, CLASS_CH = 1, 3
-# An OPT with DO, for replies of up to 1232 octets.
+# An OPT record with the DO bit and a UDP payload size of 1232 bytes.
 _DNSSEC_OK = struct.pack("!BHHIH", 0, 41, 1232, 0x8000, 0)
 DELEGATED = "away.example.com"
 
@@ -13,7 +13,7 @@ DELEGATED = "away.example.com"
 def message(
     ident: int, name: str, rrtype: str, rrclass: int = CLASS_IN, *, dnssec_ok: bool = False
 ) -> bytes:
-    """Return a query without EDNS, as dnsperf sends it (RD=0), or one that asks for signatures."""
+    """Return a query as dnsperf sends it (no EDNS, RD=0), or with the DO bit if `dnssec_ok`."""
     labels = b"".join(
         bytes([len(label)]) + label.encode("ascii") for label in name.rstrip(".").split(".")
     )
@@ -23,15 +23,15 @@ def message(
 
 
 def framed(packet: bytes) -> bytes:
-    """Return a message with its length before it, as over TCP and in dnsperf's binary form."""
+    """Prefix a message with its length, as TCP and dnsperf's binary format require."""
     return struct.pack("!H", len(packet)) + packet
 
 
 def misses() -> list[bytes]:
-    """Return queries that no table has the answers of: an executor leaves each to the responder.
+    """Return queries for which rrdns has no precompiled answer.
 
-    ANY of a host, class CH, a second question that is not there, octets after the end, a label
-    longer than the packet, a name below a delegation.
+    They are: ANY for a host, class CH, a missing second question, trailing bytes, a label longer
+    than the packet, and a name below a delegation.
     """
     good = message(0, "mx1.example.com", "A")
     return [
@@ -45,7 +45,7 @@ def misses() -> list[bytes]:
 
 
 def read_queries(path: Path) -> list[tuple[str, str]]:
-    """Read a list of names and types in dnsperf's form."""
+    """Read (name, type) pairs from a file in dnsperf's text format."""
     queries = []
     for line in path.read_text().splitlines():
         name, rrtype = line.split()

@@ -1,4 +1,4 @@
-"""The miss flood: what is left of the good answers while queries come that no table answers."""
+"""Measures ordinary queries during a flood of misses (queries without a precompiled answer)."""
 
 import re
 import time
@@ -13,15 +13,15 @@ from bench.measure.control import ask
 from bench.measure.running import Round, Running
 from bench.report.tables import display
 
-_START_SECONDS = 0.5  # a Python takes a moment to start
-_OVERLAP_SECONDS = 1.0  # the flood begins before the good queries and ends after them
+_START_SECONDS = 0.5  # time for the flood's Python process to start
+_OVERLAP_SECONDS = 1.0  # the flood starts before the ordinary queries and ends after them
 
 
 @dataclass(frozen=True, slots=True)
 class Flooded:
-    """One round: the good queries, and the flood beside them (None: none).
+    """One round of ordinary queries (`good`), and the flood during that round, if any.
 
-    `dropped` is what rrdns's own metrics say of the flood; None for other servers.
+    `dropped` is the number of flood queries that rrdns reports as dropped; None for other servers.
     """
 
     good: Round
@@ -30,7 +30,7 @@ class Flooded:
 
 
 def measure(server: Running, good: Callable[[int], Answered], seconds: float, rate: int) -> Flooded:
-    """Ask the good queries once, for `seconds`, with a flood beside them or without (rate 0)."""
+    """Run one round of ordinary queries during a flood of `rate` queries/s (0 for no flood)."""
     before = _dropped(server.directory / "rrdns.sock")
     seen: list[Flood] = []
 
@@ -50,24 +50,24 @@ def measure(server: Running, good: Callable[[int], Answered], seconds: float, ra
 
 
 def _dropped(control: Path) -> int | None:
-    """Return how many misses rrdns dropped since its start, from the metrics on a socket."""
+    """Return how many flood queries rrdns has dropped, or None if it has no control socket here."""
     if not control.exists():
         return None
     return dropped_in(ask(control, "GET", "/metrics"))
 
 
 def dropped_in(metrics: str) -> int:
-    """Return the misses that found the queue full, from the text of rrdns's metrics."""
+    """Return the number of queries dropped from the miss queue, from rrdns's metrics text."""
     line = r'^rrdns_dns_dropped_total\{reason="miss_queue"\} (\S+)'
     found = re.search(line, metrics, re.MULTILINE)
     return int(float(found[1])) if found else 0
 
 
 def flood_table(rounds: Mapping[str, Mapping[str, Sequence[Flooded]]]) -> list[str]:
-    """Return the lines of a Markdown table: for each server one for each kind of round.
+    """Return a Markdown table with two rows per server: without and with the flood.
 
-    The flood's figures are per second. What was neither answered nor, by rrdns's metrics, dropped
-    got no answer by intent, or was lost in a socket's buffer.
+    A flood query that was neither answered nor counted as dropped was either ignored by the server
+    or lost in a socket buffer.
     """
     lines = [
         "| server | flood | ordinary answers/s | ordinary lost | mean latency, ms | cores used"
@@ -97,7 +97,7 @@ def flood_table(rounds: Mapping[str, Mapping[str, Sequence[Flooded]]]) -> list[s
 
 
 def kept(by_kind: Mapping[str, Sequence[Flooded]]) -> float:
-    """Return the median, over rounds in pairs, of good answers beside a flood by those without."""
+    """Return the median ratio of ordinary answers during a flood to those without one."""
     return median(
         flooded.good.answered.completed / quiet.good.answered.completed
         for flooded, quiet in zip(by_kind["yes"], by_kind["no"], strict=True)

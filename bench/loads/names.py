@@ -1,4 +1,4 @@
-"""Names of filtered domains as customers have them: of many lengths, below a few top levels."""
+"""Generates realistic customer domain names: of many lengths, under a few top-level domains."""
 
 import random
 from collections.abc import Sequence
@@ -8,7 +8,7 @@ _TOPS = ("com", "net", "org", "de", "fr", "nl", "co.uk", "com.br")
 
 
 def domain_names(count: int, seed: int = 1) -> list[str]:
-    """Return `count` different names, the same in every run; about 17 octets each."""
+    """Return `count` different names of about 17 bytes, the same in every run."""
     source = random.Random(seed)
     found: dict[str, None] = {}
     while len(found) < count:
@@ -21,7 +21,7 @@ def domain_names(count: int, seed: int = 1) -> list[str]:
 
 
 def wire_octets(names: Sequence[str]) -> int:
-    """Return the octets of all these names in wire format: each label's length, and a zero."""
+    """Return the total size of the names in wire format, in bytes."""
     return sum(len(name) + 2 for name in names)
 
 
@@ -32,5 +32,5 @@ def questions(names: Sequence[str], count: int, seed: int = 2) -> list[tuple[str
 
 
 def typical(names: Sequence[str]) -> str:
-    """Return the name of median length: a query for it is as long as most."""
+    """Return the name of median length."""
     return sorted(names, key=lambda name: (len(name), name))[len(names) // 2]

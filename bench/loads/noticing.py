@@ -1,4 +1,4 @@
-"""What clients and an operator notice while a node hangs, until the answers do without it."""
+"""Measures DNS and API response times while a node hangs, until rrdns removes that node."""
 
 import socket
 import threading
@@ -20,9 +20,10 @@ _OVERRIDE_INTERVAL_SECONDS = 0.1
 
 @dataclass(frozen=True, slots=True)
 class Noticed:
-    """How long the node was still answered, and how long each answer and override took, in seconds.
+    """The failover time, and the response time of each query and API request, in seconds.
 
-    Infinity: the node was answered for a minute. No answer counts as five seconds.
+    `out_seconds` is infinite if the node was not removed within a minute. A request that gets no
+    response counts as five seconds.
     """
 
     out_seconds: float
@@ -38,7 +39,7 @@ def percentile(values: Sequence[float]) -> float:
 
 
 def notice(server: Running, host: str, address: str, hang: Callable[[], None]) -> Noticed:
-    """Let the node with this address hang, which a host answers with; `other0` is overridden."""
+    """Hang the node at `address` and query `host` until it is removed, overriding `other0` too."""
     over = threading.Event()
     control, place = server.directory / "rrdns.sock", ("127.0.0.1", server.port)
     query, wanted = message(1, host, "A"), socket.inet_aton(address)

@@ -1,9 +1,8 @@
-"""A TCP client that pipelines (RFC 7766, section 6.2.1.1): many queries in one write.
+"""A TCP client that pipelines (RFC 7766, section 6.2.1.1), with many queries in one write.
 
-dnsperf writes each query by itself, so that over TCP it measures system calls, its own first of
-all. This one keeps a number of queries under way on each connection: as many answers as one read
-brings, as many queries go out in one write. It prints what it saw as JSON; `bench` runs it on a
-core of its own.
+dnsperf writes each query separately, so over TCP it mostly measures its own system calls. This
+client keeps a fixed number of queries in flight on each connection: after each read, it sends as
+many queries as it received answers. It prints its results as JSON.
 """
 
 import argparse
@@ -30,9 +29,9 @@ NOERROR = 0
 
 
 class Connection:
-    """One connection that asks `queries` in a circle, and counts the answers by RCODE.
+    """One connection that cycles through `queries`, and counts the answers by RCODE.
 
-    All queries are asked at first, so that their number is how many are under way.
+    All queries are sent at the start, so their number is the number in flight.
     """
 
     def __init__(self, port: int, queries: Sequence[bytes]) -> None:
@@ -43,20 +42,20 @@ class Connection:
         self.missing = 0
         self._depth = len(queries)
         self._rest = b""
-        # Twice, so that any run of up to `depth` queries is one slice.
+        # Store the queries twice, so that a run of them that wraps around is still one slice.
         circle = [framed(query) for query in queries] * 2
         self._circle = b"".join(circle)
         self._starts = list(accumulate(map(len, circle), initial=0))
 
     def ask(self, count: int) -> None:
-        """Send the next `count` queries, at most all, in one write."""
+        """Send the next `count` queries in one write; `count` must not exceed the list's length."""
         first = self.sent % self._depth
         self.socket.sendall(self._circle[self._starts[first] : self._starts[first + count]])
         self.sent += count
         self.missing += count
 
     def read(self) -> int:
-        """Read what has come, and return how many answers that completed."""
+        """Read the available data, and return the number of answers that it completed."""
         received = self.socket.recv(_RECEIVE_OCTETS)
         if not received:
             raise ConnectionError("the server closed the connection")
@@ -75,10 +74,9 @@ class Connection:
 
 
 def run(port: int, queries: Sequence[bytes], connections: int, seconds: float) -> dict[str, object]:
-    """Ask for some seconds, wait for the last answers, and return what came.
+    """Send queries for `seconds`, wait for the last answers, and return the counts.
 
-    Raises TimeoutError where no answer comes for seconds, ConnectionError where the server ends
-    a connection.
+    Raises TimeoutError if the answers stall, and ConnectionError if the server closes a connection.
     """
     with ExitStack() as stack:
         selector = stack.enter_context(selectors.DefaultSelector())
@@ -106,9 +104,9 @@ def run(port: int, queries: Sequence[bytes], connections: int, seconds: float) -
 
 
 def run_anew(port: int, queries: Sequence[bytes], seconds: float) -> dict[str, object]:
-    """Connect for each query, and close once it is answered, as resolvers do after a TC bit.
+    """Open a new connection for each query, as resolvers do after a truncated answer.
 
-    As many connections are open at a time as there are queries. Raises as `run` does.
+    One connection per entry of `queries` is open at a time. Raises the same errors as `run`.
     """
     codes: Counter[int] = Counter()
     asked = list(map(framed, queries))
@@ -116,7 +114,7 @@ def run_anew(port: int, queries: Sequence[bytes], seconds: float) -> dict[str, o
     while time.monotonic() - began < seconds:
         peers = []
         for query in asked:
-            # Little else than system calls: a slow client lets a server sleep between two queries.
+            # Keep this loop minimal: a slow client would let the server sleep between queries.
             peer = socket.socket()
             peer.settimeout(_STALL_SECONDS)
             peer.connect(("127.0.0.1", port))
@@ -137,7 +135,7 @@ def run_anew(port: int, queries: Sequence[bytes], seconds: float) -> dict[str, o
 def drive(
     queries: Path, connections: int, depth: int, seconds: float, port: int, *, anew: bool = False
 ) -> Answered:
-    """Run this program on the load's core; raises RuntimeError where it fails."""
+    """Run this module as a program on the load generator's core; raises RuntimeError on failure."""
     command = [
         *(
             *pinned(load_cpu()),

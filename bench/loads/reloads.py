@@ -1,6 +1,6 @@
-"""Reloads of a server with many domains: their time, what they leave in memory, and who waits.
+"""Measures reloads of a server with many domains: duration, memory growth and DNS latency.
 
-The files are written before, so that nothing but the server works while it is measured.
+The domain files are written in advance, so that writing them does not disturb the measurement.
 """
 
 import os
@@ -26,15 +26,15 @@ from bench.report.tables import p99_us, with_spread
 CHANGES = 1_000
 _FILES = 4
 _ASKED = 10_000
-# The allocator takes a few reloads to have seen all sizes.
+# Memory is stable only after the allocator has been through a few reloads.
 _SETTLED_AFTER = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Reloads:
-    """What a number of reloads showed: seconds and resident octets after each.
+    """The duration of each reload in seconds, and the resident bytes after it.
 
-    `quiet` and `busy` are rounds of load without and with reloads beside them.
+    `quiet` has the rounds of queries without reloads, and `busy` those during reloads.
     """
 
     seconds: Sequence[float]
@@ -44,7 +44,7 @@ class Reloads:
 
     @property
     def growth(self) -> float:
-        """Memory in the end by that after the first few reloads."""
+        """The ratio of memory at the end to memory after the first few reloads."""
         settled = self.sizes[min(_SETTLED_AFTER, len(self.sizes) // 2)]
         return median(self.sizes[-3:]) / settled
 
@@ -107,7 +107,7 @@ def _put(path: Path, place: Path) -> None:
 
 @contextmanager
 def _again_and_again(work: Callable[[], None]) -> Iterator[None]:
-    """Do something in a thread until the end; raises what it raised there."""
+    """Call `work` repeatedly in a thread while the block runs, and re-raise its exception."""
     ending = threading.Event()
     failures: list[Exception] = []
 

@@ -1,4 +1,4 @@
-"""SMTP servers for probes, each a process of its own (`programs/smtp.c`)."""
+"""Runs SMTP servers (`programs/smtp.c`) as targets for health checks, one process each."""
 
 import signal
 import struct
@@ -14,7 +14,7 @@ _RECORD = struct.Struct("=QI")
 
 @dataclass(slots=True)
 class Peer:
-    """An SMTP server that listens; `log` is its file of connections, where it keeps one."""
+    """A running SMTP server; `log` is the file in which it records connections, if any."""
 
     process: "subprocess.Popen[bytes]"
     log: Path | None
@@ -24,11 +24,11 @@ class Peer:
         self.process.send_signal(signal.SIGUSR1)
 
     def accept(self) -> None:
-        """Greet as if all were well again."""
+        """Greet with 220 again."""
         self.process.send_signal(signal.SIGUSR2)
 
     def freeze(self) -> None:
-        """Stop the process: the kernel still takes connections for it."""
+        """Stop the process, like a hung server: the kernel still accepts connections for it."""
         self.process.send_signal(signal.SIGSTOP)
 
     def thaw(self) -> None:
@@ -36,12 +36,12 @@ class Peer:
         self.process.send_signal(signal.SIGCONT)
 
     def connections(self) -> list[tuple[float, int]]:
-        """Return when connections came (monotonic seconds) and to which address (a number)."""
+        """Return each logged connection's monotonic time and target address (as an integer)."""
         return [] if self.log is None else read_log(self.log.read_bytes())
 
 
 def read_log(data: bytes) -> list[tuple[float, int]]:
-    """Return the connections in a log: monotonic seconds, address as a number."""
+    """Parse a connection log into pairs of monotonic time and target address (as an integer)."""
     whole = len(data) - len(data) % _RECORD.size
     return [(at / 1e9, address) for at, address in _RECORD.iter_unpack(data[:whole])]
 
@@ -50,7 +50,7 @@ def read_log(data: bytes) -> list[tuple[float, int]]:
 def serving(
     program: Path, port: int, address: str = ANY_ADDRESS, log: Path | None = None
 ) -> Iterator[Peer]:
-    """Run an SMTP server; raises RuntimeError where it cannot listen."""
+    """Run an SMTP server while the block runs; raises RuntimeError if it cannot listen."""
     peer = start(program, port, address, log)
     try:
         yield peer
@@ -59,7 +59,7 @@ def serving(
 
 
 def start(program: Path, port: int, address: str = ANY_ADDRESS, log: Path | None = None) -> Peer:
-    """Start an SMTP server and wait until it listens; it ends with this process at the latest."""
+    """Start an SMTP server and wait until it listens; it exits when this process does."""
     words = [str(program), str(port), address] + ([] if log is None else [str(log)])
     process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert process.stdout is not None
@@ -70,7 +70,7 @@ def start(program: Path, port: int, address: str = ANY_ADDRESS, log: Path | None
 
 
 def stop(peer: Peer) -> None:
-    """End an SMTP server, also a stopped one."""
+    """Kill an SMTP server, even if it is frozen."""
     peer.process.kill()
     peer.process.wait()
     for pipe in (peer.process.stdin, peer.process.stdout):

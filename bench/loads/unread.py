@@ -1,4 +1,4 @@
-"""`python unread.py COMMAND...` runs a command whose log nobody reads: the pipe is full already."""
+"""`python unread.py COMMAND...` runs a command with its log going to a full, unread pipe."""
 
 import os
 import sys
@@ -6,7 +6,7 @@ from contextlib import suppress
 
 
 def main(command: list[str]) -> None:
-    """Become the command, which keeps the end for reading too: so the pipe never breaks."""
+    """Execute the command. It inherits the pipe's read end too, so writes block but never fail."""
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
     with suppress(BlockingIOError):

@@ -1,1 +1,1 @@
-"""How a server is started, pinned and measured."""
+"""Starts servers, pins them to cores, and measures their CPU time and memory."""

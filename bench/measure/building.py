@@ -9,12 +9,12 @@ PROGRAMS = ("client", "echo", "resolver", "smtp")
 
 
 def compiler() -> str | None:
-    """Return the C compiler's path; None where there is none."""
+    """Return the C compiler's path, or None if there is none."""
     return shutil.which("cc") or shutil.which("gcc")
 
 
 def build(name: str, directory: Path, cc: str) -> Path:
-    """Compile one of PROGRAMS into a directory; raises RuntimeError with the compiler's words."""
+    """Compile one of PROGRAMS into a directory; raises RuntimeError with the compiler's output."""
     program = directory / name
     done = subprocess.run(
         [cc, "-O2", "-o", str(program), str(_SOURCES / f"{name}.c")],

@@ -1,4 +1,4 @@
-"""rrdns's control socket, without the program that asks it for people: HTTP over a Unix socket."""
+"""A minimal client for rrdns's control socket, which speaks HTTP over a Unix socket."""
 
 import http.client
 import json
@@ -21,21 +21,21 @@ class _Connection(http.client.HTTPConnection):
 
 
 def connected(control: Path) -> http.client.HTTPConnection:
-    """Return a connection for several requests, open already."""
+    """Return an open connection that can be used for several requests."""
     connection = _Connection(control)
     connection.connect()
     return connection
 
 
 def send(connection: http.client.HTTPConnection, method: str, path: str, body: Any = None) -> None:
-    """Send one request, whose reply `receive` reads."""
+    """Send one request; read its response with `receive`."""
     sent = None if body is None else json.dumps(body)
     headers = {} if body is None else {"Content-Type": "application/json"}
     connection.request(method, path, sent, headers)
 
 
 def receive(connection: http.client.HTTPConnection) -> str:
-    """Return the text of a reply; RuntimeError where it is no success."""
+    """Return the body of the response; raises RuntimeError unless the status is 2xx."""
     reply = connection.getresponse()
     text = reply.read().decode()
     if reply.status // 100 != 2:
@@ -44,7 +44,7 @@ def receive(connection: http.client.HTTPConnection) -> str:
 
 
 def ask(control: Path, method: str, path: str, body: Any = None) -> str:
-    """Send one request and return the text of the reply; RuntimeError where it is no success."""
+    """Send one request and return the response body; raises RuntimeError unless it is 2xx."""
     connection = connected(control)
     try:
         send(connection, method, path, body)

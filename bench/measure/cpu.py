@@ -1,7 +1,8 @@
-"""CPU time of a process and of everything it started, from /proc (proc(5)).
+"""Reads the CPU time and memory of a process tree from /proc (see proc(5)).
 
-/proc/PID/stat counts ticks of 10 ms for the whole process; /proc/PID/task/TID/schedstat counts
-nanoseconds, but a thread's count ends with the thread. Where the two agree, the finer one is taken.
+/proc/PID/stat counts ticks of 10 ms for the whole process. /proc/PID/task/TID/schedstat counts
+nanoseconds, but loses a thread's count when the thread exits. The nanosecond count is used whenever
+the two agree.
 """
 
 import os
@@ -9,15 +10,15 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-# How far the coarser count may lie behind the finer: user and system time round for themselves.
+# User and system time are rounded separately, so the tick count can be off by two ticks.
 _TICKS_OF_ROUNDING = 2
 
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """One line of /proc/PID/stat: times in seconds, all threads together.
+    """The fields of /proc/PID/stat; times are in seconds and cover all threads.
 
-    `reaped_seconds` is what the children took that ended and were waited for.
+    `reaped_seconds` is the CPU time of children that have exited and were waited for.
     """
 
     pid: int
@@ -29,9 +30,9 @@ class Process:
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What a process and all below it took so far, by both counts.
+    """The CPU time of a process tree so far, counted in ticks (`seconds`) and in nanoseconds.
 
-    `threads` are nanoseconds by thread; empty where the kernel has no such count.
+    `threads` maps thread IDs to nanoseconds. It is empty if the kernel has no schedstat.
     """
 
     processes: int
@@ -40,7 +41,7 @@ class Usage:
 
 
 def parse_stat(text: str, ticks_per_second: int) -> Process:
-    """Read one /proc/PID/stat; the command in it may hold spaces and parentheses."""
+    """Parse one /proc/PID/stat; the command name in it may contain spaces and parentheses."""
     pid = int(text[: text.index(" ")])
     fields = text[text.rindex(")") + 2 :].split()
     # Fields count from 1 in proc(5), and the third is the first after the command.
@@ -55,9 +56,9 @@ def parse_stat(text: str, ticks_per_second: int) -> Process:
 
 
 def tree(processes: Iterable[Process], root: int) -> list[Process]:
-    """Return the root, its descendants, and those of its session that left the family.
+    """Return the root process, its descendants, and all other processes of its session.
 
-    A server that forks twice hands its workers to init: they are still in the root's session.
+    The workers of a server that forks twice are adopted by init, but stay in the root's session.
     """
     known = {process.pid: process for process in processes}
     members = {root}
@@ -79,12 +80,12 @@ def total_seconds(processes: Iterable[Process]) -> float:
 
 
 def cpu_seconds(root: int) -> float:
-    """Return the CPU time so far of a process that leads its session, and of all below it."""
+    """Return the CPU time so far of a process and its descendants."""
     return total_seconds(family(root))
 
 
 def usage(root: int) -> Usage:
-    """Return the CPU time so far of the same processes by both counts."""
+    """Return the CPU time so far of a process tree, counted in both ticks and nanoseconds."""
     processes = family(root)
     threads: dict[int, int] = {}
     for process in processes:
@@ -97,7 +98,7 @@ def usage(root: int) -> Usage:
 
 
 def spent(before: Usage, after: Usage, ticks_per_second: int) -> float:
-    """Return the CPU seconds between two looks, by the finer count where it missed no thread."""
+    """Return the CPU seconds between two readings, from ticks only if a thread exited meanwhile."""
     coarse = after.seconds - before.seconds
     fine = sum(count - before.threads.get(thread, 0) for thread, count in after.threads.items())
     rounding = _TICKS_OF_ROUNDING * after.processes / ticks_per_second
@@ -105,12 +106,12 @@ def spent(before: Usage, after: Usage, ticks_per_second: int) -> float:
 
 
 def family(root: int) -> list[Process]:
-    """Return a process that leads its session, and all below it, as they are now."""
+    """Return a process, its current descendants, and the other processes of its session."""
     return tree(_running(), root)
 
 
 def resident_bytes(root: int) -> int:
-    """Return the resident memory of the same processes; pages they share count for each."""
+    """Return the resident memory of a process tree; a shared page counts for each process."""
     pages = 0
     for process in family(root):
         try:
@@ -121,12 +122,12 @@ def resident_bytes(root: int) -> int:
 
 
 def proportional_bytes(root: int) -> int:
-    """Return the memory of the same processes; a page that several share counts once in all."""
+    """Return the proportional memory (PSS) of a process tree; a shared page counts once."""
     return sum(_kilobytes(process.pid, "smaps_rollup", "Pss:") for process in family(root)) * 1024
 
 
 def peak_bytes(root: int) -> int:
-    """Return the highest resident memory that each of the same processes had, in sum."""
+    """Return the sum of the peak resident memory of each process in a process tree."""
     return sum(_kilobytes(process.pid, "status", "VmHWM:") for process in family(root)) * 1024
 
 

@@ -1,4 +1,4 @@
-"""A run that is told to end: its servers end with it."""
+"""Makes sure that terminating the benchmark also stops the servers that it started."""
 
 import signal
 import subprocess
@@ -8,13 +8,13 @@ _END_SECONDS = 30.0
 
 
 def end_in_order() -> None:
-    """Make SIGTERM and SIGHUP unwind the program, so that whatever it started is ended."""
+    """Turn SIGTERM and SIGHUP into SystemExit, so that cleanup code stops child processes."""
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(1))
 
 
 def run(words: list[str], timeout_seconds: float) -> "subprocess.CompletedProcess[str]":
-    """Run a program that has to end things of its own before it ends itself.
+    """Run a program; on a timeout or interruption, send SIGTERM first so that it can clean up.
 
     Raises subprocess.TimeoutExpired.
     """

@@ -1,4 +1,4 @@
-"""On what the figures were measured, and with which versions of the others."""
+"""Describes the machine, the commit and the other servers' versions for the report."""
 
 import os
 import platform
@@ -29,7 +29,7 @@ def machine() -> str:
 
 
 def memory_bytes() -> int:
-    """Return the machine's memory."""
+    """Return the machine's physical memory in bytes."""
     return os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
 
 
@@ -54,13 +54,13 @@ def versions(servers: Iterable[Server]) -> dict[str, str]:
 
 
 def version_in(words: str) -> str | None:
-    """Return the first thing in a program's words that looks like a version."""
+    """Return the first version number in a program's output, or None."""
     number = re.search(r"\b\d+\.\d+\.\d+\b", words)
     return None if number is None else number[0]
 
 
 def revision() -> str | None:
-    """Return the commit of the source, with a plus sign where files differ from it."""
+    """Return the current commit, with a plus sign if there are uncommitted changes."""
     source = str(Path(__file__).parents[2])
     try:
         commit = _git(source, "rev-parse", "--short", "HEAD")

@@ -1,4 +1,4 @@
-"""What the command line of `python -m bench` decides, and the programs that it found or made."""
+"""The options of `python -m bench`, and the paths of the helper programs that it uses."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -9,9 +9,9 @@ from bench.servers.world import Server
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """See `python -m bench --help`.
+    """The settings of a benchmark run; see `python -m bench --help`.
 
-    `quick` makes sizes and times small: every part still runs, and its figures mean little.
+    `quick` shrinks sizes and durations: every scenario still runs, but its figures mean little.
     """
 
     dnsperf: str
@@ -30,9 +30,9 @@ class Options:
     only: frozenset[str]
 
     def chosen(self, servers: Iterable[Server]) -> Sequence[Server]:
-        """Return those of the servers that are wanted."""
+        """Return the servers that `--only` selects, or all if it was not given."""
         return [server for server in servers if not self.only or server.name in self.only]
 
     def size(self, whole: int, quick: int) -> int:
-        """Return a number of things: `whole`, or `quick` where the run is to be quick."""
+        """Return `quick` in a quick run, and `whole` otherwise."""
         return quick if self.quick else whole

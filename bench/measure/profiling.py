@@ -1,4 +1,4 @@
-"""Where a server's time goes, by `perf record`: kernel, its own code, libraries."""
+"""Uses `perf record` to split a server's CPU time into kernel, own code and libraries."""
 
 import shutil
 import subprocess
@@ -22,7 +22,7 @@ class Sampled:
 
 
 def profiler() -> str | None:
-    """Return perf's path; None where it is missing or not allowed to sample."""
+    """Return perf's path, or None if it is missing or not allowed to sample."""
     perf = shutil.which("perf")
     if perf is None:
         return None
@@ -32,13 +32,13 @@ def profiler() -> str | None:
 
 
 def sample(perf: str, root: int, work: Sequence[str], directory: Path) -> Sampled:
-    """Sample a server, whose first process is `root`, while a command loads it.
+    """Profile the server with process ID `root` while the command `work` sends it queries.
 
-    Raises RuntimeError where perf or the command fails.
+    Raises RuntimeError if perf or the command fails.
     """
     data = str(directory / "perf.data")
     processes = ",".join(str(process.pid) for process in family(root))
-    # perf begins the command when it samples already.
+    # perf starts the load command only after sampling has begun.
     recorded = _run(
         [
             *(perf, "record", "-q", "-e", "cpu-clock", "-F", str(_HERTZ)),
@@ -64,7 +64,7 @@ def _run(words: list[str]) -> "subprocess.CompletedProcess[str]":
 
 
 def parse(lines: Sequence[str]) -> Sampled:
-    """Read the lines of `perf report`: share, object and symbol, divided by semicolons."""
+    """Parse the lines of `perf report`: share, object and symbol, separated by semicolons."""
     objects: dict[str, float] = {}
     symbols: dict[str, float] = {}
     for line in lines:

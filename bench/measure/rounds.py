@@ -1,6 +1,6 @@
-"""Rounds in pairs: each server's next round comes soon after the others', in changing order.
+"""Paired rounds: the servers get short rounds of load in turn, in alternating order.
 
-What changes on the machine meanwhile meets both of a pair, and the order favours nobody.
+A change in the machine's speed then affects both rounds of a pair, and no server is always first.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 def in_turn(things: Sequence[T], rounds: int) -> Iterator[T]:
-    """Yield each thing once a round, forwards and backwards by turns."""
+    """Yield every item once per round, in reverse order in every second round."""
     for number in range(rounds):
         yield from things if number % 2 == 0 else reversed(things)
 
@@ -24,10 +24,10 @@ def measured(
     rounds: int,
     warm_up: Callable[[int], Answered] | None = None,
 ) -> dict[str, list[Round]]:
-    """Load each server in turn; the rounds of all, by their names.
+    """Load each server in turn, and return the rounds by server name.
 
-    `warm_up` is a load that each server gets before, which does not count. Raises RuntimeError
-    where figures cannot be right.
+    Each server first gets the `warm_up` load, which is not measured. Raises RuntimeError if a
+    figure is implausible.
     """
     if warm_up is not None:
         for server in servers:

@@ -1,4 +1,4 @@
-"""A server under measurement: started, checked to give the right answers, loaded, stopped."""
+"""Starts a server, verifies its answers, measures it under load, and stops it."""
 
 import itertools
 import os
@@ -26,14 +26,14 @@ from bench.measure.cores import pinned, server_cpu
 from bench.measure.cpu import spent, usage
 from bench.servers.world import HOSTS, PREFERENCES, Job, Server
 
-START_SECONDS = 300.0  # some take long for 100,000 zones
+START_SECONDS = 300.0  # some servers need minutes to load 100,000 zones
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 _LOOK_SECONDS = 0.002
 _PATIENCE_SECONDS = 20.0
 _END_SECONDS = 10.0
-# The tests take theirs above.
+# The test suite uses the ports above this range.
 _PORTS = range(10_000, 12_000)
-# In turn, because a port that was given may not be bound yet.
+# Hand out ports in sequence, because a port that was just returned may not be bound yet.
 _turns = itertools.count(random.SystemRandom().randrange(len(_PORTS)))
 _IN_MEMORY = Path("/dev/shm")
 
@@ -55,7 +55,7 @@ class Round:
 class Running:
     """A server that answers on a port of 127.0.0.1; its files are in `directory`.
 
-    `start_seconds` went by from its start to its first answer.
+    `start_seconds` is the time from its launch to its first answer.
     """
 
     name: str
@@ -65,7 +65,7 @@ class Running:
     start_seconds: float
 
     def measure(self, drive: Callable[[int], Answered]) -> Round:
-        """Drive a load against the port; raises RuntimeError where the figures cannot be right."""
+        """Run one round of load; raises RuntimeError on wrong answers or implausible figures."""
         measured = self.observe(drive)
         answered = measured.answered
         if answered.good != answered.completed or not answered.completed:
@@ -73,13 +73,13 @@ class Running:
         return measured
 
     def observe(self, drive: Callable[[int], Answered]) -> Round:
-        """Drive a load of which not all need be answered, and see what CPU time it took."""
+        """Run one round of load and measure the CPU time, without checking the answers."""
         wall = time.monotonic()
         before = usage(self.pid)
         answered = drive(self.port)
         taken = spent(before, usage(self.pid), _TICKS_PER_SECOND)
         wall = time.monotonic() - wall
-        # Where only ticks are counted, each process of the server rounds to 10 ms.
+        # The margin allows for CPU times that are rounded to ticks of 10 ms for each process.
         if not 0 < taken <= wall * (os.cpu_count() or 1) + 0.1:
             raise RuntimeError(f"{self.name}: {taken:.2f} s of CPU within {wall:.2f} s")
         return Round(answered, taken)
@@ -87,7 +87,7 @@ class Running:
 
 @contextmanager
 def running(server: Server, program: str, job: Job, *cores: int | None) -> Iterator[Running]:
-    """Run a server until it answers rightly, and end it afterwards; `cores` are where it runs."""
+    """Start a server on `cores`, yield it once its answers are correct, and stop it afterwards."""
     command = [*pinned(*cores), *server.write(program, job)]
     log = job.directory / "output.txt"
     with log.open("wb") as output:
@@ -103,7 +103,7 @@ def running(server: Server, program: str, job: Job, *cores: int | None) -> Itera
 
 
 def end(process: "subprocess.Popen[bytes]") -> None:
-    """End a server that leads its session, and what it leaves behind."""
+    """Stop a server, and kill whatever remains of its process group."""
     process.terminate()
     try:
         process.wait(_END_SECONDS)
@@ -116,9 +116,9 @@ def end(process: "subprocess.Popen[bytes]") -> None:
 
 @contextmanager
 def started(servers: Iterable[Server], job: Job | None = None) -> Iterator[list[Running]]:
-    """Start those of the servers that are installed, each in a directory of its own.
+    """Start each of the servers that is installed, in its own directory, on the servers' core.
 
-    `job` says what they are to do, but for directory and ports; all share the servers' core.
+    `job` describes what they serve. Its directory and ports are replaced for each server.
     """
     given = job or Job(Path(), 0)
     with ExitStack() as stack:
@@ -137,22 +137,22 @@ def started(servers: Iterable[Server], job: Job | None = None) -> Iterator[list[
 
 @contextmanager
 def workplace(parent: Path | None = None) -> Iterator[Path]:
-    """Make a directory that is gone afterwards, by default where temporary files are."""
+    """Yield a temporary directory, in `parent` if given, and remove it afterwards."""
     with tempfile.TemporaryDirectory(prefix="rrdns-bench-", dir=parent) as directory:
         yield Path(directory)
 
 
 @contextmanager
 def memory_place() -> Iterator[Path]:
-    """Make one for very many small files: some disks take minutes to remove them."""
+    """Yield a temporary directory in memory: some disks take minutes to delete many small files."""
     with workplace(_IN_MEMORY if _IN_MEMORY.is_dir() else None) as directory:
         yield directory
 
 
 def free_port() -> int:
-    """Return a port that is free for UDP and TCP, and that no client is given by chance.
+    """Return a port that is free for both UDP and TCP.
 
-    Linux gives clients the ports from 32768 on.
+    The port is below Linux's ephemeral range, so no client socket can take it by chance.
     """
     while True:
         port = _PORTS[next(_turns) % len(_PORTS)]
@@ -168,7 +168,7 @@ def free_port() -> int:
 def _wait_for_answers(
     server: Server, process: subprocess.Popen[bytes], job: Job, began: float, log: Path
 ) -> float:
-    """Wait until the answers are right; return when the first came, in seconds after `began`."""
+    """Wait until the answers are correct; return the seconds from `began` to the first answer."""
     wrong = "no answer"
     took = _first_answer(process, job, began)
     if took is not None and not server.answers:
@@ -183,7 +183,7 @@ def _wait_for_answers(
 
 
 def _first_answer(process: subprocess.Popen[bytes], job: Job, began: float) -> float | None:
-    """Ask for the last domain until it is answered; None where that takes too long."""
+    """Query the last domain until it is served; return the seconds since `began`, or None."""
     query = message(1, job.domains[-1], "MX")
     while time.monotonic() - began < START_SECONDS and process.poll() is None:
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:
@@ -202,7 +202,7 @@ def _first_answer(process: subprocess.Popen[bytes], job: Job, began: float) -> f
 
 
 def _wrong_answers(job: Job) -> str:
-    """Return what is wrong with the answers to the queries; empty where all are right."""
+    """Describe the first wrong answer to the benchmark's queries; empty if all are correct."""
     names = [*((f"{host}.example.com", "A") for host in HOSTS), (job.domains[0], "MX")]
     for name, rrtype in names:
         query = dns.message.make_query(name, rrtype, use_edns=False)

@@ -1,11 +1,11 @@
-/* A load over UDP: many queries in one system call, answers known by their IDs.
+/* A UDP load generator that sends queries in batches and matches the answers by ID.
  *
  * client PORT FILE SECONDS SOCKETS WINDOW RATE RCODE BLOCK
  *
- * FILE has messages, each with its length before it (two octets). RATE 0: a closed loop with WINDOW
- * queries under way; else so many queries a second whether answers come or not. BLOCK 1: sleep where
- * nothing has come, else look again at once. Prints what it saw as JSON; a good answer has the RCODE,
- * QR, no TC, and records where the RCODE is 0.
+ * FILE contains DNS messages, each with a two-byte length prefix. RATE is a fixed number of queries
+ * per second; 0 keeps WINDOW queries in flight instead. With BLOCK 1 the client sleeps while it
+ * waits, otherwise it polls. Prints its results as JSON. A good answer has QR, no TC, the expected
+ * RCODE, and at least one record if that RCODE is 0.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -26,7 +26,7 @@ typedef unsigned long long ns_t;
 struct peer {
     int fd;
     unsigned next, under_way;
-    ns_t *sent_at; /* by ID; 0: nothing is under way */
+    ns_t *sent_at; /* indexed by query ID; 0 if that ID is not in flight */
 };
 
 static unsigned char *messages;
@@ -73,7 +73,7 @@ static void note(ns_t took) {
     latencies[latency_count++] = took > 0xffffffffu ? 0xffffffffu : (unsigned)took;
 }
 
-/* Send `count` queries; what finds the buffer full is lost, as on a wire. */
+/* Send `count` queries; those that do not fit into the socket buffer are lost. */
 static void ask(struct peer *peer, unsigned count) {
     struct mmsghdr headers[BATCH];
     struct iovec parts[BATCH];
@@ -120,7 +120,7 @@ static ns_t arrival(struct msghdr *header, ns_t otherwise) {
     return otherwise;
 }
 
-/* Read what has come; return how many of our queries it answered. */
+/* Read the available packets; return how many of them answer our queries. */
 static unsigned read_answers(struct peer *peer) {
     struct mmsghdr headers[BATCH];
     struct iovec parts[BATCH];

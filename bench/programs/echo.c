@@ -1,11 +1,11 @@
-/* The limit of the socket path: what it costs to receive and send, with nothing in between.
+/* The baseline server: it only receives and sends packets, to show the cost of the kernel.
  *
  * echo PORT WORKERS
  *
- * The buffers lie an odd number of cache lines apart, so that they do not displace each other.
+ * The buffers are an odd number of cache lines apart, so that they do not evict each other.
  *
- * Turns QR and AA on and sends each query back from where it lies, longer by three A records' worth
- * of octets. Each worker is a process with a socket of its own on the port.
+ * Sets QR and AA in each query and sends it back without copying, padded by the size of three A
+ * records. Each worker is a process with its own socket on the port.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>

@@ -1,10 +1,10 @@
-/* A resolver that finds the same MX records at every name, and no others.
+/* A fake resolver that returns the same MX records for every name, and no other records.
  *
  * resolver FILE COUNT
  *
- * FILE has the records in wire format, COUNT says how many they are. Prints its port on loopback.
- * Answers a datagram of one octet with the number of questions so far. It shares a core with the load
- * whose answers are timed, so each question must cost next to nothing.
+ * FILE contains COUNT records in wire format. Prints its port on loopback. A one-byte datagram is
+ * answered with the number of queries so far. This program shares a core with the load generator
+ * that measures latency, so it must use very little CPU time.
  */
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@ enum { HEADER = 12, MX = 15, RECORDS = 1024, OCTETS = 4096 };
 
 static unsigned char packet[OCTETS + RECORDS], records[RECORDS];
 
-/* Returns the size of the reply, 0 for what is no question. */
+/* Returns the size of the reply, or 0 if the packet is not a query. */
 static size_t answer(size_t size, size_t found, unsigned char count) {
     size_t end = HEADER;
     while (end < size && packet[end]) end += packet[end] + 1u;

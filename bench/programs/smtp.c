@@ -1,12 +1,12 @@
-/* An SMTP server for probes, on all addresses of 127.0.0.0/8 or on one.
+/* An SMTP server for health checks, on all addresses of 127.0.0.0/8 or on one.
  *
  * smtp PORT [ADDRESS [LOG]]
  *
  * Greets, answers EHLO and HELO with 250, QUIT with 221 and a close, everything else with 502.
- * SIGUSR1 turns "421 too busy" as greeting on, SIGUSR2 off. LOG gets 12 octets a connection: the
- * monotonic time in nanoseconds (8) and the address that was asked (4), in this machine's order; the
- * time is that of the greeting.
- * Prints "listening" once it does. Lives until it is killed, or until its stdin ends.
+ * SIGUSR1 changes the greeting to "421 too busy", and SIGUSR2 changes it back. LOG gets 12 bytes per
+ * connection, in host byte order: the monotonic time of the greeting in nanoseconds (8 bytes) and
+ * the address that the client connected to (4 bytes).
+ * Prints "listening" when it is ready. Runs until it is killed or its stdin is closed.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -35,7 +35,7 @@ static void fail(const char *what) {
 }
 
 static void say(int fd, const char *text) {
-    /* A peer that is gone is of no interest here. */
+    /* Ignore errors: the client may have disconnected. */
     if (send(fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT) < 0) return;
 }
 
@@ -67,7 +67,7 @@ static void welcome(int listener, int poller, FILE *log) {
     }
 }
 
-/* One command a read: probes wait for each reply. */
+/* Each read holds one command, because health checks wait for each reply. */
 static void serve(int fd) {
     char line[LINE];
     ssize_t size = recv(fd, line, sizeof line - 1, MSG_DONTWAIT);

@@ -1,1 +1,1 @@
-"""Figures as tables, goals and a chart."""
+"""Turns the benchmark's measurements into tables, goal outcomes and a chart."""

@@ -1,6 +1,6 @@
-"""A bar chart as SVG, readable on light and on dark pages.
+"""Draws a bar chart as SVG.
 
-It brings its own background, so that a page whose theme it cannot know does not spoil it.
+The chart has its own background, so it is readable on both light and dark pages.
 """
 
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ from statistics import median
 WIDTH = 760
 _MARGIN, _NAME_WIDTH, _VALUE_WIDTH = 24, 116, 96
 _ROW, _BAR, _HEAD, _GAP = 24, 14, 30, 18
-# A bar over this multiple of the median is broken, so that the others can be compared.
+# A bar longer than this multiple of the median is truncated, so that the others stay comparable.
 _BROKEN_FROM = 4.0
 _OURS = "rrdns"
 
@@ -32,7 +32,7 @@ text { font: 13px system-ui, -apple-system, "Segoe UI", sans-serif; fill: #1f232
 
 
 def chart(title: str, panels: Mapping[str, Mapping[str, float]], footer: str) -> str:
-    """Return an SVG document: for each panel a bar for each name, and the value in figures."""
+    """Return an SVG document with one panel per heading, and one labelled bar per server."""
     y = _MARGIN + 14
     parts = [_text(_MARGIN, y, title, "title")]
     for heading, values in panels.items():
@@ -62,7 +62,7 @@ def chart(title: str, panels: Mapping[str, Mapping[str, float]], footer: str) ->
 
 
 def full_scale(values: Mapping[str, float]) -> float:
-    """Return the value of the longest bar: the highest one that is not far above the rest."""
+    """Return the value that fills the chart's width: the highest one that is not an outlier."""
     near = [one for one in values.values() if one <= _BROKEN_FROM * median(values.values())]
     return max(near)
 

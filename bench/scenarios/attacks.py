@@ -1,7 +1,7 @@
-"""Under each attack: when a node that hangs leaves the answers, and what others notice of it.
+"""Measures failover time and response times while the benchmark attacks its own rrdns.
 
-The attackers run on the load's core with little weight, so that clients and operators, who are
-measured there, do not wait for them.
+The attack programs run at low priority on the load generator's core, so that they do not delay the
+measuring clients there.
 """
 
 import os
@@ -26,7 +26,7 @@ from bench.servers.rrdns import variant
 from bench.servers.world import Server
 
 _WATCHED, _OTHERS, _HOSTILE = "127.3.0.1", ("127.3.0.2", "127.3.0.3"), "127.3.0.4"
-# Two timeouts and two pauses: a node that hangs is out within five seconds.
+# With two timeouts and two intervals, a hung node is removed within five seconds.
 _HEALTH = (
     "interval: 500ms, fast_interval: 500ms, connect_timeout: 2s, banner_timeout: 2s, damping: false"
 )
@@ -36,7 +36,7 @@ _CROWD = 2_000
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """Where the server serves pages, and where its nodes listen: all but one, and that one."""
+    """The ports of rrdns's HTTP server, of the healthy nodes, and of the node that hangs."""
 
     http: int
     smtp: int
@@ -45,7 +45,7 @@ class Ports:
 
 @dataclass(frozen=True, slots=True)
 class Attack:
-    """What is done to a server, and how; `addresses` are those of mx1."""
+    """An attack: its label, the function that runs it, and the number of addresses of mx1."""
 
     words: str
     made: Callable[[Running, Ports], AbstractContextManager[None]]
@@ -60,7 +60,7 @@ def _nothing(_server: Running, _ports: Ports) -> Iterator[None]:
 
 @contextmanager
 def _program(words: list[str], environment: Mapping[str, str] = os.environ) -> Iterator[None]:
-    """Run a Python program on the load's core, from when it says something."""
+    """Run a Python program on the load generator's core; yield after its first line of output."""
     command = [*pinned(load_cpu()), sys.executable, *words]
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=environment) as process:
         assert process.stdout is not None
@@ -87,14 +87,14 @@ def _handshakes(server: Running, ports: Ports) -> AbstractContextManager[None]:
 
 @contextmanager
 def _hanging_file(server: Running, _ports: Ports) -> Iterator[None]:
-    """Reload again and again from a domain file that gives nothing, as on a dead disk."""
+    """Reload repeatedly from a domain file whose reads block, as on a dead disk."""
     domains, over = server.directory / "domains.txt", threading.Event()
     domains.unlink()
     os.mkfifo(domains)
 
     def reload() -> None:
         while not over.is_set():
-            with suppress(RuntimeError):  # it is refused
+            with suppress(RuntimeError):  # the reload is expected to fail
                 ask(server.directory / "rrdns.sock", "POST", "/api/v1/reload")
 
     thread = threading.Thread(target=reload)
@@ -129,7 +129,7 @@ ATTACKS = (
 
 
 def on_the_checks(options: Options) -> list[Section]:
-    """Let a node hang under each attack; ask over UDP and TCP, and set overrides meanwhile."""
+    """Hang a node under each attack, while querying over UDP and TCP and setting overrides."""
     rows = {attack.words: _under(attack, options) for attack in ATTACKS}
     ordinary = rows[ATTACKS[0].words].out_seconds
     heads = (

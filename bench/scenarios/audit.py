@@ -1,4 +1,4 @@
-"""An audit of many domains beside the answers, on the same core: what it takes, and who waits."""
+"""Measures the CPU cost of an audit of many domains, and its effect on DNS latency."""
 
 import time
 from functools import partial
@@ -24,7 +24,7 @@ _PATIENCE_SECONDS = 180.0
 
 
 def of_many_domains(options: Options) -> list[Section]:
-    """Load rrdns without and with an audit beside it, then see what the audit alone takes."""
+    """Measure latency before and during an audit, then the audit's CPU usage without load."""
     with workplace() as directory, resolving(options.resolver, directory) as resolver:
         audit = f"{{resolver: 127.0.0.1:{resolver.port}, rate: {RATE}}}"
         server = variant("rrdns", options.executor, audit=audit)
@@ -58,7 +58,7 @@ def of_many_domains(options: Options) -> list[Section]:
 
 
 def _wait_for_the_audit(resolver: Resolver) -> None:
-    """Wait until questions come at their rate: the start of the process is over then."""
+    """Wait until the audit has sent a second's worth of queries, so that its startup is over."""
     end = time.monotonic() + _PATIENCE_SECONDS
     while resolver.asked < RATE:
         if time.monotonic() > end:

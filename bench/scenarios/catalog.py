@@ -1,4 +1,4 @@
-"""A large catalog is transferred from rrdns, and the same zone from Knot and BIND."""
+"""Measures the transfer of a large catalog zone from rrdns, Knot and BIND."""
 
 import socket
 import struct
@@ -32,7 +32,7 @@ _PATIENCE_SECONDS = 60.0
 
 
 def of_a_catalog(options: Options) -> list[Section]:
-    """Transfer a catalog from rrdns, and the same zone from Knot and BIND, again and again."""
+    """Time repeated transfers of the same catalog zone from each primary."""
     names = domain_names(options.size(MEMBERS, 500))
     rounds = options.size(options.rounds, 1)
     took: dict[str, list[float]] = {}
@@ -84,7 +84,7 @@ def of_a_catalog(options: Options) -> list[Section]:
 def _latency(
     options: Options, own: Path, port: int, records: int
 ) -> tuple[list[float], list[float]]:
-    """Return the p99 of answers without transfers, and with one after the other."""
+    """Return each round's p99 latency in microseconds, without and during transfers."""
     stream = Stream(options.seconds, options.clients, rate=1000.0, blocking=True)
     load = partial(client.drive, stream, options.client, write_messages(own, QUERIES), port)
     quiet, busy = [], []
@@ -110,7 +110,7 @@ def _request() -> bytes:
 
 
 def _messages(port: int) -> Iterator[bytes]:
-    """Yield the messages of a transfer, for as long as the server sends any."""
+    """Request a transfer of the catalog, and yield messages until the connection closes."""
     with socket.create_connection(("127.0.0.1", port), timeout=_PATIENCE_SECONDS) as connection:
         connection.sendall(framed(_request()))
         with connection.makefile("rb", buffering=1 << 20) as stream:
@@ -119,7 +119,7 @@ def _messages(port: int) -> Iterator[bytes]:
 
 
 def _transfer(port: int, records: int) -> None:
-    """Take the whole catalog; raises RuntimeError where it is another one."""
+    """Transfer the whole catalog; raises RuntimeError if the number of records is wrong."""
     left = records
     for one in _messages(port):
         left -= struct.unpack_from("!H", one, 6)[0]
@@ -143,7 +143,7 @@ def _wait_for(port: int, records: int) -> None:
 
 
 def _zone_file(own: Path, port: int) -> tuple[Path, int]:
-    """Write the catalog as others read it; return the file, and how many records a transfer has."""
+    """Save rrdns's catalog as a zone file; return its path and a transfer's number of records."""
     lines: list[str] = []
     for one in _messages(port):
         reply = dns.message.from_wire(one, one_rr_per_rrset=True, continue_on_error=True)
@@ -189,6 +189,7 @@ options {{
   listen-on port {port} {{ 127.0.0.1; }};
   listen-on-v6 {{ none; }};
   recursion no;
+  dnssec-validation no;
   notify no;
 }};
 controls {{ }};

@@ -1,4 +1,4 @@
-"""100,000 filtered domains: CPU per query for random ones, time to start, memory."""
+"""Measures CPU per query, startup time and memory with 100,000 filtered domains."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -23,7 +23,7 @@ _MEGABYTE = 1e6
 
 
 def many_domains(options: Options) -> list[Section]:
-    """Start each server with the domains, see what that took, and ask for them at random."""
+    """Start each server with the same domains, and query them at random."""
     count = options.size(DOMAINS, 500)
     names = domain_names(count)
     asked = questions(names, 2 * count)
@@ -70,7 +70,7 @@ def footprint(
 
 
 def beside_the_best(starts: Mapping[str, float], sizes: Mapping[str, float]) -> dict[str, float]:
-    """Return rrdns's start (seconds) and memory, by the best of the others'; none without both."""
+    """Return rrdns's startup time, and its startup and memory ratios to the best other server."""
     figures: dict[str, float] = {}
     if NATIVE in starts:
         figures["start_seconds"] = starts[NATIVE]

@@ -1,4 +1,4 @@
-"""Failover in the whole run: with less patience than `python -m bench.failover` has."""
+"""The failover scenarios of `make bench`, with fewer trials than `make bench-failover`."""
 
 from bench.failover import together
 from bench.failover.run import TITLE, Trial, compare, lacking
@@ -12,7 +12,7 @@ _QUICK = Trial(patience=10.0, seconds=0.0, repeats=1, settle=1.0)
 
 
 def failover(options: Options) -> list[Section]:
-    """Let nodes fail and return, and see when the answers of each server know of it."""
+    """Time how fast each server removes failed nodes and restores recovered ones."""
     missing = lacking()
     if missing is not None:
         return [Section("failover", TITLE, [f"Not measured: it requires {missing}."])]
@@ -20,7 +20,7 @@ def failover(options: Options) -> list[Section]:
 
 
 def cluster(options: Options) -> list[Section]:
-    """Let a node die that a cluster of three watches, and one server alone."""
+    """Compare the failover time of a three-server cluster with that of a single server."""
     missing = lacking()
     if missing is not None:
         return [Section("together", together.TITLE, [f"Not measured: it requires {missing}."])]

@@ -1,4 +1,4 @@
-"""What clients that pipeline as much as they can leave of the good answers over TCP."""
+"""Measures ordinary TCP queries while other clients pipeline as many queries as they can."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -17,13 +17,13 @@ from bench.servers import OTHERS, RRDNS
 GOOD_RATE = 1_000
 _GOOD_CONNECTIONS = 4
 _CONNECTIONS = 100
-_DEPTH = 500  # queries under way on each of them
-_ROUNDS = 3  # at most: each takes long
+_DEPTH = 500  # queries in flight on each flooding connection
+_ROUNDS = 3  # fewer than usual, because each round is long
 _START_SECONDS = 0.5
 
 
 def under_fire(options: Options) -> list[Section]:
-    """Good queries over TCP at a fixed rate, beside greedy clients and without them."""
+    """Send ordinary TCP queries at a fixed rate, with and without the pipelining flood."""
     load = Load(options.seconds, _GOOD_CONNECTIONS, _GOOD_CONNECTIONS, GOOD_RATE, transport="tcp")
     with workplace() as directory, started(options.chosen([*RRDNS, *OTHERS])) as servers:
         queries = write_queries(directory)
@@ -44,7 +44,8 @@ def under_fire(options: Options) -> list[Section]:
         "",
         *flood_table(rounds),
     ]
-    # The greedy clients also take time from the good one. So only servers can be compared.
+    # The flood shares a core with the ordinary client and slows it down too, so only the ratio
+    # between two servers is meaningful.
     share = {name: kept(by_kind) for name, by_kind in rounds.items()}
     figures = {
         f"kept/{name}": share["rrdns"] / other
@@ -55,7 +56,7 @@ def under_fire(options: Options) -> list[Section]:
 
 
 def _beside(server: Running, good: "partial[Answered]", greedy: "partial[Answered]") -> Flooded:
-    """Ask the good queries while the greedy clients ask theirs."""
+    """Send the ordinary queries while the flooding clients run."""
     seen: list[Answered] = []
 
     def both(port: int) -> Answered:

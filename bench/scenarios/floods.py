@@ -1,4 +1,4 @@
-"""What a flood of misses leaves of the good answers, and what rate limiting costs."""
+"""Measures the effect of a flood of unusual queries, and the cost of response rate limiting."""
 
 from functools import partial
 
@@ -14,13 +14,13 @@ from bench.servers import OTHERS, RRDNS
 from bench.servers.rrdns import variant
 
 GOOD_RATE = 5_000
-_ROUNDS = 3  # at most: each takes long
-# Nobody reaches it, so that all is counted and nothing is held back.
+_ROUNDS = 3  # fewer than usual, because each round is long
+# A rate limit that no client reaches, so that every response is counted and none is dropped.
 _UNREACHED = 1_000_000
 
 
 def misses(options: Options) -> list[Section]:
-    """Good queries at a fixed rate, with a flood of misses beside them and without."""
+    """Send ordinary queries at a fixed rate, with and without a flood of unusual ones."""
     load = Load(options.seconds, options.clients, options.outstanding, rate=GOOD_RATE)
     with workplace() as directory, started(options.chosen([*RRDNS, *OTHERS])) as servers:
         queries = write_queries(directory, [("mx1.example.com", "A")])
@@ -47,7 +47,7 @@ def misses(options: Options) -> list[Section]:
 
 
 def rate_limiting(options: Options) -> list[Section]:
-    """The cost of rate limiting: off, for exempt clients, and for all below the limit."""
+    """Compare CPU per query with rate limiting off, for an exempt client, and below the limit."""
     kinds = {
         "off": "responses_per_second: 0",
         "on, client exempt": "responses_per_second: 200",

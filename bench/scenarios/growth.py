@@ -1,4 +1,4 @@
-"""Whether cost follows the job: ten times the input, at most twelve times the time and memory."""
+"""Measures how CPU time and memory grow when the configuration is ten times as large."""
 
 import os
 import time

@@ -1,4 +1,4 @@
-"""How long answers take at half of the rate that a server can answer at most."""
+"""Measures UDP latency at half of each server's maximum query rate."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -17,13 +17,13 @@ from bench.servers.nsd import NSD
 from bench.servers.rrdns import variant
 
 _HIGHEST_ROUNDS = 3
-# One pause of the machine decides a round's 99th percentile, so it takes more of them than usual.
+# A single stall of the machine decides a round's 99th percentile, so more rounds are needed.
 _MORE_ROUNDS = 3
 _SUBJECT = "rrdns"
 
 
 def at_half_of_the_maximum(options: Options) -> list[Section]:
-    """Find each server's highest rate, then ask at half of its own and at half of the lowest."""
+    """Find each server's maximum rate, then measure at half of it and at one common rate."""
     servers = [variant(_SUBJECT, options.executor), *options.chosen([NSD, KNOT, GDNSD])]
     with workplace() as directory, started(servers) as up:
         messages = write_messages(directory, QUERIES)

@@ -1,8 +1,8 @@
-"""Two loops on two cores beside one loop on one.
+"""Compares the throughput of two UDP loops on two cores with one loop on one core.
 
-Where there are two cores in all, a load takes from two loops what it does not take from one. So the
-rate is measured twice: of a burst that waits in the sockets' buffers, which takes nothing from the
-server (`bench.loads.burst`), and under a load that shares the cores.
+On a two-core machine, the load generator competes with two loops but not with one. So throughput is
+measured twice: on bursts that are queued in advance (`bench.loads.burst`), and under a continuous
+load that shares the cores.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,13 +28,13 @@ from bench.servers.world import Job, Server
 SUBJECT = "rrdns"
 _TITLE = "Two UDP loops on two cores"
 _SOCKETS = 1000
-_EACH = 6  # of one loop: 6,000 queries fit into a buffer of 4 MiB, of two loops twice as many
+_EACH = 6  # queries per socket and loop: 6,000 queries fit into one loop's 4 MiB buffer
 _BURSTS = 20
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A server with a number of loops, and what was seen of it."""
+    """A running server, its number of UDP loops, and its measurements."""
 
     server: Running
     loops: int
@@ -43,7 +43,7 @@ class Place:
 
 
 def two_loops(options: Options) -> list[Section]:
-    """Compare the rates of bursts, and rate and CPU time under a load that shares the cores."""
+    """Measure one and two loops on queued bursts, and under a continuous load."""
     cores = all_cpus()[:2]
     if len(cores) < 2:
         return [Section("loops", _TITLE, ["Not measured: it requires two cores."])]
@@ -86,7 +86,7 @@ def _burst(places: Sequence[Place], count: int) -> None:
         for place in places:
             clients[place.server.port] = Clients(place.server.port, _SOCKETS)
             stack.callback(clients[place.server.port].close)
-        for place in places:  # the first one finds cold caches
+        for place in places:  # an unmeasured burst warms the caches
             burst(place.server.pid, clients[place.server.port], QUERIES, 1)
         for place in in_turn(places, count):
             own = clients[place.server.port]
@@ -94,7 +94,7 @@ def _burst(places: Sequence[Place], count: int) -> None:
 
 
 def _share(options: Options, places: Sequence[Place], messages: Path, cores: Sequence[int]) -> None:
-    """Load one loop from the other core, and two from both, by clients that sleep when they can."""
+    """Apply continuous load: to one loop from the other core, and to two loops from both cores."""
     stream = Stream(options.seconds, options.clients, blocking=True)
     for place in in_turn(places, options.rounds):
         chosen = cores if place.loops > 1 else cores[1:]

@@ -1,4 +1,4 @@
-"""Real servers learn 100,000 domains from rrdns's catalog, and transfer each of them."""
+"""Measures how long Knot and BIND take to load 100,000 domains from rrdns's catalog zone."""
 
 import socket
 import time
@@ -27,7 +27,7 @@ _PAUSE_SECONDS = 0.5
 
 
 def of_a_catalog(options: Options) -> list[Section]:
-    """Let each consumer begin with nothing, and follow a domain that comes later."""
+    """Start each secondary empty, wait until it serves all domains, then add one more."""
     names = domain_names(options.size(MEMBERS, 200))
     lines = [
         "| secondary | serves all domains after, s | transfers/s | rrdns's CPU, s"
@@ -55,9 +55,10 @@ def of_a_catalog(options: Options) -> list[Section]:
 def _consumed(
     options: Options, kind: str, names: Sequence[str]
 ) -> tuple[float, float, float, float] | None:
-    """Return the seconds until all names are answered, and until one that comes later is.
+    """Measure one secondary, or return None if it is not installed.
 
-    Between them are the CPU seconds of rrdns and of the consumer.
+    Returns the seconds until it serves all names, the CPU seconds of rrdns and of the secondary,
+    and the seconds until it serves a domain that is added later.
     """
     with ExitStack() as stack:
         own, port = stack.enter_context(workplace()), free_port()
@@ -104,6 +105,6 @@ def _unanswered(port: int, names: Sequence[str]) -> Iterator[str]:
                     if reply[6:8] != b"\0\0":
                         left.pop(int.from_bytes(reply[:2], "big"), None)
             except OSError:
-                # It does not listen yet, or is busy.
+                # The secondary is busy or not listening yet.
                 pass
             yield from left.values()

@@ -1,4 +1,4 @@
-"""A million filtered domains: start, memory, what they cost an answer, and reloads."""
+"""Measures rrdns with a million filtered domains: startup, memory, CPU per query and reloads."""
 
 from functools import partial
 from pathlib import Path
@@ -31,7 +31,7 @@ _MEGABYTE = 1e6
 
 
 def a_million(options: Options) -> list[Section]:
-    """Start rrdns with a million domains, ask for one and for all of them, and reload it."""
+    """Start rrdns with a million domains, query it, reload it, and add domains by API."""
     names = domain_names(options.size(DOMAINS, 5_000))
     server = variant("rrdns", options.executor, domains="  - {api: true}\n", state=".")
     job = Job(Path(), 0, domains=names)
@@ -88,12 +88,12 @@ def a_million(options: Options) -> list[Section]:
 
 
 def octets_beyond(grown_bytes: int, names: list[str]) -> float:
-    """Return the memory of a domain that is not its name in wire format."""
+    """Return the bytes of memory per domain, excluding its name in wire format."""
     return (grown_bytes - wire_octets(names)) / len(names)
 
 
 def _one_and_all(options: Options, server: Running, names: list[str]) -> dict[str, list[Round]]:
-    """Ask for one name and for names at random, in pairs of rounds."""
+    """Measure paired rounds of queries for a single domain and for random domains."""
     asked = {"one": [(typical(names), "MX")], "all": questions(names, len(names) // 2)}
     stream = Stream(options.seconds, options.clients)
     with workplace() as directory:

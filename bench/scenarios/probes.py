@@ -1,4 +1,4 @@
-"""Probes of thousands of targets: what each costs, whether the pace is kept, and who waits."""
+"""Measures health checks of thousands of addresses: CPU cost, punctuality and DNS latency."""
 
 import ipaddress
 import os
@@ -30,13 +30,13 @@ _FIRST = int(ipaddress.IPv4Address("127.16.0.1"))
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 _LOOK_SECONDS = 0.25
 _SCRAPES = 5
-_KEPT_SECONDS = 1.5  # by then the server makes a large page anew
+_KEPT_SECONDS = 1.5  # after this time, the server's cached copy of /metrics has expired
 _SUBJECT, _WITHOUT = "with", "without"
 
 
 @dataclass(frozen=True, slots=True)
 class Probing:
-    """What a server took while it probed; `starts` are of each target, in monotonic seconds."""
+    """A server's resource usage during health checks; `starts` has each target's check times."""
 
     seconds: float
     cpu_seconds: float
@@ -46,12 +46,12 @@ class Probing:
 
     @property
     def probes(self) -> int:
-        """How many probes began."""
+        """The number of health checks that started."""
         return sum(len(times) for times in self.starts.values())
 
 
 def thousands_of_targets(options: Options) -> list[Section]:
-    """Let rrdns probe SMTP servers on loopback, alone and beside queries."""
+    """Let rrdns check SMTP servers on loopback, first without and then with DNS load."""
     count = options.size(TARGETS, 200)
     interval = options.size(INTERVAL_SECONDS, 1)
     port = free_port()
@@ -66,7 +66,7 @@ def thousands_of_targets(options: Options) -> list[Section]:
     with workplace() as directory:
         log = directory / "connections"
         with serving(options.smtp, port, log=log), started(servers) as up:
-            time.sleep(2 * interval)  # the first round, and a second one at the usual pace
+            time.sleep(2 * interval)  # skip the first two rounds of checks
             probing = _watch(up[0], log, options.size(WINDOW_INTERVALS, 2) * interval)
             scrape = _scrape(up[0], options.size(_SCRAPES, 1))
             messages = write_messages(directory, QUERIES[-1:])
@@ -75,21 +75,21 @@ def thousands_of_targets(options: Options) -> list[Section]:
 
 
 def hosts_and_nodes(count: int) -> tuple[str, str]:
-    """Return the lines of the configuration for `count` targets: hosts and their nodes."""
+    """Return the YAML lines for the hosts and the nodes of `count` addresses."""
     pools = [f"pool{number}" for number in range(1, -(-count // _POOL))]
     hosts = "".join(f"      {pool}: {{role: primary, pool: {pool}}}\n" for pool in pools)
     nodes = []
     for number in range(count):
         pool = ["default", *pools][number // _POOL]
         address = ipaddress.IPv4Address(_FIRST + number)
-        # mx2 to mx4 ask for secondaries: one node has the same address in both roles.
+        # mx2 to mx4 need a node with the role `secondary`, so the first node has both roles.
         role = f"primary: {address}" + (f", secondary: {address}" if number == 0 else "")
         nodes.append(f"  node{number}: {{{role}, pool: {pool}}}\n")
     return hosts, "".join(nodes)
 
 
 def intervals(starts: Mapping[int, Sequence[float]]) -> list[float]:
-    """Return the seconds from each start to the next of the same target, the shortest first."""
+    """Return the intervals between consecutive checks of each target, in ascending order."""
     return sorted(
         after - before for times in starts.values() for before, after in pairwise(sorted(times))
     )
@@ -111,7 +111,7 @@ def _watch(server: Running, log: Path, seconds: float) -> Probing:
 
 
 def _scrape(server: Running, count: int) -> float:
-    """Return the seconds until all of /metrics was read; a median."""
+    """Return the median time to fetch /metrics, in seconds."""
     found = []
     for _ in range(count):
         time.sleep(_KEPT_SECONDS)

@@ -20,7 +20,7 @@ _TITLE = "CPU profile"
 
 
 def profiles(options: Options) -> list[Section]:
-    """Sample some servers under the load that keeps their core busy."""
+    """Profile each server with perf while UDP queries keep its core busy."""
     perf = profiler()
     if perf is None:
         return [
@@ -40,7 +40,7 @@ def profiles(options: Options) -> list[Section]:
 
 
 def shares(sampled: Mapping[str, Sampled]) -> list[str]:
-    """Return a table of each server's share of CPU time in the kernel, and its largest others."""
+    """Return a table of each server's share of CPU time in the kernel and in other code."""
     rows = []
     for name, one in sampled.items():
         others = [

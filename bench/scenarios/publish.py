@@ -1,8 +1,8 @@
-"""From a verdict to the first answer that knows of it, with many domains and nodes.
+"""Measures the time from a health state change to the first changed answer.
 
-One node is refused by its SMTP server (421 as greeting) or by an operator, while its host is asked
-again and again. The verdict is said to come when that greeting is sent, and the override when the
-request is: so reading the greeting, and HTTP, are in the figures.
+A node is removed by a 421 greeting or by an override, while its host is queried continuously. The
+time starts when the greeting or the override request is sent, so it includes reading the greeting
+or handling the HTTP request.
 """
 
 import re
@@ -26,23 +26,23 @@ from bench.servers.world import Job
 DOMAINS = 100_000
 NODES = 50
 CHANGES = 20
-_POOL = 3  # nodes of the host that is asked
+_POOL = 3  # nodes behind the host that is queried
 _WATCHED = "127.3.0.1"
 _INTERVAL_SECONDS = 0.3
-# Changes that come sooner after one another are published together.
+# Longer than the server waits to combine changes, so that each change is published alone.
 _PAUSE_SECONDS = 0.15
 _PATIENCE_SECONDS = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """Asks for the host whose node changes."""
+    """Queries the host whose node is removed and restored."""
 
     asking: socket.socket
     query: bytes
 
     def until(self, *, answered: bool) -> float:
-        """Ask until the node is in an answer, or is not; return when that answer came.
+        """Query until the node is present (`answered`) or absent; return the monotonic time.
 
         Raises TimeoutError.
         """
@@ -57,7 +57,7 @@ class Watch:
 
 
 def after_a_verdict(options: Options) -> list[Section]:
-    """Change the health of one node again and again, by probes and by overrides."""
+    """Remove and restore one node repeatedly, by failed health checks and by overrides."""
     title = f"Health state change to changed answer, {options.executor} executor"
     return [measure(options, "publish", title)]
 
@@ -65,7 +65,7 @@ def after_a_verdict(options: Options) -> list[Section]:
 def measure(
     options: Options, key: str, title: str, domains: int = DOMAINS, **settings: Any
 ) -> Section:
-    """Return the section of a server with more `settings` of `servers.rrdns.write`."""
+    """Measure one rrdns and return its section; `settings` go to `servers.rrdns.write`."""
     names = domain_names(options.size(domains, 500))
     port, watched_port = free_port(), free_port()
     server = variant(
@@ -123,7 +123,7 @@ def measure(
 
 
 def nodes(watched_port: int) -> str:
-    """Return the configuration's lines for all nodes; one of them is probed at its own port."""
+    """Return the YAML lines for all nodes; the node that will fail is checked on its own port."""
     watched = (
         f"{{port: {watched_port}, interval: {_INTERVAL_SECONDS}, "
         f"fast_interval: {_INTERVAL_SECONDS}, fall: 1, rise: 1, damping: false}}"

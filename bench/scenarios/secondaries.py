@@ -1,4 +1,4 @@
-"""Secondaries of four makes follow a verdict."""
+"""Measures how fast Knot, BIND, NSD and PowerDNS, as secondaries, follow a changed answer."""
 
 import base64
 import socket
@@ -29,9 +29,10 @@ _PAUSE_SECONDS = 1.5
 
 
 def transfers(directory: Path, ports: Mapping[str, int], listener: int | None = None) -> str:
-    """Return the value of `transfers`; PowerDNS has no key for the members of a catalog.
+    """Return the YAML value of `transfers`, for secondaries on the given ports.
 
-    `listener` is the port of a secondary that is told of changes without a key.
+    `listener` is the port of a socket that gets unsigned NOTIFY messages. Unsigned transfers are
+    allowed too, because PowerDNS uses no key for the member zones of a catalog.
     """
     (directory / "fleet.key").write_text(SECRET)
     entries = [f"{{address: 127.0.0.1, port: {port}, key: fleet}}" for port in ports.values()]
@@ -45,7 +46,7 @@ def transfers(directory: Path, ports: Mapping[str, int], listener: int | None = 
 
 
 def of_four_makes(options: Options) -> list[Section]:
-    """Let secondaries follow a node that goes and comes."""
+    """Remove and restore a node repeatedly, and time each secondary's changed answer."""
     ports = {kind: free_port() for kind in KINDS}
     with ExitStack() as stack:
         own = stack.enter_context(workplace())
@@ -106,7 +107,7 @@ def _order(server: Running, state: str) -> None:
 
 
 def _acknowledged(told: socket.socket, seconds: float) -> bytes | None:
-    """Return the next NOTIFY, which is answered; None if none comes in this time."""
+    """Receive and acknowledge the next NOTIFY; return None if none arrives within `seconds`."""
     told.settimeout(seconds)
     try:
         packet, primary = told.recvfrom(4096)
@@ -117,7 +118,7 @@ def _acknowledged(told: socket.socket, seconds: float) -> bytes | None:
 
 
 def _told_at(told: socket.socket) -> float:
-    """Return when the zone of the hosts is in a NOTIFY."""
+    """Wait for a NOTIFY for example.com, and return its monotonic arrival time."""
     while packet := _acknowledged(told, _PATIENCE_SECONDS):
         if packet[12:].startswith(b"\7example\3com\0"):
             return time.monotonic()
@@ -125,7 +126,7 @@ def _told_at(told: socket.socket) -> float:
 
 
 def _changed_at(port: int, *, answered: bool) -> float:
-    """Ask until the first node's address is in the answer, or is not; return when that was."""
+    """Poll until the first node is present (`answered`) or absent; return the monotonic time."""
     query, address = message(1, "mx1.example.com", "A"), socket.inet_aton(PRIMARIES[0])
     end_at = time.monotonic() + _PATIENCE_SECONDS
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:

@@ -1,4 +1,4 @@
-"""Signed answers: what they cost, how fast they follow a verdict, and 100,000 signed domains."""
+"""Measures DNSSEC: CPU per signed answer, failover in a signed zone, and signing many domains."""
 
 import re
 import time
@@ -33,9 +33,9 @@ _ASKED_BEFORE = 500
 
 
 def of_signed_answers(options: Options) -> list[Section]:
-    """Ask for five names of a signed zone, and change a node's health in one."""
+    """Run the three DNSSEC measurements."""
     title = "Health state change to changed answer, in a signed zone"
-    # With many domains, the server would be busy signing them meanwhile.
+    # Use few domains here, or background signing would disturb the measurement.
     verdict = publish.measure(options, "signedverdict", title, _FEW_DOMAINS, dnssec=True, state=".")
     return [_five_names(options), verdict, _many_domains(options)]
 
@@ -63,7 +63,7 @@ def _five_names(options: Options) -> Section:
 
 
 def _many_domains(options: Options) -> Section:
-    """Have the domains of a profile signed, while some are asked for; then restart the server."""
+    """Time the signing of many domains under a light query load, then time a restart."""
     names = domain_names(options.size(DOMAINS, 500))
     server = variant(_SUBJECT, options.executor, dnssec=True, state=".")
     stream = Stream(options.seconds, options.clients, rate=_RATE, blocking=True)
@@ -71,13 +71,13 @@ def _many_domains(options: Options) -> Section:
         job = Job(directory, free_port(), domains=names)
 
         def load(port: int, number: int, known: int = _ASKED_BEFORE) -> Answered:
-            """Ask for the first names only, or in each round for others: few have signatures."""
+            """Run one round of DNSSEC queries for random domains among the first `known`."""
             asked = questions(names[:known], int(_RATE * options.seconds), seed=number)
             messages = write_messages(directory, asked, dnssec_ok=True)
             return client.drive(stream, options.client, messages, port)
 
         with started([server]) as (one,):
-            # Loads the pages, as it does below.
+            # Fetch /metrics, so that the baseline memory also includes the HTTP application.
             _pending(one)
             alone_bytes = resident_bytes(one.pid)
         program = server.find() or ""
@@ -94,9 +94,10 @@ def _many_domains(options: Options) -> Section:
             quiet = [load(one.port, number) for number in range(max(len(busy), 3))]
             while not (directory / "seals").exists():
                 time.sleep(0.1)
-            # Now the process that signed has ended, too.
+            # Once the signatures are saved, the signing process has exited and uses no memory.
             octets = (resident_bytes(one.pid) - alone_bytes) / len(names)
-        # Newer files would be newer serials, and those new signatures.
+        # Restart without rewriting the files: newer files would change the serials and so
+        # invalidate the saved signatures.
         command = [program, "-m", "rrdns", "-c", str(directory / "rrdns.yaml"), "serve"]
         again = replace(server, write=lambda *_: command)
         with running(again, program, job, server_cpu()) as one:

@@ -1,4 +1,4 @@
-"""A small configuration: how soon the first answer comes, what that costs, and the memory."""
+"""Measures startup time, startup CPU time and memory with a small configuration."""
 
 import time
 from statistics import median
@@ -18,7 +18,7 @@ _SETTLED_SECONDS = 2.0
 
 
 def twenty_targets(options: Options) -> list[Section]:
-    """Start rrdns again and again; all figures are medians, of the server and its checker."""
+    """Start rrdns repeatedly; the figures include its health check process."""
     port = free_port()
     hosts, nodes = hosts_and_nodes(TARGETS)
     health = f"check: ehlo, port: {port}"
@@ -31,7 +31,7 @@ def twenty_targets(options: Options) -> list[Section]:
             with started([server]) as (one,):
                 costs.append(cpu_seconds(one.pid))
                 starts.append(one.start_seconds)
-                # The pages are part of a server, and are loaded for their first client.
+                # The HTTP application is imported lazily; load it so that its memory is counted.
                 for path in ("/api/v1/status", "/metrics"):
                     ask(one.directory / "rrdns.sock", "GET", path)
                 time.sleep(_SETTLED_SECONDS)

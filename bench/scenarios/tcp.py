@@ -15,13 +15,14 @@ from bench.servers.rrdns import NATIVE, PYTHON
 
 CONNECTIONS = 4
 DEPTHS = (100, 10)
-_AT_ONCE = 10  # connections with a query each
-# There the best servers are a few percent apart, and single rounds ten times as far.
+_AT_ONCE = 10  # concurrent connections, each with one query
+# With one connection per query, the best servers differ by a few percent and single rounds by ten
+# times as much. So that load gets more and shorter rounds.
 _MORE_ROUNDS, _SHORTER = 9, 3
 
 
 def pipelined(options: Options) -> list[Section]:
-    """Clients that write many queries together, and one that connects for each."""
+    """Measure clients that pipeline queries, and a client that connects for each query."""
     loads = {}
     with workplace() as directory:
         queries = write_queries(directory)
@@ -42,7 +43,7 @@ def pipelined(options: Options) -> list[Section]:
 
 
 def single_writes(options: Options) -> list[Section]:
-    """dnsperf, which writes each query by itself: as fast as answers come, and at a fixed rate."""
+    """Measure dnsperf, which writes each query separately, at its maximum and at a fixed rate."""
     loads = {}
     with workplace() as directory:
         queries = write_queries(directory)

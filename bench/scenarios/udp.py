@@ -1,4 +1,4 @@
-"""CPU per query over UDP: the mix of five queries under three loads, and names that are absent."""
+"""CPU per query over UDP: five ordinary queries under three loads, and nonexistent names."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -22,7 +22,7 @@ _WARM_UP_SECONDS = 0.2
 
 
 def mix(options: Options) -> list[Section]:
-    """As many queries as keep the server's core busy."""
+    """Send enough queries to keep the server's core busy."""
     stream = Stream(options.seconds, options.clients)
     method = (
         "Five queries in rotation: the A records of four MX hosts, and a customer's MX records."
@@ -33,7 +33,7 @@ def mix(options: Options) -> list[Section]:
 
 
 def closed_loop(options: Options) -> list[Section]:
-    """As fast as dnsperf asks."""
+    """Send queries as fast as dnsperf can."""
     method = (
         f"The same five queries, with {options.outstanding} in flight. dnsperf sends each query"
         " separately, and cannot keep the faster servers busy."
@@ -43,7 +43,7 @@ def closed_loop(options: Options) -> list[Section]:
 
 
 def fixed_rate(options: Options) -> list[Section]:
-    """The same rate for all, low enough that nobody is busy."""
+    """Send all servers the same rate, low enough that none is busy."""
     method = (
         f"The same five queries, from dnsperf at {options.rate:,} queries/s. A query costs more"
         " than at full load, because the server has to wake up more often. PowerDNS is left out:"
@@ -54,7 +54,7 @@ def fixed_rate(options: Options) -> list[Section]:
 
 
 def random_subdomains(options: Options) -> list[Section]:
-    """Names that do not exist, each asked for once in a long while."""
+    """Query many different names that do not exist."""
     count = options.size(RANDOM_NAMES, 5_000)
     names = random_names(count, ("example.com", CUSTOMER))
     method = f"UDP queries for {count:,} names that do not exist, at full load."

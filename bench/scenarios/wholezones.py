@@ -1,4 +1,4 @@
-"""100,000 whole zones of 12 records: CPU per query, start, memory; a change by IXFR."""
+"""Measures 100,000 hosted zones: CPU per query, startup time, memory, and changes by IXFR."""
 
 import os
 import random
@@ -44,17 +44,17 @@ PROFILE_CHANGES = 3
 _ASKED = (("", "MX"), ("", "A"), ("www.", "A"), ("www.", "AAAA"), ("ftp.", "A"))
 _MEGABYTE = 1e6
 _FED = "fed.test"
-# A zone is not asked for more often, however often its primary tells of changes.
+# rrdns limits how often it refreshes a zone, so pause this long between two changes.
 _PAUSE_SECONDS = 0.3
 _PATIENCE_SECONDS = 120.0
 _LOOK_SECONDS = 0.0005
 _SAVED_SECONDS = 1.5
-# A server that takes less than this of a second has settled.
+# A server counts as idle once it uses less CPU time than this per second.
 _REST_SECONDS = 0.05
 
 
 def many_whole_zones(options: Options) -> list[Section]:
-    """Start each server with the same zone files, and ask for names in them at random."""
+    """Write the zone files, compare the servers on them, then time changes in rrdns."""
     count = options.size(ZONES, 300)
     names = domain_names(count)
     with memory_place() as zones:
@@ -63,7 +63,7 @@ def many_whole_zones(options: Options) -> list[Section]:
 
 
 def _beside_others(options: Options, names: Sequence[str], zones: Path) -> list[Section]:
-    """Start each server, see what that took, and ask for names in the zones at random."""
+    """Start each server with the same zone files, and query random names in them."""
     count = len(names)
     servers = options.chosen([variant(NATIVE, "native"), NSD, KNOT])
     job = Job(Path(), 0, domains=names, zones=zones)
@@ -84,7 +84,7 @@ def _beside_others(options: Options, names: Sequence[str], zones: Path) -> list[
 
 
 def beside(what: str, values: Mapping[str, float]) -> dict[str, float]:
-    """Return rrdns's value by each other server's, named ``what/server``."""
+    """Return the ratio of rrdns's value to each other server's, keyed ``what/server``."""
     others = values.keys() - {NATIVE} if NATIVE in values else ()
     return {f"{what}/{name}": values[NATIVE] / values[name] for name in others}
 
@@ -97,7 +97,7 @@ def questions(names: Sequence[str], count: int, seed: int = 3) -> list[tuple[str
 
 
 def _changes(options: Options, names: Sequence[str], zones: Path) -> Section:
-    """Change a record at a primary of one more zone, and the MX of all."""
+    """Time a record change at a primary and a change of the profile, with many and few zones."""
     many, much, profile = _followed(options, names, zones)
     with workplace() as directory:
         write_whole_zones(directory, names[:FEW])
@@ -124,9 +124,10 @@ def _line(count: int, took: Sequence[float], cpu: float, profile: float) -> str:
 def _followed(
     options: Options, names: Sequence[str], zones: Path
 ) -> tuple[list[float], float, float]:
-    """Return the milliseconds until changes are answered, and those of CPU for each change.
+    """Measure changes in one rrdns that serves the given zones.
 
-    The third value are the seconds until a changed profile is.
+    Returns the milliseconds until each record change is served, the CPU milliseconds per change,
+    and the median seconds until a profile change is served.
     """
     with workplace() as directory, primaries([_FED]) as (primary,):
         fed = f"names: [{_FED}], primaries: [{{address: 127.0.0.1, port: {primary.port}}}]"
@@ -141,13 +142,13 @@ def _followed(
         job = Job(directory, free_port(), domains=names, zones=zones)
         with running(server, sys.executable, job, server_cpu()) as up:
             _until_address(up.port, f"192.0.2.{primary.serial}")
-            # After a start, a server takes a core to write all of this down.
+            # After startup, the server is busy writing these state files; wait until it is done.
             for name in ("accepted.zip", "serials.json"):
                 _wait_for(directory / name)
             changes = options.size(CHANGES, 2)
             before = usage(up.pid)
             found = [_change(primary, up.port) for _ in range(changes)]
-            # The last ones are written down a moment later.
+            # Include the CPU time for saving the last changes, which happens after a delay.
             time.sleep(_SAVED_SECONDS)
             cpu_seconds = spent(before, usage(up.pid), os.sysconf("SC_CLK_TCK"))
             numbers = range(options.size(PROFILE_CHANGES, 1))
@@ -156,7 +157,7 @@ def _followed(
 
 
 def _change_profile(up: Running, directory: Path, name: str, preference: int) -> float:
-    """Give the first MX of all zones another preference; return the seconds until a zone has it."""
+    """Change the preference of the profile's first MX; return the seconds until it is served."""
     while True:
         before = usage(up.pid)
         time.sleep(1)
@@ -186,12 +187,12 @@ def _change(primary: Primary, port: int) -> float:
 
 
 def _until_address(port: int, address: str) -> float:
-    """Ask until the website has an address; return when that was."""
+    """Poll until `www` in the transferred zone has the address; return the monotonic time."""
     return _seconds_until(port, message(1, f"www.{_FED}", "A"), socket.inet_aton(address))
 
 
 def _seconds_until(port: int, query: bytes, wanted: bytes) -> float:
-    """Ask until the answer has these octets; return when that was."""
+    """Poll until the answer contains the `wanted` bytes; return the monotonic time."""
     end_at = time.monotonic() + _PATIENCE_SECONDS
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:
         asking.settimeout(0.5)

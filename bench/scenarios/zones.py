@@ -1,4 +1,4 @@
-"""A publish after one changed zone among many: snapshot, table, and what each executor adds."""
+"""Times each step of publishing a change to one zone among many."""
 
 import time
 from collections.abc import Mapping
@@ -24,7 +24,7 @@ CHANGES = 50
 
 @dataclass(frozen=True, slots=True)
 class Publish:
-    """The seconds of one publish, by what they were spent on."""
+    """The seconds that each step of publishing one change took."""
 
     snapshot: float
     table: float
@@ -89,7 +89,7 @@ def measure(zones: int, changes: int, executor: str) -> list[Publish]:
 
 
 def _later(zone: Zone) -> Zone:
-    """Return the zone with the next serial: all that a name does not have is answered otherwise."""
+    """Return the zone with the next serial, which changes all of its negative answers."""
     soa = replace(zone.contents.soa, serial=zone.contents.soa.serial + 1)
     return replace(zone, contents=replace(zone.contents, soa=soa))
 

@@ -1,7 +1,7 @@
-"""The servers that are compared, each set up for the same job as its users would.
+"""The servers that are compared, each configured for the same job in its usual way.
 
-One worker on one port of 127.0.0.1, logging and rate limiting off, nothing kept on disk but in the
-round's directory; see `world` for what they answer.
+Each has one worker on one port of 127.0.0.1, no logging and no rate limiting, and writes only to
+its temporary directory. The module `world` defines the data that they serve.
 """
 
 from bench.servers.bind import BIND

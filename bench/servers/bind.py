@@ -4,7 +4,7 @@ from bench.servers.world import Job, Server, installed, write_zones
 
 
 def write(program: str, job: Job) -> list[str]:
-    """Set up BIND with one thread a worker."""
+    """Configure BIND with one thread per worker."""
     write_zones(job)
     directory = job.directory
     domains = "".join(

@@ -1,4 +1,4 @@
-"""The limit of the socket path: a program that receives and sends, and does nothing in between."""
+"""The baseline: a program that only receives and sends packets, to show the kernel's cost."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ ECHO = "echo"
 
 
 def echo(compiled: Path) -> Server:
-    """Return the echo as a server; it is no name server and knows nothing."""
+    """Return the echo program as a `Server`; its replies are not real DNS answers."""
 
     def write(program: str, job: Job) -> list[str]:
         return [program, str(job.port), str(job.workers)]

@@ -6,7 +6,7 @@ from bench.servers.world import DOMAIN, HOSTS, ZONE, Job, Server, installed
 
 
 def write(program: str, job: Job) -> list[str]:
-    """Set up gdnsd with a thread for TCP; the domains' zone files are links to one."""
+    """Configure gdnsd with one TCP thread; the domains' zone files are hard links."""
     directory = job.directory
     zones = directory / "zones"
     zones.mkdir()
@@ -33,7 +33,7 @@ plugins => {{
     hosts = "".join(f"{host} 60 DYNA multifo!{host}\n" for host in HOSTS)
     (zones / "example.com").write_text(ZONE + hosts)
     (directory / "domain.zone").write_text(DOMAIN)
-    # A file may have 65,000 links on some file systems.
+    # Some file systems allow only 65,000 hard links to one file.
     shared = directory / "domain.zone"
     for number, name in enumerate(job.domains):
         if number and number % 30_000 == 0:

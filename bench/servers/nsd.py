@@ -1,10 +1,10 @@
-"""NSD: static records, rotated; a TCP connection may ask for ever."""
+"""NSD: static records, rotated; no limit on the queries per TCP connection."""
 
 from bench.servers.world import Job, Server, installed, write_zones
 
 
 def write(program: str, job: Job) -> list[str]:
-    """Set up NSD with one server process a worker."""
+    """Configure NSD with one server process per worker."""
     write_zones(job)
     directory = job.directory
     zones = "".join(

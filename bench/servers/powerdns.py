@@ -1,4 +1,4 @@
-"""PowerDNS: the hosts are LUA records that look whether their addresses are up (ifportup)."""
+"""PowerDNS: the hosts are LUA records that check their addresses with ifportup."""
 
 from pathlib import Path
 
@@ -12,7 +12,7 @@ def ifportup(addresses: tuple[str, ...], port: int) -> str:
 
 
 def write(program: str, job: Job) -> list[str]:
-    """Set up PowerDNS with the BIND backend, one receiver a worker, its caches as they come."""
+    """Configure PowerDNS with the BIND backend, one receiver per worker and default caches."""
     directory = job.directory
     hosts = "".join(
         f'{host} 60 LUA A "{ifportup(addresses, job.accepting)}"\n'
@@ -42,6 +42,7 @@ daemon=no
 guardian=no
 disable-syslog=yes
 loglevel=3
+security-poll-suffix=
 receiver-threads={workers}
 distributor-threads=1
 reuseport={"yes" if workers > 1 else "no"}

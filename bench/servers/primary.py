@@ -1,4 +1,4 @@
-"""A primary in this process: one zone, of which one record changes when it is told to."""
+"""A minimal primary server in this process, with one zone and one record that can be changed."""
 
 import socket
 import threading
@@ -20,10 +20,10 @@ _HEADER_OCTETS = 12
 
 
 class Primary:
-    """Answers AXFR and IXFR for `zone` on a port of 127.0.0.1, and tells of changes.
+    """Serves AXFR and IXFR for `zone` on a port of 127.0.0.1, and sends NOTIFY after a change.
 
-    The address of `www` has the serial as its last number. Answers are made before the server is
-    told of a change: they take longer here than a real primary needs.
+    The last byte of the address of `www` is the serial. Responses are built before the NOTIFY is
+    sent, because building them here is slower than in a real primary.
     """
 
     def __init__(self, zone: str) -> None:
@@ -34,9 +34,9 @@ class Primary:
         self.port: int = self._listening.getsockname()[1]
 
     def change(self, port: int) -> tuple[str, float]:
-        """Change the record, and tell the server on `port`.
+        """Change the record, and send a NOTIFY to the server on `port`.
 
-        Returns the new address, and the monotonic time at which the server was told.
+        Returns the new address, and the monotonic time of the NOTIFY.
         """
         before, self.serial = self.serial, self.serial % _HIGHEST + 1
         self._answers = self._made(before)
@@ -63,12 +63,12 @@ class Primary:
                 connection.sendall(framed(query[:2] + answer[2:]))
 
     def close(self) -> None:
-        """Take no more transfers."""
+        """Stop accepting transfers."""
         self._listening.shutdown(socket.SHUT_RDWR)
         self._listening.close()
 
     def _made(self, before: int) -> dict[int, bytes]:
-        """Return the answers by their types; IXFR has what changed since the serial `before`."""
+        """Return the responses by query type; the IXFR has the changes since serial `before`."""
         new, old = (self._record("@", "SOA", _SOA.format(each)) for each in (self.serial, before))
         names = self._record("@", "NS", "ns1.example.com.")
         records = {
@@ -96,7 +96,7 @@ def _address(serial: int) -> str:
 
 @contextmanager
 def primaries(zones: Sequence[str]) -> Iterator[list[Primary]]:
-    """Run a primary for each of some zones."""
+    """Run one primary for each of the zones."""
     found = [Primary(zone) for zone in zones]
     threads = [threading.Thread(target=one.answer, daemon=True) for one in found]
     for thread in threads:

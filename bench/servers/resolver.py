@@ -1,4 +1,4 @@
-"""A resolver on loopback that finds the MX records of every domain as they should be."""
+"""A fake resolver on loopback that returns the expected MX records for every domain."""
 
 import socket
 import subprocess
@@ -20,7 +20,7 @@ class Resolver:
 
     @property
     def asked(self) -> int:
-        """How many questions it has had."""
+        """The number of queries that the resolver has received."""
         self._connection.send(b"?")
         return int(self._connection.recv(64))
 

@@ -1,4 +1,4 @@
-"""rrdns with each of its executors: hosts over nodes, domains by their profile."""
+"""Configures rrdns for the benchmark, with either of its executors."""
 
 import importlib.util
 import sys
@@ -38,14 +38,12 @@ def write(
     dnssec: bool = False,
     transfers: str = "{}",
 ) -> list[str]:
-    """Set rrdns up.
+    """Write rrdns's configuration, and return its command line.
 
-    `http` is where pages are served; `limits` and `health` are what stands in the braces of the
-    configuration's keys of these names.
-    `nodes` are the lines of that key, by default the addresses that all servers have; `hosts` are
-    lines for more hosts, `profiles` for more profiles, `domains` for more sources of domains.
-    `state` is the state directory, and `audit` and `transfers` the values of these keys. With
-    `dnssec` zone and domains are signed.
+    `http`, `audit` and `transfers` are the YAML values of those keys, and `state` is the state
+    directory. `limits` and `health` are the contents of those mappings, without braces. `nodes`
+    replaces the default nodes. `hosts`, `profiles` and `domains` are additional YAML lines. With
+    `dnssec`, the zone and the domains are signed.
     """
     signed = str(dnssec).lower()
     if nodes is None:
@@ -92,9 +90,9 @@ nodes:
 
 
 def variant(name: str, executor: str, *, answers: bool = True, **settings: Any) -> Server:
-    """Return rrdns with an executor and other settings of `write` under a name.
+    """Return rrdns as a named `Server`; `settings` are passed to `write`.
 
-    `answers` is false where its settings make it answer otherwise than all servers do.
+    Set `answers` to false if the settings make its answers differ from the other servers'.
     """
 
     def find() -> str | None:

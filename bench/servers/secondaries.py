@@ -1,4 +1,4 @@
-"""Knot, BIND, NSD and PowerDNS as secondaries, by the configurations that we ship for them."""
+"""Runs Knot, BIND, NSD and PowerDNS as secondaries, with the configurations that rrdns ships."""
 
 import subprocess
 from collections.abc import Callable, Mapping, Sequence
@@ -14,9 +14,9 @@ PDNS_SCHEMA = Path("/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql")
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where a secondary listens, and its primary; `secret` is their key in Base64.
+    """The addresses of a secondary and its primary; `secret` is their TSIG key in Base64.
 
-    `listed` are more zones for a secondary that reads no catalog.
+    `listed` names additional zones for a secondary that cannot read a catalog zone.
     """
 
     address: str
@@ -29,7 +29,7 @@ class Place:
 
     @property
     def words(self) -> Mapping[str, str]:
-        """What the shipped files leave open."""
+        """The values for the placeholders in the shipped configuration files."""
         return {"SECRET": self.secret}
 
 
@@ -70,7 +70,8 @@ def _powerdns(place: Place) -> list[str]:
     return shipped.powerdns(SHIPPED / "pdns.conf", place, {})
 
 
-# For each kind, its program, and what writes its files and returns its arguments.
+# For each server: its program name, and the function that writes its files and returns its
+# arguments.
 KINDS: Mapping[str, tuple[str, Callable[[Place], list[str]]]] = {
     "knot": ("knotd", _knot),
     "bind": ("named", _bind),
@@ -80,7 +81,7 @@ KINDS: Mapping[str, tuple[str, Callable[[Place], list[str]]]] = {
 
 
 def command(kind: str, place: Place) -> list[str] | None:
-    """Write the files of a secondary and return its command line; None: it is not installed."""
+    """Write a secondary's files and return its command line, or None if it is not installed."""
     name, write = KINDS[kind]
     program = installed(name)()
     return None if program is None else [program, *write(place)]

@@ -1,6 +1,7 @@
-"""Knot, BIND and PowerDNS by the configurations that we ship for them, run beside each other.
+"""Adapts the shipped Knot, BIND and PowerDNS configurations, so that several can run at once.
 
-Each function writes a shipped file, adapted to a site, and returns the arguments of its server.
+Each function writes a configuration with the given address, port and directory, and returns the
+server's arguments.
 """
 
 from collections.abc import Mapping
@@ -13,23 +14,23 @@ class Site(Protocol):
 
     @property
     def address(self) -> str:
-        """The address it listens on."""
+        """The address that the server listens on."""
 
     @property
     def port(self) -> int:
-        """Its port there."""
+        """The port that the server listens on."""
 
     @property
     def directory(self) -> Path:
-        """The directory for its files."""
+        """The directory for the server's files."""
 
     @property
     def words(self) -> Mapping[str, str]:
-        """What shipped files leave open, such as SECRET, with its values here."""
+        """The values for placeholders in the shipped files, such as SECRET."""
 
 
 def adapted(shipped: Path, site: Site, changes: Mapping[str, str]) -> str:
-    """Return a shipped file with the site's words, and with `changes`, which must all apply."""
+    """Return a shipped file's text with placeholders filled in and all `changes` applied."""
     text = shipped.read_text()
     for old, new in changes.items():
         assert old in text, f"{old} is not in {shipped.name}"
@@ -40,14 +41,14 @@ def adapted(shipped: Path, site: Site, changes: Mapping[str, str]) -> str:
 
 
 def written(shipped: Path, site: Site, changes: Mapping[str, str], more: str = "") -> str:
-    """Write a shipped file, adapted and with more text, into the site; return its path."""
+    """Write an adapted file, followed by `more`, to the site's directory; return its path."""
     path = site.directory / shipped.name
     path.write_text(adapted(shipped, site, changes) + more)
     return str(path)
 
 
 def knot(shipped: Path, site: Site, changes: Mapping[str, str]) -> list[str]:
-    """Prepare knotd."""
+    """Write knotd's configuration and return its arguments."""
     path = written(shipped, site, {
         "listen: 0.0.0.0@53\n    listen: ::@53": f"listen: {site.address}@{site.port}\n"
                                                 f"    rundir: {site.directory}",
@@ -58,7 +59,7 @@ def knot(shipped: Path, site: Site, changes: Mapping[str, str]) -> list[str]:
 
 
 def bind(shipped: Path, site: Site, changes: Mapping[str, str]) -> list[str]:
-    """Prepare named."""
+    """Write named's configuration and return its arguments."""
     path = written(shipped, site, {
         "listen-on port 53 { any; };": f"listen-on port {site.port} {{ {site.address}; }};",
         "listen-on-v6 port 53 { any; };": "listen-on-v6 { none; };"
@@ -71,7 +72,7 @@ def bind(shipped: Path, site: Site, changes: Mapping[str, str]) -> list[str]:
 
 
 def powerdns(shipped: Path, site: Site, changes: Mapping[str, str]) -> list[str]:
-    """Prepare pdns_server; its database is the caller's."""
+    """Write pdns_server's configuration and return its arguments; it needs a ready database."""
     written(shipped, site, {
         "/var/lib/powerdns": str(site.directory),
         "local-address=0.0.0.0,::": f"local-address={site.address}\n"

@@ -1,4 +1,4 @@
-"""Knot and NSD with example.com signed by one key, as rrdns signs it; BIND's tools do that."""
+"""Signs example.com for Knot and NSD with BIND's tools, using a single key as rrdns does."""
 
 import subprocess
 from collections.abc import Callable
@@ -10,7 +10,7 @@ _ZONE = "example.com"
 
 
 def signed(server: Server) -> Server:
-    """Return a server of zone files that has the zone signed."""
+    """Return a variant of a zone-file server that serves the signed zone."""
 
     def find() -> str | None:
         return server.find() if _KEYGEN() and _SIGNZONE() else None

@@ -1,7 +1,7 @@
-"""What every server is set up to answer: mx1 to mx4 of example.com, and filtered domains.
+"""The data that every server serves: mx1 to mx4 in example.com, and the filtered domains.
 
-The hosts have three addresses each, rotated; a domain has four MX records. The addresses are on
-loopback, where something accepts their connections: PowerDNS looks whether they are up.
+Each host has three rotating addresses, and each domain four MX records. The addresses are on
+loopback and accept connections, because PowerDNS checks whether they are up.
 """
 
 import shutil
@@ -20,7 +20,7 @@ $TTL 3600
 @ SOA ns1.example.com. hostmaster.example.com. 1 7200 900 1209600 60
 @ NS ns1.example.com.
 """
-# Below the delegation every server has a referral to give.
+# Every server answers names below this delegation with a referral.
 ZONE = HEAD + "ns1 A 127.0.0.1\naway NS ns1.elsewhere.test.\n"
 DOMAIN = HEAD + "".join(
     f"@ MX {preference} {host}.example.com.\n" for host, preference in PREFERENCES.items()
@@ -46,11 +46,11 @@ ftp CNAME www
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """What a server is to do: its port of 127.0.0.1, its files' directory, its domains.
+    """A server's task: its port on 127.0.0.1, the directory for its files, and its domains.
 
-    `accepting` is the port of the hosts' addresses where connections are accepted. `workers` are
-    loops, threads or processes over UDP. `zones` is a directory in which `write_whole_zones` has
-    written a zone file for each domain; without it, all domains answer alike.
+    `accepting` is the port on which the hosts' addresses accept connections. `workers` is the
+    number of UDP loops, threads or processes. `zones` is a directory filled by `write_whole_zones`;
+    without it, all domains have the same records.
     """
 
     directory: Path
@@ -61,16 +61,16 @@ class Job:
     zones: Path | None = None
 
     def file_of(self, domain: str) -> str:
-        """Return the name of a domain's zone file, as seen from the directory."""
+        """Return the path of a domain's zone file, relative to the server's directory."""
         return "domain.zone" if self.zones is None else f"{self.zones}/{domain}.zone"
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """One program: `write` makes its files and returns its command line.
+    """A DNS server program; `write` creates its files and returns its command line.
 
-    `find` returns its path, None where it is not installed. `answers` is false where the replies
-    are not those that all servers give: the echo's are of the right size only.
+    `find` returns its path, or None if it is not installed. `answers` is false if its replies
+    differ from the common data and so cannot be verified.
     """
 
     name: str
@@ -96,7 +96,7 @@ def write_whole_zones(directory: Path, domains: Sequence[str]) -> None:
 
 
 def installed(name: str) -> Callable[[], str | None]:
-    """Return a function that finds a program on the path or where Debian keeps daemons."""
+    """Return a function that looks for a program on the PATH and in Debian's sbin directories."""
 
     def find() -> str | None:
         return shutil.which(name) or shutil.which(name, path="/usr/sbin:/usr/local/sbin:/sbin")

@@ -1,4 +1,4 @@
-"""Ending the benchmark also ends the programs that it started."""
+"""Terminating the benchmark also stops the programs that it started."""
 
 import subprocess
 import sys
@@ -8,7 +8,7 @@ import pytest
 
 from bench.measure.ending import run
 
-# Ends a sleeping child of its own when it is told to end, and says so.
+# A program that kills its child on SIGTERM, and writes the child's exit status to a file.
 ORDERLY = """\
 import pathlib, subprocess, sys
 from bench.measure.ending import end_in_order
@@ -22,7 +22,7 @@ finally:
 """
 
 
-def test_a_program_that_takes_too_long_is_told_to_end(tmp_path: Path) -> None:
+def test_a_program_that_takes_too_long_gets_sigterm(tmp_path: Path) -> None:
     told = tmp_path / "told"
     with pytest.raises(subprocess.TimeoutExpired):
         run([sys.executable, "-c", ORDERLY, str(told)], timeout_seconds=3.0)

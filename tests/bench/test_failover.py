@@ -1,4 +1,4 @@
-"""The comparison of failovers: who is asked for what, what counts as seen, and the table."""
+"""The failover benchmark: its trials, the servers' configurations, and its tables."""
 
 import json
 import time
@@ -17,7 +17,7 @@ from rrdns.model.index import targets_of
 
 
 class Node:
-    """A node that fails at once, and an asker whose server sees it or does not."""
+    """A fake node that fails and recovers immediately, and counts its failures."""
 
     def __init__(self) -> None:
         self.up = True
@@ -32,7 +32,7 @@ class Node:
 
 
 class Witness(Asker):
-    """Asks no server: `sees` and `forgives` say whether it notices failures and returns."""
+    """A fake DNS client; `sees` and `forgives` say if its server detects failure and recovery."""
 
     def __init__(self, node: Node, *, sees: bool = True, forgives: bool = True) -> None:
         super().__init__(9, Kind.DEATH, "127.0.0.1")
@@ -92,7 +92,7 @@ def test_every_server_has_nodes_of_its_own() -> None:
 
 
 @pytest.mark.parametrize("contestant", CONTESTANTS, ids=lambda one: str(one.name))
-def test_every_server_is_told_of_all_nodes(tmp_path: Path, contestant: Contestant) -> None:
+def test_every_server_is_configured_with_all_nodes(tmp_path: Path, contestant: Contestant) -> None:
     hosts = addresses(1)
     assert contestant.write("program", tmp_path, 5399, hosts)[0] == "program"
     text = "".join(path.read_text() for path in tmp_path.rglob("*") if path.is_file())
@@ -101,7 +101,7 @@ def test_every_server_is_told_of_all_nodes(tmp_path: Path, contestant: Contestan
     assert all(kind.value in text for kind in Kind)
 
 
-def test_cells_tell_median_longest_and_number() -> None:
+def test_cells_show_median_longest_and_number() -> None:
     assert shown([1.0, 3.0, 2.0], 40.0) == "2.0 (3.0; 3)"
     assert shown([1.0, None], 40.0) == "1.0 (1.0; 1), not within 40 s"
     assert shown([None], 40.0) == "not within 40 s"
@@ -109,18 +109,19 @@ def test_cells_tell_median_longest_and_number() -> None:
 
 
 def test_the_table_has_two_lines_a_failure_and_a_column_a_server() -> None:
-    told = {
+    printed = {
         "rrdns": {"death": {"out": [1.0], "back": [3.0]}, "stop": {"out": [20.0], "back": [1.0]}},
         "gdnsd": {"death": {"out": [None], "back": []}, "stop": {"out": [None], "back": []}},
     }
-    made = section(read(json.dumps(told)), 40.0)
+    made = section(read(json.dumps(printed)), 40.0)
     table = [line for line in made.lines if line.startswith("| ")]
     assert table == [
         "| event | rrdns | gdnsd |",
-        "| process dies (connections are refused): out | 1.0 (1.0; 1) | not within 40 s |",
-        "| its return: back | 3.0 (3.0; 1) | - |",
-        "| process is stopped (connects, then silence): out | 20.0 (20.0; 1) | not within 40 s |",
-        "| its return: back | 1.0 (1.0; 1) | - |",
+        "| dead node (refuses connections): removed | 1.0 (1.0; 1) | not within 40 s |",
+        "| restored after recovery | 3.0 (3.0; 1) | - |",
+        "| hung node (accepts connections, never greets): removed | 20.0 (20.0; 1)"
+        " | not within 40 s |",
+        "| restored after recovery | 1.0 (1.0; 1) | - |",
     ]
     assert made.figures == {
         "out/death/rrdns": 1.0,
@@ -128,6 +129,24 @@ def test_the_table_has_two_lines_a_failure_and_a_column_a_server() -> None:
         "out/stop/rrdns": 20.0,
         "back/stop/rrdns": 1.0,
     }
+
+
+def test_the_summary_gives_default_and_tuned_times_and_mentions_the_ttl() -> None:
+    found = {
+        "rrdns": {Kind.DEATH: Seen([1.0, 3.0, 2.0])},
+        "gdnsd": {Kind.DEATH: Seen([None])},
+        "gdnsd, 3 s": {Kind.DEATH: Seen([5.0, 6.0, None])},
+        "PowerDNS": {Kind.DEATH: Seen([None])},
+        "PowerDNS, 1 s": {Kind.DEATH: Seen([1.0, None])},
+    }
+    (row,) = section(found, 40.0).headlines
+    assert row.cells == {
+        "rrdns": "2.0 s",
+        "gdnsd": "not within 40 s; tuned: 6.0 s",
+        "PowerDNS": "not within 40 s",
+    }
+    assert "3 trials" in row.note
+    assert "TTL" in row.note
 
 
 def test_a_cluster_is_compared_by_its_last_member() -> None:
@@ -147,7 +166,7 @@ def test_a_cluster_is_compared_by_its_last_member() -> None:
         "override": 0.4,
         "p99": 500.0,
     }
-    assert "| the last of three members | 2.00 (3.00) |" in found.lines
+    assert "| failover of the last cluster member, s | median 2.00, longest 3.00 |" in found.lines
 
 
 def test_the_configuration_of_the_comparison_is_valid(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""The pure parts of the benchmark: /proc's figures, what the loads print, the tables."""
+"""The benchmark's parsers and statistics: /proc, the load generators' output, the tables."""
 
 import os
 import subprocess
@@ -25,7 +25,7 @@ from bench.measure.cpu import (
 )
 from bench.measure.rounds import in_turn
 from bench.measure.running import Round
-from bench.report.tables import compared, ratio, table
+from bench.report.tables import compared, cpu_ratios, relative, spread, table, with_spread
 
 DNSPERF = """\
 DNS Performance Testing Tool
@@ -95,7 +95,7 @@ def test_a_stat_line_is_read_past_the_commands_parentheses() -> None:
     assert parse_stat(_stat(7, 1, 5, 150, 50, 20, 30), 100) == Process(7, 1, 5, 2.0, 0.5)
 
 
-def test_the_tree_has_descendants_and_those_who_left_the_family() -> None:
+def test_the_tree_has_descendants_and_orphans_of_the_same_session() -> None:
     root = Process(10, 1, 10, 1.0, 0.25)
     child = Process(11, 10, 10, 2.0, 0.0)
     grandchild = Process(12, 11, 12, 4.0, 0.0)
@@ -151,7 +151,7 @@ def test_our_own_clients_report_is_read() -> None:
     assert read_report(report) == Answered(10, 9, 1, 8, 0.5, 0.25, 0.2, 0.75, 0.125)
 
 
-# --- rounds to tables -------------------------------------------------------------------------
+# Paired rounds and their tables.
 
 
 def _round(us: float, queries: int = 1000) -> Round:
@@ -165,19 +165,29 @@ def test_every_other_round_goes_backwards() -> None:
 def test_ratios_are_medians_of_pairs_of_rounds() -> None:
     ours = [_round(6.0), _round(12.0), _round(9.0)]
     theirs = [_round(6.0), _round(6.0), _round(6.0)]
-    assert ratio(ours, theirs) == pytest.approx(1.5)
+    assert cpu_ratios(ours, theirs) == pytest.approx([1.0, 2.0, 1.5])
     assert table({"rrdns": ours, "nsd": theirs}, ["rrdns"]) == [
-        "| server | answered | queries/s | of a core | CPU us/query | lowest to highest"
-        " | rrdns's by its |",
-        "|---|--:|--:|--:|--:|--:|--:|",
-        "| rrdns | 3,000 | 2,000 | 2% | 9.00 | 6.00 to 12.00 | 1.00 |",
-        "| nsd | 3,000 | 2,000 | 1% | 6.00 | 6.00 to 6.00 | 1.50 |",
+        "| server | queries/s | core usage | CPU per query, µs | rrdns: ratio to this row |",
+        "|---|--:|--:|--:|--:|",
+        "| rrdns | 2,000 | 2% | 9.00 | - |",
+        "| NSD | 2,000 | 1% | 6.00 | 1.50 |",
     ]
+
+
+def test_the_spread_is_the_middle_half_of_at_least_five_samples() -> None:
+    assert spread([100.0, 2.0, 1.0, 4.0, 3.0]) == (2.0, 4.0)
+    assert spread([1.0, 2.0, 3.0, 4.0]) is None
+    assert with_spread([100.0, 2.0, 1.0, 4.0, 3.0], 1) == "3.0 (2.0 to 4.0)"
+    assert with_spread([1.0, 2.0]) == "1.50"
+
+
+def test_unpaired_samples_are_divided_by_the_median_of_the_baseline() -> None:
+    assert relative([2.0, 6.0], [1.0, 2.0, 9.0]) == [1.0, 3.0]
 
 
 def test_a_missing_subject_has_no_column_and_no_figures() -> None:
     section = compared("mix", "Five", {"knot": [_round(5.0)]}, ["rrdns"])
-    assert section.lines[2:] == ["| knot | 1,000 | 2,000 | 1% | 5.00 | 5.00 to 5.00 |"]
+    assert section.lines[2:] == ["| Knot | 2,000 | 1% | 5.00 |"]
     assert not section.figures
     assert section.bars == {"knot": pytest.approx(5.0)}
 

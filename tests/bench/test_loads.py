@@ -1,4 +1,4 @@
-"""The benchmark's own clients, against small servers of the test; and what they ask."""
+"""The benchmark's load generators and their queries, tested against small local servers."""
 
 import socket
 import struct
@@ -39,7 +39,7 @@ def test_random_names_differ_and_are_the_same_in_every_run() -> None:
     assert sum(name.endswith(".customer.test") for name, _ in names) == 500
 
 
-# --- the pipelining client --------------------------------------------------------------------
+# The pipelining TCP client.
 
 
 @contextmanager
@@ -66,7 +66,7 @@ def _tcp(serve: Callable[[socket.socket], None]) -> Iterator[int]:
 
 
 def _echo(peer: socket.socket) -> None:
-    # Cut anywhere, so that the client meets messages in parts.
+    # Echo in odd-sized pieces, so that the client receives partial messages.
     with peer:
         while data := peer.recv(37):
             peer.sendall(data)
@@ -95,7 +95,7 @@ def test_the_pipelining_client_says_that_it_was_cut() -> None:
         pipelining.run(port, queries, connections=1, seconds=0.2)
 
 
-# --- the flood --------------------------------------------------------------------------------
+# The UDP flood.
 
 
 def test_the_flood_keeps_its_rate_and_counts_answers() -> None:
@@ -131,11 +131,11 @@ def test_the_floods_table_has_a_line_for_each_kind() -> None:
     assert flood_table(rounds)[2:] == [
         "| rrdns | no | 495 | 1.00% | 0.25 | 0.25 | - | - | - |",
         "| rrdns | yes | 495 | 1.00% | 0.25 | 0.12 | 1,000 | 250 | 500 |",
-        "| nsd | yes | 495 | 1.00% | 0.25 | 0.12 | 1,000 | 750 | - |",
+        "| NSD | yes | 495 | 1.00% | 0.25 | 0.12 | 1,000 | 750 | - |",
     ]
 
 
-def test_what_a_flood_leaves_is_a_median_of_pairs() -> None:
+def test_the_share_answered_during_a_flood_is_a_median_of_pairs() -> None:
     def answered(count: int) -> Flooded:
         return Flooded(Round(Answered(count, count, 0, count, 1.0), 0.5), None, None)
 

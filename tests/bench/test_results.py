@@ -1,86 +1,156 @@
-"""What the benchmark writes: goals met and missed, results.md, the chart."""
+"""The benchmark's report: goal outcomes, the summary, saved results and the chart."""
 
 import xml.etree.ElementTree as ElementTree
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from bench.measure.machine import machine, version_in
-from bench.measure.options import Options
 from bench.report.chart import chart, full_scale
-from bench.report.goals import GOALS, Goal, goal_table
-from bench.report.results import Report, markdown, write_results
-from bench.report.tables import Section
+from bench.report.explanations import EXPLANATIONS
+from bench.report.goals import GOALS, Goal, Verdict, outcomes
+from bench.report.results import (
+    UNEXPLAINED,
+    Report,
+    load,
+    markdown,
+    save,
+    unexplained,
+    write_results,
+)
+from bench.report.summary import summary
+from bench.report.tables import Headline, Section
 
 SVG = "{http://www.w3.org/2000/svg}"
-
-
-def _report(*sections: Section, quick: bool = False) -> Report:
-    options = Options(
-        dnsperf="dnsperf",
-        client=Path("client"),
-        echo=Path("echo"),
-        smtp=Path("smtp"),
-        resolver=Path("resolver"),
-        rounds=5,
-        seconds=2.0,
-        clients=10,
-        outstanding=100,
-        rate=20_000,
-        flood=50_000,
-        executor="native",
-        quick=quick,
-        only=frozenset(),
-    )
-    versions = {"nsd": "4.6.1"}
-    return Report("2026-11-21", "A CPU", "abc", versions, 0.5, ["bind"], options, [*sections])
-
-
 MIX = Section(
-    "mix", "Five", ["| a |"], {"rrdns/gdnsd": 0.9, "rrdns/nsd": 0.9}, {"rrdns": 3.0, "nsd": 4.0}
+    "mix",
+    "UDP, at full load",
+    ["| a |"],
+    {"rrdns/gdnsd": 1.01, "rrdns/nsd": 0.9, "rrdns/knot": 0.5, "rrdns/powerdns": 0.5},
+    {"rrdns": 3.0, "nsd": 4.0},
+    {"rrdns/gdnsd": (0.97, 1.04), "rrdns/nsd": (0.86, 0.95)},
+)
+FILTERS = Section(
+    "filters", "Filters", ["| b |"], headlines=[Headline("Removed", {"rrdns": "2 of 2"}, "A note.")]
 )
 
 
-def test_goals_are_met_or_missed_and_those_that_were_not_measured_are_left_out() -> None:
-    assert goal_table([MIX])[2:] == [
-        "| five queries over UDP, native: CPU per query by gdnsd's | <= 1.00 x | 0.90 x | met |",
-        "| five queries over UDP, native: CPU per query by nsd's | <= 0.85 x | 0.90 x"
-        " | **missed** |",
-    ]
+def _report(*sections: Section, quick: bool = False) -> Report:
+    versions = {"nsd": "4.6.1"}
+    return Report("2026-11-21", "A CPU", "abc", versions, 0.5, ["bind"], 5, 2.0, quick, [*sections])
 
 
-def test_a_goal_may_ask_for_at_least_so_much() -> None:
-    goal = Goal("rate", "loops.ratio", 1.7, " x", at_least=True)
-    assert (goal.is_met(1.8), goal.is_met(1.6)) == (True, False)
-    assert goal_table([Section("loops", "", [], {"ratio": 1.75})])[2].endswith(
-        "| >= 1.70 x | 1.75 x | met |"
+def _parts(report: Report) -> dict[str, str]:
+    """Return the text of results.md by heading."""
+    parts = "\n".join(markdown(report, charted=True)).split("\n## ")
+    return dict(part.partition("\n")[::2] for part in parts)
+
+
+@pytest.mark.parametrize(
+    ("key", "name", "samples", "verdict"),
+    [
+        ("publish", "verdict_ms", [1.0, 1.5, 2.0, 3.0, 4.0], Verdict.MET),
+        ("publish", "verdict_ms", [1.4, 1.9, 2.2, 2.5, 4.9], Verdict.ON_A_PAR),
+        ("publish", "verdict_ms", [0.1, 2.1, 2.2, 2.5, 4.9], Verdict.MISSED),
+        ("publish", "verdict_ms", [1.0, 2.1, 2.2], Verdict.MISSED),
+        ("loops", "ratio", [1.8], Verdict.MET),
+        ("loops", "ratio", [1.4, 1.5, 1.6, 1.75, 1.8], Verdict.ON_A_PAR),
+        ("loops", "ratio", [1.4, 1.5, 1.6, 1.65, 1.8], Verdict.MISSED),
+    ],
+)
+def test_a_goal_is_on_a_par_only_if_its_limit_is_within_the_spread(
+    key: str, name: str, samples: list[float], verdict: Verdict
+) -> None:
+    (outcome,) = outcomes([Section(key, "", []).with_samples({name: samples})])
+    assert outcome.verdict is verdict
+
+
+def test_a_value_is_not_rounded_to_its_limit() -> None:
+    goal = Goal("time", "a.b", 2.0, " ms", 1)
+    assert (goal.bound, goal.shown(2.04), goal.shown(2.3)) == (
+        "at most 2.0 ms",
+        "2.04 ms",
+        "2.3 ms",
     )
 
 
-def test_every_goal_is_of_a_figure_of_its_own() -> None:
-    assert len({goal.figure for goal in GOALS}) == len(GOALS)
+def test_goals_are_unique_and_every_explanation_belongs_to_one() -> None:
+    figures = {goal.figure for goal in GOALS}
+    assert len(figures) == len(GOALS)
+    assert set(EXPLANATIONS) <= figures
 
 
-def test_results_say_where_when_and_what_is_missing() -> None:
-    text = "\n".join(markdown(_report(MIX), charted=True))
-    for part in (
-        "2026-11-21; rrdns at abc; nsd 4.6.1",
+def test_the_report_opens_with_the_summary_and_lists_each_goal_under_its_verdict() -> None:
+    parts = _parts(_report(MIX, FILTERS))
+    assert list(parts) == [
+        *("# Benchmark results", "Summary", "Conditions"),
+        *("Goals missed", "Goals on a par", "Goals met", MIX.title, "Filters"),
+    ]
+    assert "Goals: 1 met, 1 on a par, 2 missed." in parts["Conditions"]
+    assert "| CPU ratio to gdnsd | at most 1.00 | 1.01 (0.97 to 1.04) |" in parts["Goals on a par"]
+    assert "(#udp-at-full-load) | CPU ratio to Knot: at most 0.92 |" in parts["Goals met"]
+
+
+def test_a_missed_goal_shows_its_explanation_or_that_it_has_none() -> None:
+    nsd, powerdns = _parts(_report(MIX))["Goals missed"].strip().splitlines()
+    assert "CPU ratio to NSD: **0.90 (0.86 to 0.95)**, goal at most 0.85." in nsd
+    assert nsd.endswith(EXPLANATIONS["mix.rrdns/nsd"])
+    assert powerdns.endswith(UNEXPLAINED)
+    assert unexplained(_report(MIX)) == ["mix.rrdns/powerdns"]
+
+
+def test_the_summary_starts_with_the_filters_and_numbers_its_notes() -> None:
+    lines = summary([MIX, FILTERS])
+    assert lines[0] == "| measurement | rrdns | gdnsd | PowerDNS | NSD |"
+    assert lines[2:4] == [
+        "| Removed [1] | 2 of 2 | - | - | - |",
+        "| CPU per UDP query at full load [2] | 3.0 µs | ratio 1.01 | ratio 0.50 | ratio 0.90 |",
+    ]
+    assert lines[-1].startswith("1. A note.\n2. ")
+
+
+@pytest.mark.parametrize(
+    ("usual", "at_a_fixed_rate", "words"),
+    [
+        ((0.8, 0.9), (1.02, 1.1), "on a par with gdnsd"),
+        ((0.8, 0.9), (0.9, 0.99), "lower than with gdnsd"),
+        ((1.1, 1.2), (1.02, 1.1), "higher than with gdnsd"),
+    ],
+)
+def test_every_udp_load_counts_in_the_comparison_with_gdnsd(
+    usual: tuple[float, float], at_a_fixed_rate: tuple[float, float], words: str
+) -> None:
+    spreads = {"mix": usual, "closed": usual, "fixed": at_a_fixed_rate}
+    loads = [replace(MIX, key=key, spreads={"rrdns/gdnsd": one}) for key, one in spreads.items()]
+    assert words in "\n".join(summary(loads))
+    assert words not in "\n".join(summary(loads[:2]))
+
+
+def test_the_report_states_the_conditions_of_the_run() -> None:
+    parts = _parts(_report(MIX))
+    for words in (
+        "2026-11-21: rrdns at commit abc; NSD 4.6.1",
         "A CPU; load average 0.5",
-        "medians of 5 paired rounds of 2 s",
-        "left out: bind",
+        "median of 5 rounds of 2 s",
+        "not measured: BIND",
         "(results.svg)",
-        "## Goals",
-        "## Five\n\n| a |",
     ):
-        assert part in text
-    assert "quick" not in text
+        assert words in parts["Conditions"]
+    assert not parts["# Benchmark results"].strip()
 
 
-def test_a_quick_run_says_so_and_a_run_without_goals_has_no_table_of_them() -> None:
-    text = "\n".join(markdown(_report(Section("other", "T", []), quick=True), charted=False))
-    assert "a quick run: its figures mean little" in text
-    assert "## Goals" not in text
-    assert "svg" not in text
+def test_a_quick_run_says_so_and_a_report_has_no_empty_tables() -> None:
+    text = "\n".join(markdown(_report(Section("other", "T", ["x"]), quick=True), charted=False))
+    assert "quick run" in text
+    assert not any(words in text for words in ("Goals", "Summary", "svg", "|"))
+
+
+def test_a_saved_report_renders_the_same_text(tmp_path: Path) -> None:
+    report = _report(MIX, FILTERS, Section("attacks", "T", ["x"], {"out": float("inf")}))
+    report.unfinished["tcp"] = "timed out"
+    save(report, tmp_path / "results.json")
+    assert _parts(load(tmp_path / "results.json")) == _parts(report)
 
 
 def test_results_are_written_with_a_chart_where_there_is_something_to_draw(tmp_path: Path) -> None:
@@ -114,7 +184,7 @@ def test_bars_of_one_size_are_all_whole() -> None:
     assert full_scale({"a": 3.0}) == 3.0
 
 
-def test_the_machine_is_told_without_its_name() -> None:
+def test_the_machine_is_described_without_its_host_name() -> None:
     assert " cores, Linux " in machine()
     assert version_in("NSD version 4.6.1\nWritten by") == "4.6.1"
     assert version_in("gdnsd: invalid option") is None

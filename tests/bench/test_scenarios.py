@@ -1,4 +1,4 @@
-"""What the benchmark's scenarios compute of what they saw, and what they ask."""
+"""The inputs that the benchmark's scenarios generate, and the figures that they compute."""
 
 import ipaddress
 from pathlib import Path
@@ -9,22 +9,22 @@ from bench.loads.burst import Burst
 from bench.loads.client import Stream, together
 from bench.loads.dnsperf import Answered
 from bench.loads.names import domain_names, questions, typical, wire_octets
-from bench.loads.reloads import Reloads, lines_of
+from bench.loads.reloads import Reloads, rows_of
 from bench.loads.smtp import read_log
 from bench.measure.profiling import KERNEL, parse
 from bench.scenarios import EXTRA, SCENARIOS
 from bench.scenarios.domains import beside_the_best
-from bench.scenarios.latency import ratio_of_p99
-from bench.scenarios.loops import ratio_of_rates
+from bench.scenarios.latency import p99_ratios
+from bench.scenarios.loops import rate_ratios
 from bench.scenarios.million import octets_beyond
 from bench.scenarios.probes import hosts_and_nodes, intervals
-from bench.scenarios.profile import split_us
+from bench.scenarios.profile import shares
 from bench.scenarios.publish import NODES, nodes
 from bench.scenarios.zones import measure as publish_zones
 from bench.servers import SERVERS
 from bench.servers.world import Job, Server
 
-# --- names ------------------------------------------------------------------------------------
+# Generated domain names and queries.
 
 
 def test_names_of_domains_differ_and_are_the_same_in_every_run() -> None:
@@ -35,7 +35,7 @@ def test_names_of_domains_differ_and_are_the_same_in_every_run() -> None:
     assert len(typical(names)) == sorted(map(len, names))[1000]
 
 
-def test_questions_are_for_names_at_random() -> None:
+def test_queries_are_for_random_names() -> None:
     names = domain_names(100)
     asked = questions(names, 500)
     assert len(asked) == 500
@@ -43,12 +43,12 @@ def test_questions_are_for_names_at_random() -> None:
     assert len({name for name, _ in asked}) > 90
 
 
-def test_octets_of_names_are_those_of_the_wire() -> None:
+def test_names_are_measured_in_wire_format() -> None:
     assert wire_octets(["ab.test"]) == len(b"\2ab\4test\0")
     assert octets_beyond(5_000 + 9 * 100, ["ab.test"] * 100) == pytest.approx(50)
 
 
-# --- what the scenarios compute ---------------------------------------------------------------
+# The figures that the scenarios compute.
 
 
 def _answered(rate: float = 1.0, p99: float = 0.0) -> Answered:
@@ -61,7 +61,7 @@ def test_several_clients_count_as_one() -> None:
     assert (seen.seconds, seen.p99_seconds, seen.load_cpu_seconds) == (180.0, 0.25, 1.0)
 
 
-def test_the_clients_command_says_how_it_asks(tmp_path: Path) -> None:
+def test_the_clients_command_has_all_settings(tmp_path: Path) -> None:
     free = Stream(1.5).command(Path("client"), tmp_path / "m", 53)
     paced = Stream(1.5, rate=100, expected="NXDOMAIN", blocking=True)
     assert free == ["client", "53", str(tmp_path / "m"), "1.5", "10", "500", "0.0", "0", "0"]
@@ -73,10 +73,10 @@ def test_latencies_and_rates_are_compared_in_pairs() -> None:
         "rrdns": [_answered(p99=1.0), _answered(p99=2.0), _answered(p99=4.0)],
         "nsd": [_answered(p99=2.0), _answered(p99=2.0), _answered(p99=2.0)],
     }
-    assert ratio_of_p99(rounds, "rrdns", "nsd") == pytest.approx(1.0)
+    assert p99_ratios(rounds, "rrdns", "nsd") == pytest.approx([0.5, 1.0, 2.0])
     two = [Burst(100, 100, seconds, 0.1) for seconds in (1.0, 2.0, 1.0)]
     one = [Burst(100, 100, seconds, 0.1) for seconds in (2.0, 3.0, 1.0)]
-    assert ratio_of_rates(two, one) == pytest.approx(1.5)
+    assert rate_ratios(two, one) == pytest.approx([2.0, 1.5, 1.0])
 
 
 def test_start_and_memory_are_compared_with_the_best_of_the_others() -> None:
@@ -92,10 +92,8 @@ def test_memory_has_grown_if_it_ends_above_what_it_was_after_the_first_reloads()
     quiet = [_answered(p99=0.00005)]
     reloads = Reloads([0.25] * len(sizes), sizes, quiet, [_answered(p99=0.0005)])
     assert reloads.growth == pytest.approx(1.1)
-    lines = lines_of(reloads)
-    assert lines[1] == "| memory in the end by that after the first few reloads | 1.100 |"
-    assert lines[2].endswith("no reload, us (lost) | 50 (10.00%) |")
-    assert lines[3].endswith("all the time, us (lost) | 500 (10.00%) |")
+    values = list(rows_of(reloads).values())
+    assert values[1:] == ["1.100", "50, 10.00% lost", "500, 10.00% lost"]
 
 
 def test_intervals_are_from_start_to_start_of_each_target() -> None:
@@ -121,7 +119,7 @@ def test_connections_are_read_up_to_the_last_whole_one() -> None:
     assert read_log(data + data[:5]) == [(1.5, 0x7F000001)]
 
 
-# --- profiles ---------------------------------------------------------------------------------
+# CPU profiles.
 
 PERF = """\
 # Overhead;Shared Object        ;Symbol
@@ -147,10 +145,10 @@ def test_a_profile_is_divided_into_kernel_and_objects() -> None:
         "memcpy (libc)",
         "do_syscall_64 (kernel)",
     ]
-    assert list(split_us(2.0, sampled)) == pytest.approx([1.3, 0.7])
+    assert shares({"rrdns": sampled})[-1] == "| rrdns | 65% | `_native` 25.0%, `libc` 10.0% |"
 
 
-# --- the set-up -------------------------------------------------------------------------------
+# The scenario list and the servers' configurations.
 
 
 def test_scenarios_that_are_left_out_are_scenarios() -> None:

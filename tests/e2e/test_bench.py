@@ -1,6 +1,6 @@
-"""The benchmark runs and has a line for every server; its figures are for machines at rest.
+"""The benchmark runs and reports a row for every server; the figures are not checked.
 
-Its parts run at the same time here: most of each is waiting, and no figure matters.
+To save time, several benchmark processes run concurrently, which makes their figures meaningless.
 """
 
 import re
@@ -19,46 +19,45 @@ from bench.servers.rrdns import NATIVE, PYTHON, native_is_built
 
 RRDNS = [NATIVE, PYTHON] if native_is_built() else [PYTHON]
 FEW = [RRDNS[0], "nsd"]
-# scenarios -> how their sections' titles begin
+# For each group of scenarios, the beginnings of the section titles that it must produce.
 PARTS = {
     "fixed nxdomain domains million": (
-        "The same by dnsperf at 40,000 queries/s",
-        "Random-subdomain flood: 5,000 names",
-        "500 domains, random MX",
-        "500 domains: start and memory",
+        "UDP at a low, fixed rate",
+        "Random-subdomain flood",
+        "500 domains",
         "5,000 domains, ",
     ),
     "misses tcp latency profile": (
-        "Miss flood of 5,000 queries/s",
-        "TCP, 4 connections, 100 under way on each, written together",
-        "TCP, 4 connections, 10 under way on each, written together",
-        "TCP, a connection for each query, 10 at a time",
-        "Latency at half of the highest rate",
-        "What a profile shows",
+        "Flood of unusual and malformed queries",
+        "TCP with 100 pipelined queries",
+        "TCP with 10 pipelined queries",
+        "TCP with one connection per query",
+        "UDP latency",
+        "CPU profile",
     ),
     "loops publish probes whole": (
-        "Two loops on two cores",
-        "Publish after a change of health",
-        "Probes of 200 SMTP targets every 1 s",
-        "300 whole zones, random names",
-        "300 whole zones: start and memory",
-        "One changed record among whole zones",
+        "Two UDP loops on two cores",
+        "Health state change to changed answer",
+        "Health checks of 200 addresses every 1 s",
+        "300 hosted zones",
+        "Changes to hosted zones",
     ),
 }
+OPENING = {"Summary", "Conditions", "Goals missed", "Goals on a par", "Goals met"}
 TIMEOUT_SECONDS = 110
-# So many that each server takes several ticks of CPU time, which may be what counts.
+# The rates are high enough that each server uses several ticks of CPU time.
 QUICK = ("--quick", "--rounds", "1", "--seconds", "0.1", "--rate", "40000", "--flood", "5000")
 
 
 @dataclass(frozen=True)
 class Runs:
-    """All runs of the benchmark by what they were asked for, and the directory of their results."""
+    """The running benchmark processes by name, and the directory for their results."""
 
     processes: "dict[str, subprocess.Popen[str]]"
     results: Path
 
     def output(self, name: str) -> str:
-        """Return what a run printed; AssertionError with its complaints where it failed."""
+        """Return a run's output; if the run failed, raise AssertionError with its stderr."""
         output, errors = self.processes[name].communicate(timeout=TIMEOUT_SECONDS)
         assert self.processes[name].returncode == 0, errors
         return output
@@ -95,20 +94,18 @@ def _started(stack: ExitStack, module: str, *words: str) -> "subprocess.Popen[st
             text=True,
         )
     )
-    # Told to end, it ends its servers first.
+    # SIGTERM lets the benchmark stop its servers before it exits.
     stack.callback(process.terminate)
     return process
 
 
 def test_every_server_is_measured(runs: Runs) -> None:
     output = runs.output("mix")
-    rows = re.findall(
-        r"^\| ([\w-]+) \| ([\d,]+) \| [\d,]+ \| \d+% \| ([\d.]+) \|", output, re.MULTILINE
-    )
-    servers = ["echo", *RRDNS, "nsd", "knot", "gdnsd", "bind", "powerdns"]
+    rows = re.findall(r"^\| ([\w-]+) \| ([\d,]+) \| \d+% \| ([\d,.]+) \|", output, re.MULTILINE)
+    servers = ["echo", *RRDNS, "NSD", "Knot", "gdnsd", "BIND", "PowerDNS"]
     assert [name for name, _, _ in rows] == servers
-    assert all(int(answered.replace(",", "")) > 10 for _, answered, _ in rows)
-    assert all(float(cost) > 0 for _, _, cost in rows)
+    assert all(int(rate.replace(",", "")) > 10 for _, rate, _ in rows)
+    assert all(float(cost.replace(",", "")) > 0 for _, _, cost in rows)
     assert "written: " not in output
 
 
@@ -121,14 +118,14 @@ def test_every_part_runs_and_is_in_the_results(runs: Runs, scenarios: str) -> No
         found = [body for heading, body in sections.items() if heading.startswith(title)]
         assert len(found) == 1, title
         assert re.search(r"^\| .*\d.* \|$", found[0], re.MULTILINE) or "perf" in found[0], title
-    assert len(sections) == len(PARTS[scenarios]) + ("Goals" in sections)
+    assert len(sections.keys() - OPENING) == len(PARTS[scenarios])
     chart = runs.results / scenarios / "results.svg"
-    assert chart.exists() == ("domains" in scenarios or "tcp" in scenarios)
+    assert chart.exists() == ("fixed" in scenarios or "tcp" in scenarios)
 
 
 def test_servers_are_watched_while_nodes_fail_and_return(runs: Runs) -> None:
     rows = dict(re.findall(r"^\| ([^|]+) \| (.*) \|$", runs.output("failover"), re.MULTILINE))
     seen = r"\d+\.\d \(\d+\.\d; 1\)"
     never = "not within 12 s"
-    assert re.fullmatch(f"{seen} \\| {never}", rows["process dies (connections are refused): out"])
-    assert re.fullmatch(f"{seen} \\| {never}", rows["greets with 421: out"])
+    assert re.fullmatch(f"{seen} \\| {never}", rows["dead node (refuses connections): removed"])
+    assert re.fullmatch(f"{seen} \\| {never}", rows["node that greets with 421: removed"])

@@ -1,0 +1,79 @@
+"""A scenario that fails, crashes or hangs does not lose the results of the other scenarios."""
+
+import os
+import select
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+from support.machines.programs import require_program
+
+from bench import __main__ as program
+from bench.measure import isolation
+from bench.measure.isolation import ScenarioError, isolated
+from bench.report.results import load
+from bench.report.tables import Section
+
+# The test process may have threads, which makes Python 3.12 and later warn about fork().
+pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+
+
+def test_the_result_comes_from_another_process() -> None:
+    assert isolated(os.getpid, 60) not in (None, os.getpid())
+
+
+def test_an_exception_is_reported() -> None:
+    with pytest.raises(ScenarioError, match="ZeroDivisionError"):
+        isolated(lambda: 1 / 0, 60)
+
+
+def test_a_crash_is_reported() -> None:
+    with pytest.raises(ScenarioError, match="without a result"):
+        isolated(lambda: os._exit(3), 60)
+
+
+def test_a_hung_scenario_is_killed_with_its_servers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(isolation, "_CLEANUP_SECONDS", 0.1)
+    reader, writer = os.pipe()
+
+    def hang() -> None:
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        subprocess.run(["sleep", "600"], stdout=writer, start_new_session=True, check=False)
+
+    with pytest.raises(ScenarioError, match="timed out after 2 s"):
+        isolated(hang, 2)
+    os.close(writer)
+    # The pipe reaches end of file only when both the scenario and its child are gone.
+    with os.fdopen(reader, "rb") as pipe:
+        assert select.select([pipe], [], [], 60)[0]
+        assert pipe.read() == b""
+
+
+def test_a_run_continues_after_a_failure_and_can_be_rendered_and_resumed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("cc", "dnsperf"):
+        require_program(name)
+    scenarios = {"bad": lambda _: 1 / 0, "good": lambda _: [Section("good", "Good", ["text"])]}
+    monkeypatch.setattr(program, "SCENARIOS", scenarios)
+    # These would change the signal handlers, cores and environment of the test process.
+    monkeypatch.setattr(program, "end_in_order", lambda: None)
+    monkeypatch.setattr(program, "leave_the_servers_core", lambda: None)
+    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
+    arguments, results = ["--results", str(tmp_path)], tmp_path / "results.md"
+
+    assert program.main(arguments) == 1
+    text = results.read_text()
+    assert "no result: `bad`" in text
+    assert "## Good" in text
+
+    results.unlink()
+    assert program.main([*arguments, "--render"]) == 1
+    assert results.read_text() == text
+
+    scenarios["bad"] = lambda _: [Section("fixed", "Fixed", ["text"])]
+    assert program.main([*arguments, "--resume"]) == 0
+    assert [one.key for one in load(tmp_path / "results.json").sections] == ["good", "fixed"]
+    assert "was resumed" in results.read_text()
+    assert "incomplete" not in results.read_text()
