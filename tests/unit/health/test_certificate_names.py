@@ -1,4 +1,4 @@
-"""With `verify`, a certificate counts for each host name alone."""
+"""Tests that with `verify`, a certificate is judged separately for each host name."""
 
 from rrdns.health.state import new_state, step
 from rrdns.model.targets import Dane, ProbeResult, ProbeSettings, Reason, TlsaRecords, Verdict

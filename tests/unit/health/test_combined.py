@@ -1,4 +1,4 @@
-"""The slow checks' transitions, the combined verdict, and the slowdown after a rate limit."""
+"""Tests the states of slow checks, the combined state, and the backoff after a rate limit."""
 
 from dataclasses import replace
 

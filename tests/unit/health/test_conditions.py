@@ -1,4 +1,4 @@
-"""From the results of checks to conditions: signs of load, responses, drains and holds."""
+"""Tests how check results set a target's load, kind of failure, drain and flap damping."""
 
 from dataclasses import replace
 
@@ -33,7 +33,7 @@ AGENT = {"A": Reason.OK, "M": Reason.AGENT_DRAIN, "X": Reason.AGENT_DOWN}
 
 
 def tracked(letters, settings=SETTINGS):
-    """Return a tracker after results that are a second apart; a blank is a minute."""
+    """Return a tracker fed with one result per letter, a second apart; a space is a minute."""
     tracker, state, now = ConditionTracker(), configured(new_state(0.0), settings, 0.0), 0.0
     for letter in letters:
         now += 60 if letter == " " else 1

@@ -1,4 +1,4 @@
-"""Flap damping: when a hold begins, how long it lasts, and when failures are forgotten."""
+"""Tests when flap damping begins, how long it lasts, and when failures are forgotten."""
 
 from dataclasses import replace
 
@@ -16,7 +16,10 @@ SEEN = {
 
 
 def history(events, settings=DEFAULTS):
-    """Return the record after each event of a text such as ``0D 10+``: a second and a letter."""
+    """Return the flap record after each event in a text such as ``0D 10+``.
+
+    An event is a time in seconds, followed by ``+`` (passed), ``-`` (failed) or ``D`` (down).
+    """
     flaps, records = STEADY, []
     for event in events.split():
         flaps = observe(flaps, SEEN[event[-1]], float(event[:-1]), settings)
@@ -31,7 +34,7 @@ def history(events, settings=DEFAULTS):
         ("0D 20+ 40D 50+", 110),
         ("0D 20+ 40D 50+ 109+", 110),
         ("0D 20+ 40D 50+ 110+", None),
-        # Any failed check begins the hold again.
+        # Any failed check restarts the damping period.
         ("0D 20+ 40D 50+ 100- 101+", 160),
         ("0D 20+ 621+ 622D 630+", None),
         ("0D 20+ 40D 341D 350+", None),

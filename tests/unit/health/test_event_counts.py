@@ -1,4 +1,4 @@
-"""Equal events are counted, with the first one as an example."""
+"""Tests that equal log events are counted, with the first one kept as an example."""
 
 from rrdns.health.event_counts import Tally
 

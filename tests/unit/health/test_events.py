@@ -1,4 +1,4 @@
-"""The words of the log about targets."""
+"""Tests the text of log lines about health check targets."""
 
 import io
 import json

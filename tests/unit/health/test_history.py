@@ -1,4 +1,4 @@
-"""The history: what is recorded, how restarts show, and the limits on its size."""
+"""Tests the outage history: the recorded events, restarts, and the limits on its size."""
 
 from dataclasses import replace
 

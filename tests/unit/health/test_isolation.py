@@ -1,4 +1,4 @@
-"""What a server sees alone: a cut network takes the nodes one by one, and gives them back so."""
+"""Tests how a server detects its own network outage, in which nodes seem to fail one by one."""
 
 from dataclasses import replace
 
@@ -20,14 +20,15 @@ def down(at: float) -> TargetState:
 
 
 def test_nothing_is_seen_until_a_check_passes() -> None:
-    # Another one still waits for its banner.
+    # The second node is still up only because its current check has not timed out yet.
     assert look(ALONE, [down(103.0), up(99.0)]) == ALONE
 
 
 def test_a_dead_node_is_believed_once_it_fails_beside_one_that_answers() -> None:
     dawn = look(ALONE, [down(102.0), up(101.0)])
     assert dawn == Sight(Light.DAWN, 101.0)
-    # This check may have lost packets before the other node answered.
+    # A failed check that began right after the network returned is not trusted: it may have lost
+    # packets during the outage.
     assert look(dawn, [down(106.0), up(107.0)]) == dawn
     assert look(dawn, [down(106.1), up(107.0)]) == Sight(Light.DAY, 101.0)
 
@@ -57,7 +58,8 @@ def test_targets_without_checks_say_nothing() -> None:
     assert is_nothing_up([down(1.0), unprobed_state(0.0)])
     assert not is_nothing_up([down(1.0), up(1.0)])
     assert look(ALONE, [unprobed_state(0.0)]) == Sight(Light.DARK, 0.0)
-    # What is down since before a restart, and was not checked since, hides nothing.
+    # A target whose down state was restored after a restart, and was not checked since, does not
+    # delay the recovery.
     restored = TargetState(Verdict.DOWN, 0.0)
     assert look(Sight(Light.DAWN, 100.5), [up(104.0), restored]).light is Light.DAY
 
@@ -73,7 +75,8 @@ def test_a_server_is_blind_while_no_check_leaves_it() -> None:
     assert blindness(None, [down(1.0), local(2.0)]) is None
     blind = Blindness(2.0, "no route")
     assert blindness(None, [local(3.0), local(2.0), local(4.0, None)]) == blind
-    # A silence proves nothing, an answer does.
+    # A timeout does not show that this server can run checks again, while another check still has a
+    # local error. A passing check does.
     assert blindness(blind, [local(9.0), down(8.0)]) == blind
     assert blindness(blind, [down(9.0), down(8.0)]) is None
     assert blindness(blind, [local(9.0), up(8.0)]) is None

@@ -1,4 +1,4 @@
-"""Lateness: when the loop was late, and what that excuses."""
+"""Tests the detection of event loop stalls, and which probe results a stall invalidates."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The agenda: whose turn it is."""
+"""Tests the schedule that decides when each target is checked, and in which order."""
 
 import random
 
@@ -13,7 +13,7 @@ def key(number: int) -> TargetKey:
 
 
 def taken(agenda: Agenda[TargetKey], now: float) -> list[int]:
-    """The numbers of all that are due, in the order of their turns."""
+    """Take all due targets from the schedule, and return their numbers in order."""
     found = []
     while (due := agenda.take(now)) is not None:
         found.append(int(due[0].address.rpartition(".")[2]))
@@ -42,7 +42,7 @@ def test_the_urgent_go_first_among_those_that_are_due() -> None:
         agenda.plan(key(number), number, urgent=number in (3, 5, 9))
     assert agenda.take(6) == (key(3), 3)
     assert agenda.behind_seconds(6) == 6
-    # What becomes due meanwhile takes its place among those in line.
+    # A target that becomes due later is sorted in among the targets that are already waiting.
     agenda.plan(key(3), 5.5, urgent=True)
     assert taken(agenda, 8) == [5, 3, 0, 1, 2, 4, 6, 7, 8]
     assert taken(agenda, 9) == [9]
@@ -59,7 +59,7 @@ def test_a_target_has_one_plan() -> None:
     agenda.plan(key(1), 4)
     agenda.plan(key(2), 4)
     agenda.plan(key(3), 4)
-    # In line already, and then given up or put off.
+    # Targets that are already due can still be cancelled or postponed.
     assert agenda.take(5) == (key(1), 4)
     agenda.forget(key(2))
     agenda.plan(key(3), 7)
@@ -86,7 +86,7 @@ def test_waiting_in_line() -> None:
 
 def test_a_start_is_placed_where_others_are() -> None:
     agenda: Agenda[TargetKey] = Agenda()
-    # By chance, where nobody is.
+    # While no probes are scheduled, the time slot is chosen at random.
     assert [agenda.place(1.02, 1.41, random_sample) for random_sample in (0.0, 0.5, 0.99)] == [
         1.1,
         1.2,
@@ -104,7 +104,7 @@ def test_short_intervals_start_together_between_the_routine_probes() -> None:
     agenda.plan(key(1), 1.1)
     assert {agenda.place(1.04, 1.11, random_sample / 10) for random_sample in range(10)} == {1.05}
     assert agenda.place(1.09, 1.16, 0.0) == 1.15
-    # No such moment is within the limits.
+    # If no time between two batches lies in the window, a random time in the window is used.
     assert agenda.place(1.06, 1.11, 0.2) == pytest.approx(1.07)
     for number in range(32):
         agenda.plan(key(number), 1.05)

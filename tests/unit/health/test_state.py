@@ -1,4 +1,4 @@
-"""The state machine of one target: tables first, then what must hold for any history."""
+"""Tests one target's state machine: examples first, then properties of any result sequence."""
 
 import pytest
 from hypothesis import given
@@ -34,7 +34,7 @@ LETTERS = {"+": OK, "-": FAILED, ".": LOCAL}
 
 
 def after(history: str, settings: ProbeSettings = SETTINGS, reload: bool = False) -> TargetState:
-    """Return the state after results at the times 1, 2, 3..."""
+    """Return the state after one probe result per character, at the times 1, 2, 3 and so on."""
     state = new_state(0.0, reload)
     for now, letter in enumerate(history, start=1):
         state = step(state, LETTERS[letter], float(now), settings)
@@ -126,7 +126,7 @@ def test_lapse_seconds_cover_the_slowest_probe(check: Check, seconds: float) -> 
 
 
 def longest(table: Table, step: Step = Step.GREETING) -> int:
-    """Return how many replies may follow the one at this step before the result is known."""
+    """Return the most SMTP replies that can follow this step before the result is known."""
     nexts = {found for (at, _), found in table.items() if at is step and isinstance(found, Step)}
     if step is Step.HANDSHAKE:
         nexts = {Step.EHLO_AGAIN}
@@ -229,7 +229,7 @@ def test_flapping_never_takes_an_address_out(history: list[str]) -> None:
 
 
 def certificates(**fitting: bool) -> ProbeResult:
-    """Return a result in which certificates fit the records of some hosts and not of others."""
+    """Return a probe result that says for each host whether its TLSA records match."""
     tlsa = tuple(TlsaRecords(host, (b"x",) * fits) for host, fits in fitting.items())
     return ProbeResult(Reason.OK if all(fitting.values()) else Reason.TLS, "tls", tlsa=tlsa)
 
@@ -238,12 +238,13 @@ def test_a_certificate_counts_for_each_host_alone() -> None:
     required = ProbeSettings(dane=Dane.REQUIRE)
     state = step(new_state(0.0), certificates(mx1=True, mx2=False), 1.0, required)
     assert (state.verdict, sorted(state.unfit)) == (Verdict.UP, [])
-    # A change is confirmed at the fast pace, here as there.
+    # A certificate mismatch is confirmed at the fast interval, like any other state change.
     assert next_interval_seconds(state, required) == 0.5
     state = step(state, certificates(mx1=True, mx2=False), 2.0, required)
     assert (state.verdict, sorted(state.unfit)) == (Verdict.UP, ["mx2"])
     assert next_interval_seconds(state, required) == 3.0
-    # One that is not seen changes nothing; then it takes `rise` matches in a row.
+    # A result that omits a host changes nothing for it. The host then needs `rise` matches in a
+    # row.
     outs = []
     for fits in ("mx1", "mx2", "mx2", "mx2"):
         state = step(state, certificates(**{fits: True}), 3.0, required)

@@ -1,4 +1,4 @@
-"""The transition table in the documentation is the one of the code."""
+"""Tests that the table of state transitions in the documentation matches the code."""
 
 from tools.transitions import PAGE, page, table
 

@@ -1,4 +1,4 @@
-"""What the replies in a transaction check mean."""
+"""Tests how the SMTP replies in a transaction check are judged."""
 
 from dataclasses import replace
 

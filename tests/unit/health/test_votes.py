@@ -24,11 +24,12 @@ ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
     [
         (TargetState(UP, 0.0, last=OK), UP),
         (TargetState(DOWN, 0.0, last=REFUSED), DOWN),
-        # One failure does not change a verdict, nor a vote.
+        # A single failed check changes neither the state nor the vote.
         (TargetState(UP, 0.0, last=REFUSED), UP),
         (new_state(0.0), None),
         (TargetState(UNKNOWN, 0.0, last=REFUSED), None),
-        # From before a restart, and of a target that is never checked.
+        # The server abstains on a state restored after a restart, and on a target that is never
+        # checked.
         (TargetState(DOWN, 0.0), None),
         (unprobed_state(0.0), None),
         (TargetState(DOWN, 0.0, last=LOCAL), None),

@@ -1,4 +1,4 @@
-"""One watched target: what time does to it."""
+"""Tests the scheduler's record of one target: expiry, event loop stalls and firewall errors."""
 
 from dataclasses import replace
 
@@ -46,7 +46,8 @@ def test_lateness_excuses_results_but_not_for_ever() -> None:
     assert not watched.is_blind(102)
     assert watched.excuses_lateness(110, is_late=True)
     assert watched.is_blind(102.1)
-    # From now on results count, until one comes in time.
+    # After ten seconds of stalls, results are no longer discarded, until one arrives without a
+    # stall.
     assert not watched.excuses_lateness(110.1, is_late=True)
     assert not watched.excuses_lateness(115, is_late=True)
     assert not watched.excuses_lateness(116, is_late=False)
@@ -86,7 +87,8 @@ def test_a_firewall_of_ours_that_lets_others_through_refuses_a_node_for_a_reason
         return watched.judged(result, now, passed).reason
 
     assert judged(other, slow, 100) is Reason.OK
-    # No other check has passed since, also none that began before and ended later.
+    # The refusal is a local error until another IPv4 node passes a check that began after the first
+    # refusal.
     assert judged(one, refused, 101) is Reason.LOCAL
     assert judged(other, slow, 101.2) is Reason.OK
     assert judged(far, slow, 103) is Reason.OK

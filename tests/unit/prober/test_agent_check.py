@@ -1,4 +1,4 @@
-"""The client of HAProxy's agent-check protocol."""
+"""Tests the client for HAProxy's agent-check protocol."""
 
 import asyncio
 import socket

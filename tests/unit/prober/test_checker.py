@@ -1,4 +1,4 @@
-"""The checker's side, in this process: what it does with orders, and what it reports."""
+"""Tests how the checker handles requests and what it reports, without a separate process."""
 
 import asyncio
 import itertools
@@ -45,7 +45,7 @@ async def test_it_checks_reports_changes_and_ends_with_the_server() -> None:
         return [each for each in found if each.states[target.key].verdict is Verdict.UP]
 
     await until(tell_up, "a verdict")
-    # It comes alone, so that the answers follow soon.
+    # A state change is reported on its own, without log lines, so that DNS answers change quickly.
     assert (len(tell_up()[0].states), tell_up()[0].log) == (1, ())
     await until(lambda: any(report.log for report in reports), "the log")
     [line, *_] = [line.text for report in reports for line in report.log]

@@ -1,4 +1,4 @@
-"""The checker as a process: it finds verdicts out, and another one takes over when it is gone."""
+"""Tests the checker as a real process: it reports health states, and is replaced if it dies."""
 
 import os
 import resource
@@ -27,7 +27,7 @@ BUSY = script(b"421 busy\r\n")
 async def checking(
     peers: Peers, *addresses: str
 ) -> AsyncIterator[tuple[Checks, list[dict[str, Health]]]]:
-    """Have addresses checked; yields the checks, and the healths at each change."""
+    """Run health checks on addresses; yield the `Checks` and the states after each change."""
     changes: list[dict[str, Health]] = []
     checks = Checks(spawn_checker, lambda: changes.append(healths(checks)))
     watch(checks, peers, *addresses)
@@ -145,7 +145,8 @@ async def test_a_checker_has_its_time_to_start(
     peers: Peers, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO")
-    # No process starts within six of these looks.
+    # Make the watchdog's interval so short that no checker process can start within its normal
+    # limit.
     monkeypatch.setattr(module, "_LOOK_SECONDS", 0.005)
     monkeypatch.setattr(module, "_STARTING_LOOKS", 1_000_000)
     async with checking(peers, ONE) as (checks, _):

@@ -1,4 +1,4 @@
-"""Monitoring plugins as checks."""
+"""Tests health checks that run a monitoring plugin."""
 
 import asyncio
 import os
@@ -13,7 +13,7 @@ from rrdns.prober import command_check
 from rrdns.prober.command_check import CommandRunner, CommandState, expand_arguments
 from rrdns.prober.spawn import prepare_handshakes
 
-# Writes the ID of a background process into the file $0, and waits for it.
+# A shell script that starts a background process, writes its PID to the file $0, and waits for it.
 HANGS = 'sleep 600 & echo $! >"$0.new"; mv "$0.new" "$0"; wait'
 
 
@@ -98,7 +98,8 @@ async def test_plugin_ends_when_the_checker_is_killed(tmp_path):
         "asyncio.run(CommandRunner().run(sys.argv[1:], timeout_seconds=600))"
     )
     pid_file = tmp_path / "pid"
-    # More output than a pipe holds: the plugin goes on only once the checker is reading.
+    # The plugin first writes more than a pipe holds, so it continues only once the checker is
+    # reading.
     words = ["sh", "-c", f"head -c 200000 /dev/zero; {HANGS}", pid_file]
     checker = await asyncio.create_subprocess_exec(sys.executable, "-c", program, *words)
     await until(pid_file.exists)

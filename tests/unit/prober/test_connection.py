@@ -1,4 +1,4 @@
-"""The connection of a probe: its deadlines, delayed writes, and errors."""
+"""Tests a probe's TCP connection: deadlines, delayed writes, and errors."""
 
 import asyncio
 import gc
@@ -20,7 +20,7 @@ MUCH = bytes(range(256)) * 40_000
 
 
 class Owner:
-    """The user of a link: records its callbacks."""
+    """Owns a probe connection (`Link`), and records its callbacks."""
 
     def __init__(self, port: int, on_data: Callable[[bytes], None] | None = None) -> None:
         self.connected = asyncio.Event()
@@ -114,7 +114,8 @@ async def test_a_deadline_passes_while_something_is_computed() -> None:
         ended = asyncio.create_task(owner.link.ended())
         owner.link.set_deadline(asyncio.get_running_loop().time())
         await until(owner.link._ended.done, "the deadline")
-        # Whoever waits may use again what the thread used.
+        # `ended` must wait for the worker thread, because the caller may then reuse objects that
+        # the thread is using.
         assert not ended.done()
         enough.set()
         with pytest.raises(TimeoutError):
@@ -124,7 +125,8 @@ async def test_a_deadline_passes_while_something_is_computed() -> None:
 
 
 async def test_a_connection_that_fails_at_once_is_closed() -> None:
-    # Nobody connects to everybody. An open socket would be a warning, and that an error.
+    # A TCP connect to the broadcast address fails at once. A leaked socket would raise a warning,
+    # which fails the test.
     result = await probe(target(25, address="255.255.255.255"))
     assert (result.reason, result.phase) == (Reason.LOCAL, "connect")
 
@@ -142,7 +144,8 @@ async def test_probes_leave_nothing_to_the_garbage_collector(listens: bool) -> N
             for _ in range(20):
                 await probe(target(port))
             gc.collect()
-            # The peer, in this very process, does leave some.
+            # Look only for garbage from rrdns: the fake mail server in this process leaves
+            # reference cycles of its own.
             left = [type(found) for found in gc.garbage]
             assert [kind for kind in left if kind.__module__.startswith("rrdns")] == []
             assert OSError not in {kind.__base__ for kind in left}

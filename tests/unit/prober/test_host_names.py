@@ -1,4 +1,4 @@
-"""`verify` covers every host name of an address, against peers with real TLS."""
+"""Tests that `verify` checks the certificate for every host name of an address, with real TLS."""
 
 from dataclasses import replace
 
@@ -19,7 +19,7 @@ def _trust(tmp_path, monkeypatch) -> None:
 
 
 async def check(default, by_sni=None, others=(MX2,)):
-    """Check a node that shows `default`, unless `by_sni` has a certificate for the name."""
+    """Probe a node that presents the certificate `by_sni[name]` if there is one, or `default`."""
 
     def choose(connection, name, _):
         if name in (by_sni or {}):

@@ -1,4 +1,4 @@
-"""Checks that compare certificates with TLSA records, against peers with real TLS."""
+"""Tests health checks that compare certificates with TLSA records, with real TLS."""
 
 import asyncio
 import ssl
@@ -24,7 +24,7 @@ def record(certificate: trustme.LeafCert) -> bytes:
 
 
 def by_name(asked: list[str | None]) -> Handler:
-    """Show a certificate of its own for each of the two names."""
+    """Return a mail server that presents a different certificate for each of two SNI names."""
 
     def choose(connection: ssl.SSLObject, name: str | None, _: ssl.SSLContext) -> None:
         asked.append(name)
@@ -46,7 +46,7 @@ async def ask(
     transcript: list[TranscriptLine] | None = None,
     interval_seconds: float = 30,
 ) -> ProbeResult:
-    """Probe a peer; the one verdict is the result."""
+    """Probe a fake mail server; check that the result is reported exactly once, and return it."""
     reported: list[ProbeResult] = []
     async with peer(handler) as port:
         settings = replace(STARTTLS, port=port, dane=dane, interval_seconds=interval_seconds)

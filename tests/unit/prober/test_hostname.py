@@ -1,4 +1,4 @@
-"""The name in EHLO is known at once, or learned without a wait."""
+"""Tests that looking up the host name for EHLO never makes a probe wait."""
 
 import socket
 import threading

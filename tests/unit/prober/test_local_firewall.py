@@ -1,4 +1,4 @@
-"""What the kernel knows about packets that never left this machine."""
+"""Tests the detection of packets that this machine's own firewall dropped or rejected."""
 
 import errno
 import socket
@@ -45,7 +45,7 @@ def test_elsewhere_nothing_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def icmp_error_from(sender: str, kind: int, code: int) -> bytes:
-    """Return what the kernel keeps of an ICMP error (struct sock_extended_err, and a sockaddr)."""
+    """Return an ICMP error as the kernel queues it: struct sock_extended_err and a sockaddr."""
     if ":" in sender:
         place = struct.pack("=HHI16sI", socket.AF_INET6, 0, 0, socket.inet_pton(10, sender), 0)
         return struct.pack("=I4B2I", errno.EACCES, 3, kind, code, 0, 0, 0) + place
@@ -58,10 +58,12 @@ def icmp_error_from(sender: str, kind: int, code: int) -> bytes:
     [
         (icmp_error_from("127.0.0.1", 3, 3), errno.ECOMM),
         (icmp_error_from("::1", 1, 1), errno.ECOMM),
-        # Nobody has the address: this kernel asked in vain.
+        # "Host unreachable" from the local kernel means that ARP or neighbor discovery failed, so
+        # it is not a local error.
         (icmp_error_from("127.0.0.1", 3, 1), errno.EHOSTUNREACH),
         (icmp_error_from("::1", 1, 3), errno.EHOSTUNREACH),
-        # A router, or the node's own firewall: not a local error, whatever the errno.
+        # An ICMP error from a router or from the node's firewall is not a local error, whatever the
+        # errno.
         (icmp_error_from("192.0.2.1", 3, 13), errno.EHOSTUNREACH),
         (icmp_error_from("2001:db8::1", 1, 1), errno.EHOSTUNREACH),
         (None, errno.EACCES),

@@ -1,4 +1,4 @@
-"""What goes through the channel arrives as it was, and nothing else is made of it."""
+"""Tests that messages to and from the checker arrive intact, and that unpickling is safe."""
 
 import asyncio
 import io
@@ -40,7 +40,7 @@ REPORT = Report(
 
 
 class Ends:
-    """Both ends of a channel, and what each got."""
+    """Both ends of a channel between server and checker, with the messages received."""
 
     def __init__(self) -> None:
         self.got: list[Any] = []
@@ -84,7 +84,8 @@ def test_every_field_of_a_state_arrives_with_its_type() -> None:
     channel._transport = SimpleNamespace(write=written.extend)
     channel.send(sent)
     channel.data_received(written)
-    # A text is equal to the member of an enumeration, and a tuple to a named one.
+    # Compare the reprs to check the types too: a string equals a StrEnum member, and a tuple equals
+    # a named tuple.
     assert repr(got) == repr([sent])
 
 
@@ -100,7 +101,7 @@ async def test_a_length_out_of_bounds_ends_the_channel() -> None:
     "made", [print, io.BytesIO, TARGET.key.__class__.__mro__[1], struct.Struct]
 )
 def test_nothing_is_made_but_messages(made: Any) -> None:
-    # As a peer would write it that has taken over the checker.
+    # Forge a pickle, as an attacker who controls the checker process could.
     forged = b"c" + f"{made.__module__}\n{made.__qualname__}\n.".encode()
     if made is tuple:
         forged = b"crrdns.model.targets\ndataclass\n."

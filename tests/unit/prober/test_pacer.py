@@ -1,4 +1,4 @@
-"""The pacer: bounds, order, and one connection at a time."""
+"""Tests the pacer: the concurrency limit, the order of probes, and one connection per target."""
 
 import asyncio
 import itertools
@@ -25,7 +25,7 @@ async def test_a_new_bound_holds_for_what_is_under_way_too() -> None:
         for bound in (10, 60, 5, 5, 20):
             before = stage.peers.under_way
             stage.scheduler.set_concurrency(bound)
-            # What is over the bound ends; nothing starts before.
+            # After the limit is lowered, no probe starts until enough running ones have ended.
             while stage.peers.under_way > bound:
                 assert stage.peers.under_way <= before
                 before = stage.peers.under_way
@@ -64,15 +64,15 @@ async def test_new_settings_never_make_a_second_connection() -> None:
 
 
 async def test_confirming_goes_before_routine() -> None:
-    """With every probe slow, those that confirm a change are not behind all the others."""
+    """Even if all probes are slow, those that confirm a failure run before routine ones."""
 
     many = [target(f"192.0.2.{number}") for number in range(1, 101)]
     async with Stage(*many, concurrency=20) as stage:
         await asyncio.sleep(20)
         stage.peers.modes = {one.address: "silent" for one in many}
         down = [await stage.until_down(count) - 20 for count in range(20, 101, 20)]
-        # 100 probes of 2 s, 20 at once: a first look at all takes 10 s, a second as long. But
-        # the first ones are out long before all are looked at.
+        # With 100 probes of 2 s and 20 at once, a round takes 10 s, and confirming all failures
+        # takes two rounds. But the first targets are down before the first round is over.
         assert down[0] < 8
         assert 18 < down[-1] < 25
         assert all(after - before < 6 for before, after in itertools.pairwise(down))
@@ -107,7 +107,7 @@ async def test_nobody_starves_while_others_flap() -> None:
 
 async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     """Jitter moves starts to free time slots, however bunched they are at first."""
-    # So a few hundred targets have to spread as thousands do.
+    # Turn off the batching of starts, so that 150 targets have to spread out as thousands would.
     monkeypatch.setattr("rrdns.health.schedule._TOGETHER", 0)
     settings = replace(SETTINGS, interval_seconds=5.0)
     many = [target(f"10.0.{number // 250}.{number % 250}", settings) for number in range(150)]
@@ -118,7 +118,7 @@ async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) 
         await asyncio.sleep(10)
         a_half = Counter(int((at - begun) * 2) for at, _ in stage.peers.starts if at < begun + 10)
         mean = sum(a_half.values()) / 20
-        # They began within one of the five seconds.
+        # All targets started within one second, but are now spread evenly over the 5 s interval.
         assert max(a_half.values()) < 1.4 * mean
         assert min(a_half.values()) > 0.6 * mean
 

@@ -1,4 +1,4 @@
-"""What a probe does besides its verdict: see the zoo for verdicts. Deadlines are scaled down."""
+"""Tests a probe's behaviour, with shortened timeouts; test_probe_zoo.py tests its results."""
 
 import asyncio
 import socket
@@ -80,7 +80,7 @@ async def test_a_peer_that_accepts_no_connection() -> None:
         port = listener.getsockname()[1]
         fillers = [socket.socket() for _ in range(3)]
         try:
-            # The kernel drops what comes after its queue is full, as a packet filter would.
+            # Fill the listen queue, so that the kernel drops further SYNs as a packet filter would.
             for filler in fillers:
                 filler.setblocking(False)
                 filler.connect_ex(("127.0.0.1", port))

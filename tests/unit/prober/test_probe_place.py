@@ -1,4 +1,4 @@
-"""Where a probe comes from, what it calls itself and shows, and what is this machine's fault."""
+"""Tests a probe's source address, EHLO name and transcript, and which errors count as local."""
 
 import asyncio
 import errno

@@ -1,4 +1,4 @@
-"""Manners: a probe waits its turn, says one line at a time, and takes leave."""
+"""Tests that a probe waits for each reply, sends one command at a time, and ends with QUIT."""
 
 import asyncio
 from dataclasses import replace
@@ -14,7 +14,7 @@ OFFER = b"250-mx\r\n250-PIPELINING\r\n250 STARTTLS\r\n"
 OK, BYE = b"250 ok\r\n", b"221-bye\r\n221 bye\r\n"
 EHLO, QUIT, STARTTLS = (b"EHLO probe.test\r\n", OFFER), (b"QUIT\r\n", BYE), b"STARTTLS\r\n"
 RCPT = b"RCPT TO:<postmaster@customer.test>\r\n"
-# What is said, each with the reply to it.
+# For each kind of check: the expected SMTP commands, each with the server's reply.
 DIALOGUES: dict[Check, list[tuple[bytes, bytes]]] = {
     Check.BANNER: [QUIT],
     Check.EHLO: [EHLO, QUIT],
@@ -25,7 +25,7 @@ LISTENING_SECONDS = 0.03
 
 
 class Wary:
-    """A peer that says its lines one by one, and listens between them for who cannot wait."""
+    """A mail server that replies line by line, and detects clients that send too early."""
 
     def __init__(self, check: Check) -> None:
         self.turns = DIALOGUES[check]
@@ -34,7 +34,7 @@ class Wary:
     async def __call__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await self.say(b"220-mx\r\n220-please wait\r\n220 ready\r\n", reader, writer)
         for expected, reply in self.turns:
-            # All that one write brought: a second command in it would show.
+            # Read everything that has arrived, so that a pipelined second command is detected.
             said = await reader.read(65536)
             if said != expected:
                 self.faults.append(f"said {said!r} instead of {expected!r}")

@@ -1,4 +1,4 @@
-"""The zoo: every peer gets the verdict, reason, phase, code and text that it must get."""
+"""Tests the probe result for each mail server in a collection of odd ones (the "zoo")."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -31,7 +31,8 @@ async def visit_all() -> dict[str, ProbeResult]:
     found = await asyncio.gather(*(visit(animal) for animal in ANIMALS))
     results = {animal.name: result for animal, result in zip(ANIMALS, found, strict=True)}
     for animal in ANIMALS:
-        # On a busy machine a dialogue may not get as far in time: again alone, with more of it.
+        # On a busy machine a probe may time out unexpectedly. Repeat it alone, with longer
+        # timeouts.
         if results[animal.name].reason is Reason.TIMEOUT and outcome(results[animal.name]) != (
             animal.expected
         ):
@@ -43,7 +44,7 @@ async def visit_all() -> dict[str, ProbeResult]:
 async def results(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> AsyncIterator[dict[str, ProbeResult]]:
-    """Visit all at once, because some take their time."""
+    """Probe all fake mail servers concurrently, because some of them are slow."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SSL_CERT_FILE", trusted(tmp_path_factory.mktemp("trust")))
         yield await visit_all()

@@ -1,4 +1,4 @@
-"""Reports are taken by the event loop, and by a thread while that hangs."""
+"""Tests that the event loop reads the checker's reports, and a thread does if the loop hangs."""
 
 import asyncio
 import pickle
@@ -17,7 +17,7 @@ from rrdns.prober.reports import Reports
 
 
 class Ends:
-    """Both ends: the server's, and a socket in place of a checker."""
+    """The server's end of the report channel, and a socket that stands in for the checker."""
 
     def __init__(self) -> None:
         self.taken: list[int] = []
@@ -56,7 +56,7 @@ async def test_a_thread_hears_what_comes_while_the_event_loop_hangs(ends: Ends) 
     await until(lambda: ends.taken == [1])
     ends.late.clear()
     ends.report(2)
-    # This blocks the event loop.
+    # Wait synchronously, to block the event loop.
     wait_until(lambda: ends.reports.waiting, 60, "the thread reads")
     assert ends.late.wait(60)
     assert ends.taken == [1]

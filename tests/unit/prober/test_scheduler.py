@@ -1,4 +1,4 @@
-"""The scheduler in virtual time: who is probed when, and what a reload keeps."""
+"""Tests the scheduler in virtual time: when targets are probed, and what a reload keeps."""
 
 import asyncio
 import itertools
@@ -29,7 +29,8 @@ async def test_default_settings_are_quick_enough(mode: str, limit: float, moment
         await stage.until(Health.DOWN, limit)
         await asyncio.sleep(20 + moment)
         stage.peers.modes[ADDRESS] = "ok"
-        # A probe that waits for a greeting has to time out first.
+        # Recovery takes longer if a running probe is waiting for a greeting, because it has to time
+        # out first.
         await stage.until(Health.UP, 11 if mode == "mute" else 6)
         assert len(stage.changes) == 3
 
@@ -44,14 +45,14 @@ async def test_the_pace() -> None:
         await stage.until(Health.DOWN)
         stage.peers.starts.clear()
         await asyncio.sleep(300)
-        # A probe that takes 2 s, every 3 s.
+        # Probes still start every 3 s, although each takes 2 s to time out.
         assert all(2.699 <= gap <= 3.001 for gap in gaps(stage))
         stage.peers.modes[ADDRESS] = "ok"
         await asyncio.sleep(3)
         stage.peers.starts.clear()
         await stage.until(Health.UP)
         assert all(0.449 <= gap <= 0.501 for gap in gaps(stage))
-        # The second probe that confirmed the silence.
+        # Two probes ran at once only when a second one confirmed the first timeout.
         assert stage.peers.most_under_way == 2
 
 
@@ -69,7 +70,8 @@ async def test_what_another_server_saw_fail_is_probed_at_once_and_once() -> None
         await asyncio.sleep(3.1)
         first, second, *_ = stage.peers.starts_of(ADDRESS)[before:]
         assert first == pytest.approx(hurried_at, abs=0.01)
-        # One shorter wait, so that the servers do not go on in step.
+        # The interval after a peer's request may be shorter, so that the cluster's servers do not
+        # keep probing at the same time.
         assert second - first <= 3.001
         await asyncio.sleep(30)
         assert all(2.699 <= gap <= 3.001 for gap in gaps(stage)[before + 1 :])
@@ -80,7 +82,7 @@ async def test_failures_are_confirmed_at_the_servers_own_pace() -> None:
         await asyncio.sleep(30)
         stage.peers.modes[ADDRESS] = "refused"
         before = len(stage.peers.starts)
-        # Servers that see the same wake each other, again and again.
+        # Simulate cluster peers that see the same failure and repeatedly ask this server to probe.
         for _ in range(25):
             stage.scheduler.hurry(target().key)
             await asyncio.sleep(0.01)
@@ -108,7 +110,8 @@ async def test_servers_that_confirmed_together_get_out_of_phase_again(
             confirming, following, *_ = gaps(stage)[before:]
             assert confirming >= 0.449
             waits.append(following)
-    # In step, three servers would see the next death no sooner than one.
+    # The next interval must vary: servers that probe at the same time detect a failure no sooner
+    # than a single server.
     assert min(waits) < 1.5 < max(waits) <= 3.001
 
 

@@ -1,4 +1,4 @@
-"""The scheduler with real probes in real time."""
+"""Tests the scheduler with real probes in real time."""
 
 import asyncio
 from contextlib import suppress
@@ -12,7 +12,7 @@ from rrdns.prober.scheduler import Scheduler
 
 async def test_real_probes_of_a_peer_that_dies_and_returns() -> None:
     async def greet(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        # A probe that is closed with the scheduler may reset its connection.
+        # When the scheduler is closed, a running probe may reset its connection.
         with suppress(ConnectionResetError):
             for line in (b"220 mx\r\n", b"250 mx\r\n", b"221 bye\r\n"):
                 writer.write(line)

@@ -1,4 +1,4 @@
-"""The scheduler while its event loop, or a probe, is stuck."""
+"""Tests the scheduler while its event loop, or a probe, is stuck."""
 
 import asyncio
 import logging
@@ -22,7 +22,7 @@ TIMEOUT = ProbeResult(Reason.TIMEOUT, "banner")
 
 
 def answer_after(stage: Stage, seconds: float, result: ProbeResult) -> None:
-    """From now on every probe ends with `result`, by the loop's own clock."""
+    """Make every further probe return `result` after `seconds` on the event loop's clock."""
 
     async def end(_: Target) -> ProbeResult:
         await asyncio.sleep(seconds)
@@ -42,12 +42,13 @@ async def under_way(stage: Stage) -> None:
     ("result", "void"),
     [
         (TIMEOUT, True),
-        # The peer waited for us in vain.
+        # These failures may mean that the node gave up waiting for the stalled probe, so they are
+        # discarded.
         (ProbeResult(Reason.UNREACHABLE, "ehlo"), True),
         (ProbeResult(Reason.PROTOCOL, "ehlo", None, "closed"), True),
         (ProbeResult(Reason.BUSY, "ehlo", 421, "too slow"), True),
         (ProbeResult(Reason.TLS, "tls"), True),
-        # It was so whenever we looked.
+        # These failures do not depend on the probe's timing, so they count despite the stall.
         (ProbeResult(Reason.UNREACHABLE, "connect"), False),
         (ProbeResult(Reason.BUSY, "banner", 421, "too many"), False),
         (ProbeResult(Reason.BUSY, "ehlo", 450, "later"), False),
@@ -68,7 +69,7 @@ async def test_what_a_stall_excuses(result: ProbeResult, void: bool) -> None:
         assert (len(down) == 0) is void
         assert (stage.scheduler.voided == 0) is not void
         assert sum(stage.scheduler.failures.values()) == len(down)
-        # What comes later has no excuse.
+        # Failures of probes that start after the stall count normally.
         await asyncio.sleep(10)
         assert set(stage.scheduler.healths().values()) == {Health.DOWN}
 
@@ -80,7 +81,7 @@ async def test_what_was_under_way_is_excused_for_as_long_again(seconds: float, v
         answer_after(stage, 5.0 + seconds, TIMEOUT)
         await under_way(stage)
         stall(5)
-        # Here is no hurry, but others may keep the cores busy.
+        # Wait until the probe has timed out.
         await asyncio.sleep(seconds + 0.5)
         assert stage.scheduler.voided == int(void)
         assert stage.health() is (Health.UP if void else Health.DOWN)
@@ -100,7 +101,7 @@ async def test_successes_count_however_late() -> None:
 
 
 async def test_a_deadline_before_the_next_beat_is_excused_too() -> None:
-    """The loop runs timers in the order of their times: a deadline may come before the beat."""
+    """A timeout that fires after a stall, but before the heartbeat detects it, is discarded."""
 
     async with Stage(target(settings=ONCE)) as stage:
         await stage.until(Health.UP)
@@ -108,7 +109,8 @@ async def test_a_deadline_before_the_next_beat_is_excused_too() -> None:
             answer_after(stage, 10, TIMEOUT)
             await under_way(stage)
             answer_after(stage, 0.02, ProbeResult(Reason.OK))
-            # The answer falls due up to 60 ms after the stall begins: around the next beat.
+            # Let the probe's timeout expire up to 60 ms after the stall begins, which is around the
+            # next heartbeat.
             started = stage.peers.starts[-1][0]
             await asyncio.sleep(started + 10 - moment / 1000 - now())
             stall(0.4)
@@ -126,7 +128,8 @@ async def test_void_probes_are_reported_in_one_line(caplog: pytest.LogCaptureFix
         await asyncio.sleep(4)
         stall(5)
         await asyncio.sleep(2)
-        # Each overdue probe had a second one beside it.
+        # Two results per target are discarded, because each overdue probe had a second probe
+        # running alongside it.
         assert stage.scheduler.voided == 200
     void = [record.message for record in caplog.records if "event=probe_void" in record.message]
     assert len(void) <= 2
@@ -143,14 +146,15 @@ async def test_a_stall_ages_no_verdict() -> None:
         await asyncio.sleep(10)
         for _ in range(3):
             stall(lapse_seconds(SETTINGS) * 2)
-            # A dead node is not let in for having been asked by nobody.
+            # A stall must not expire the states: a dead node would return to DNS only because it
+            # was not probed.
             for _ in range(400):
                 assert stage.health() is Health.DOWN
                 assert stage.health("192.0.2.2") is Health.UP
                 assert not stage.scheduler.stuck
                 await asyncio.sleep(0.01)
         assert "has stopped" not in " ".join(stage.scheduler.troubles())
-        # But a verdict does age from then on.
+        # After the stalls, a state without new results expires normally.
         stage.peers.modes["192.0.2.2"] = "local"
         await stage.until(Health.UNKNOWN, lapse_seconds(SETTINGS) + 5, "192.0.2.2")
 
@@ -164,7 +168,7 @@ async def test_a_hung_probe_is_given_up_and_started_again(caplog: pytest.LogCapt
         await asyncio.sleep(10)
         assert len([r for r in caplog.records if "event=probe_hung" in r.message]) == 1
         assert stage.peers.under_way == 1
-        # It hangs again, and is still seen.
+        # The restarted probe hangs too, so the target is still reported as stuck.
         assert list(stage.scheduler.stuck) == [target().key]
         stage.peers.modes[ADDRESS] = "ok"
         await stage.until(Health.UP, 45)
@@ -183,7 +187,7 @@ async def test_a_target_whose_probes_die_is_stuck(
         stage.peers.modes[ADDRESS] = mode
         stage.peers.modes["192.0.2.2"] = "refused"
         await asyncio.sleep(lapse_seconds(SETTINGS) + 5)
-        # A node that is merely dead is not a problem of the checker.
+        # Only the target without results is stuck; a node that refuses connections is simply down.
         assert list(stage.scheduler.stuck) == [target().key]
         assert stage.health() is Health.UNKNOWN
         assert stage.health("192.0.2.2") is Health.DOWN
@@ -222,7 +226,7 @@ async def test_waiting_in_line_is_not_stuck_but_is_reported(
     many = [target(f"192.0.2.{number}") for number in range(1, 101)]
     async with Stage(*many, concurrency=2) as stage:
         stage.peers.modes = {one.address: "silent" for one in many}
-        # 100 probes of 2 s, two at once: longer than a verdict holds.
+        # A round of 100 probes of 2 s, two at a time, takes longer than a health state is valid.
         await asyncio.sleep(300)
         assert not stage.scheduler.stuck
         assert stage.peers.most_under_way == 2

@@ -1,4 +1,4 @@
-"""With `dane: warn` a mismatch changes no state, so the log must show it."""
+"""Tests that a TLSA mismatch is logged with `dane: warn`, where it changes no state."""
 
 import logging
 

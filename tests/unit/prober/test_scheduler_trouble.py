@@ -1,4 +1,4 @@
-"""How the scheduler logs and reports its own problems."""
+"""Tests how the scheduler logs and reports its own problems."""
 
 import asyncio
 import logging
@@ -47,7 +47,8 @@ async def test_a_dead_checker_lets_its_verdict_lapse(monkeypatch: pytest.MonkeyP
         await asyncio.sleep(last + lapse_seconds(SETTINGS) - now() - 0.01)
         assert stage.health() is Health.DOWN
         assert not stage.scheduler.stuck
-        # States, answers and pages see it in the same moment.
+        # When the state expires, the target's health, the stuck list and the change callback all
+        # reflect that at once.
         await stage.until(Health.UNKNOWN, 1.1)
         assert stage.scheduler.states[target().key].verdict is Verdict.UNKNOWN
         assert list(stage.scheduler.stuck) == [target().key]
@@ -76,7 +77,7 @@ async def test_a_timeout_while_the_loop_was_late_is_void() -> None:
         await stage.until(Health.UP)
         last = stage.scheduler.states[target().key].last
         stage.peers.modes[ADDRESS] = "late"
-        # After ten seconds without a result, even a late one counts.
+        # Wait for less than ten seconds, because after that even results from a stalled loop count.
         await asyncio.sleep(9)
         assert stage.scheduler.voided >= 2
         assert stage.scheduler.failures == {}
@@ -85,7 +86,7 @@ async def test_a_timeout_while_the_loop_was_late_is_void() -> None:
         assert state.last is not None
         assert last is not None
         assert state.last.reason is last.reason
-        # A stall that is over excuses no later timeout.
+        # Once the stall is over, timeouts count again.
         stage.peers.modes[ADDRESS] = "silent"
         await stage.until(Health.DOWN, 8)
 
@@ -138,7 +139,7 @@ async def test_what_is_logged(caplog: pytest.LogCaptureFixture) -> None:
             " result=local phase=connect",
         ),
     ]
-    # The first verdict came 20 ms after the start.
+    # The log shows that the first state was decided 20 ms after the start.
     assert "was_seconds=0.020 " in caplog.records[0].message
 
 
@@ -202,7 +203,7 @@ async def test_without_probes_it_rests_and_goes_on_when_there_are_some(caplog):
         assert not list(stage.scheduler.troubles())
         stage.set([target()], reload=True)
         await stage.until(Health.UP)
-        # Only the timer lets a verdict lapse.
+        # Only the scheduler's timer expires states, so an expiry proves that the timer runs again.
         stage.peers.modes[ADDRESS] = "local"
         await stage.until(Health.UNKNOWN)
     assert "event=stalled" not in caplog.text

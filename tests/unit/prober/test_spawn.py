@@ -1,4 +1,4 @@
-"""A checker is a process of its own, which ends when it is dismissed."""
+"""Tests that the checker runs as a separate process, and is gone after `kill`."""
 
 import os
 
@@ -15,5 +15,5 @@ def test_a_checker_that_is_dismissed_is_gone(start) -> None:
         checker.kill()
     with pytest.raises(ProcessLookupError):
         os.kill(checker.pid, 0)
-    # Its number may be another process's by now.
+    # A second `kill` must do nothing, because the PID may belong to another process by now.
     checker.kill()

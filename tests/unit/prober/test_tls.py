@@ -1,4 +1,4 @@
-"""TLS in a probe: the session, SNI, trust, and the end of the dialogue."""
+"""Tests TLS in a probe: session details, SNI, certificate verification, and closing."""
 
 import asyncio
 import os
@@ -194,7 +194,7 @@ async def test_the_name_that_is_asked_for() -> None:
         (("*.example.com",), True, "a.b.example.com", False),
         (("mx2.example.com",), True, NAME, False),
         ((NAME,), False, NAME, False),
-        # Without a name the chain has to do.
+        # Without a server name, only the certificate chain is verified.
         (("mx2.example.com",), True, None, True),
         (("mx2.example.com",), False, None, False),
     ],
@@ -253,5 +253,6 @@ async def test_the_end_of_tls_is_said() -> None:
 
     result, _ = await ask(handler)
     assert result.ok
-    # A connection that is cut would have raised where this one ended.
+    # The final empty read proves that the probe sent close_notify; without it the read would have
+    # raised.
     assert said == [b"EHLO probe.test\r\n", b"QUIT\r\n", b""]

@@ -1,4 +1,4 @@
-"""Large files go through the kernel in pieces, and stay what they are."""
+"""Tests that large files are read and written in chunks, without changing their content."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -8,7 +8,7 @@ from rrdns.process.chunked_io import PIECE_OCTETS, read_in_pieces, write_in_piec
 
 
 class Counted:
-    """A file that notes the octets of each call."""
+    """Wraps a file, and records the number of bytes in each read or write."""
 
     def __init__(self, file: BinaryIO) -> None:
         self.file = file

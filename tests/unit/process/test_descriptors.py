@@ -1,4 +1,4 @@
-"""The limit of open files, with the system's calls replaced: a process cannot take it back."""
+"""Tests the open-file limit with mocked system calls: a lowered hard limit cannot be raised."""
 
 import errno
 import logging
@@ -21,7 +21,8 @@ UNLIMITED = resource.RLIM_INFINITY
         (1756, 4096, None, (1000, 500)),
         (65536, 65536, None, (1000, 500)),
         (UNLIMITED, UNLIMITED, None, (1000, 500)),
-        # Too few: of what is left the probes get half, or what connections leave.
+        # If the limit is too low, probes get half of the available descriptors, or more if
+        # connections need fewer.
         (256, 1500, 1500, (744, 500)),
         (1024, 1024, 1024, (384, 384)),
         (64, 256, 256, (64, 64)),

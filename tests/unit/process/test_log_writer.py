@@ -1,4 +1,4 @@
-"""The log's thread: lines come out in order, and a log that nobody reads holds up nothing."""
+"""Tests the log thread: lines are written in order, and an unread log blocks nothing."""
 
 import logging
 import os

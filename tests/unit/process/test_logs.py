@@ -1,4 +1,4 @@
-"""Log lines: what a record becomes as text and as JSON."""
+"""Tests how log records are formatted as text and as JSON."""
 
 import io
 import json
@@ -100,7 +100,8 @@ def test_the_journal_gets_a_priority_and_no_second_time(
         logs.set_up("info", "json")
         log.info("event=third")
         logging.shutdown()
-        # Somebody else's stream: systemd started a shell, and that started us with another one.
+        # JOURNAL_STREAM names a different stream, as when systemd started a shell that redirected
+        # our stderr.
         monkeypatch.setenv("JOURNAL_STREAM", f"{status.st_dev}:1")
         logs.set_up("info", "text")
         log.warning("event=fourth")

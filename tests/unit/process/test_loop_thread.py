@@ -1,4 +1,4 @@
-"""An event loop in a thread of its own: what runs on it, and in which order."""
+"""Tests the event loop that runs in its own thread, and the order of calls on it."""
 
 import asyncio
 import threading
@@ -14,7 +14,7 @@ async def test_work_runs_in_the_thread_in_the_order_of_the_calls() -> None:
         done.append("work")
         return threading.current_thread().name
 
-    # Nobody else uses what belongs to it yet.
+    # Before the thread starts, a call runs directly in the caller's thread.
     loop_thread.call(done.append, "before")
     assert done == ["before"]
     await loop_thread.start()
@@ -23,7 +23,7 @@ async def test_work_runs_in_the_thread_in_the_order_of_the_calls() -> None:
     assert await loop_thread.run(where()) == "a thread"
     assert done == ["before", "one", "two", "work"]
     await loop_thread.stop()
-    # The thread may still close the loop.
+    # Wait until the thread has closed its event loop, which may happen after `stop` returns.
     deadline = time.monotonic() + 60
     while (
         loop_thread._loop is not None
@@ -33,6 +33,6 @@ async def test_work_runs_in_the_thread_in_the_order_of_the_calls() -> None:
         await asyncio.sleep(0.001)
     loop_thread.call(done.append, "after")
     assert done == ["before", "one", "two", "work"]
-    # What is still under way elsewhere at the end harms nothing.
+    # Calls that arrive after the loop has stopped are dropped without an error.
     loop_thread.call(done.append, "late")
     assert done == ["before", "one", "two", "work"]

@@ -1,4 +1,4 @@
-"""Large blocks go back to the system at once; garbage of a reload is collected in the end."""
+"""Tests that large freed blocks return to the system, and that a reload's garbage is freed."""
 
 import ctypes
 import gc
@@ -18,7 +18,8 @@ from rrdns.process.memory import (
     uncollected,
 )
 
-# What glibc learns from the first block that is freed is to keep the next one in its heaps.
+# A program that frees large blocks. By default, glibc raises its mmap threshold after the first
+# one, and keeps the next in its heap.
 PROGRAM = """
 import ctypes, sys
 from rrdns.process.memory import give_back_large_blocks
@@ -76,7 +77,7 @@ class _Cycle:
 
 @pytest.fixture
 def thawed() -> Iterator[None]:
-    """Other tests' garbage is looked at again."""
+    """Unfreeze the garbage collector after the test, so that other tests' objects are freed."""
     yield
     gc.unfreeze()
 

@@ -1,4 +1,4 @@
-"""Time slices of threads; `bench` shows what they are good for."""
+"""Tests setting the time slices of threads; the benchmarks in `bench` measure the effect."""
 
 import os
 import struct
@@ -14,7 +14,7 @@ def test_a_thread_gets_other_slices_and_keeps_its_priority() -> None:
     found: list[object] = []
 
     def run() -> None:
-        # The lowest priority: an ordinary user cannot raise it if the tests run under nice.
+        # Use the lowest priority, which an ordinary user can set even if the tests run under nice.
         os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), 19)
         found.append(be_prompt() and be_patient())
         found.append(os.getpriority(os.PRIO_PROCESS, threading.get_native_id()))

@@ -1,4 +1,4 @@
-"""Users that a server cannot become; tests/e2e has the change itself, in processes of root."""
+"""Tests the errors when dropping privileges; tests/e2e tests the switch from root itself."""
 
 import os
 import pwd
@@ -37,7 +37,7 @@ def test_root_gives_away_no_directory_that_others_can_lead_elsewhere(
     privileges._give(tmp_path / "made" / "state", user)
     assert (tmp_path / "made").stat().st_uid == 0
     assert (tmp_path / "made" / "state").stat().st_uid == user.pw_uid
-    # A directory of somebody else, one that all may write to, and links in both.
+    # Unsafe parent directories: one of another user, a world-writable one, and symlinks in both.
     theirs, shared, ours = (tmp_path / name for name in ("theirs", "shared", "ours"))
     for path in (theirs, shared, ours):
         path.mkdir()

@@ -1,4 +1,4 @@
-"""Programs of operators that do not start, and how others end."""
+"""Tests the error messages for configured commands that fail to start or exit abnormally."""
 
 import subprocess
 from pathlib import Path

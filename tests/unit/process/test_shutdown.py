@@ -1,4 +1,4 @@
-"""The end that comes whatever hangs, in a process of its own."""
+"""Tests, in a child process, that shutdown ends in time even if something hangs."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""Signals are heard in another thread, and acted on by the event loop."""
+"""Tests that signals are received in a separate thread, and handled on the event loop."""
 
 import os
 import signal
@@ -25,7 +25,8 @@ async def test_a_signal_is_heard_before_the_event_loop_runs() -> None:
         assert heard == [(signal.SIGUSR1, "signals")]
         assert done == []
         await until(lambda: done == ["action"], "the action")
-        # The demo has another use for SIGHUP.
+        # Other code may replace a signal's handler, as the demo does for SIGHUP. The original
+        # action then no longer runs.
         signal.signal(signal.SIGUSR1, lambda *_: done.append("other"))
         os.kill(os.getpid(), signal.SIGUSR1)
         await until(lambda: done == ["action", "other"], "the other handler")

@@ -1,4 +1,4 @@
-"""A shortage of open files, with asyncio's report of it made up; the live one is in e2e."""
+"""Tests a shortage of file descriptors with simulated errors; tests/e2e has a real one."""
 
 import asyncio
 import errno
@@ -30,7 +30,8 @@ async def test_it_begins_sheds_and_ends(
     hold = Reserve.hold
 
     loop = asyncio.get_running_loop()
-    loop.set_exception_handler(None)  # asyncio's own, as in a server
+    # Use asyncio's default exception handler, as a server does.
+    loop.set_exception_handler(None)
     with ExitStack() as stack:
         spare = Spare(shed.append)
         spare.start()
@@ -45,7 +46,8 @@ async def test_it_begins_sheds_and_ends(
         monkeypatch.setattr(Reserve, "hold", hold_if_left)
         loop.call_exception_handler(NONE_LEFT)
         assert shed == []
-        # asyncio reports again and again in one turn, and in a later one.
+        # Repeated errors within one loop iteration close connections only once; an error in a later
+        # iteration does so again.
         for _ in range(3):
             loop.call_exception_handler(NONE_LEFT)
         assert len(shed) == 1
@@ -54,7 +56,7 @@ async def test_it_begins_sheds_and_ends(
         assert len(shed) == 2
         are_left = True
         await until(lambda: held, "the end of the shortage")
-        # The next one is not told: it is the same trouble.
+        # Another shortage soon afterwards is not logged again.
         loop.call_exception_handler(NONE_LEFT)
         assert len(shed) == 2
     loop.call_exception_handler(NONE_LEFT)
@@ -66,7 +68,8 @@ async def test_it_begins_sheds_and_ends(
 async def test_other_errors_are_told_as_ever(caplog: pytest.LogCaptureFixture) -> None:
 
     loop = asyncio.get_running_loop()
-    loop.set_exception_handler(None)  # asyncio's own, as in a server
+    # Use asyncio's default exception handler, as a server does.
+    loop.set_exception_handler(None)
     with ExitStack() as stack:
         spare = Spare(_ignore)
         spare.start()

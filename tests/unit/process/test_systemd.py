@@ -15,7 +15,7 @@ from rrdns.process.systemd import SystemdNotifier
 def manager(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[socket.socket]:
-    """The socket that systemd would listen on."""
+    """Listen on NOTIFY_SOCKET in place of systemd."""
     with closing(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)) as listener:
         listener.settimeout(30)
         if request.param == "path":

@@ -1,4 +1,4 @@
-"""Work that hangs is left behind, and what comes after it is done all the same."""
+"""Tests that a hung call is abandoned in its thread, and that later calls still run."""
 
 import asyncio
 import os
@@ -43,7 +43,7 @@ def test_quick_pieces_share_a_thread_and_a_hanging_one_loses_its_own() -> None:
         patience.run(0.01, forever.wait)
     assert patience.hangs
     assert patience.run(30, threading.get_ident) != first
-    # An error of the work's own is no reason for another thread.
+    # A TimeoutError that the called function raises is passed on, and does not count as a hang.
     with pytest.raises(TimeoutError, match="its own"):
         patience.run(30, _time_out)
     patience.close()

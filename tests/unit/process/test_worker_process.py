@@ -1,4 +1,4 @@
-"""Long work runs in a process of its own, and its end is an error and no harm."""
+"""Tests running long work in a child process, whose death raises an error in the caller."""
 
 import os
 import signal
@@ -52,7 +52,7 @@ def test_to_close_it_ends_the_work(worker: WorkerProcess, tmp_path: Path) -> Non
     os.mkfifo(pipe)
     with ThreadPoolExecutor(1) as threads:
         work = threads.submit(worker.call, Path.read_bytes, pipe)
-        # This waits until the work reads.
+        # Opening the FIFO blocks until the worker has opened it for reading.
         with pipe.open("wb"):
             worker.close()
             with pytest.raises(ChildProcessError):

@@ -1,4 +1,4 @@
-"""The files of the accepted configuration are kept, but not all the time."""
+"""Tests that the accepted configuration's files are saved, but not more often than needed."""
 
 import time
 from contextlib import AsyncExitStack

@@ -1,4 +1,4 @@
-"""The copies of accepted zone files stand in for broken ones."""
+"""Tests that the saved copy of a zone file is served while the real file is broken."""
 
 from pathlib import Path
 
@@ -30,12 +30,12 @@ async def test_the_zone_of_a_broken_file_stays_as_it_was(stage: Stage) -> None:
         other.write_text(f"{soa}www 60 A 192.0.2.2\n")
         assert (await service.reload()).errors
         await until(lambda: archive.stat().st_mtime_ns != before, "the new one to be kept")
-        # Its mail goes where that of all others goes.
+        # A changed profile also changes the MX records of the zone whose file is broken.
         stage.path.write_text(text.replace("10 mx1", "30 mx1"))
         assert (await service.reload()).errors
         assert b"\xc0\0\2\1" in await stage.ask("www.shop.test.", "A")
         assert b"\0\x1e\3mx1" in await stage.ask("shop.test.", "MX")
-    # Somebody edits it once more, and the machine starts anew.
+    # After another broken edit and a restart, the last good copy of the zone is still served.
     shop.write_text(f"{soa}www 60 A 192.0.2.257\n")
     loaded = load_or_recall(str(stage.path))
     zones = packed_zones(loaded.config.zones)

@@ -1,4 +1,4 @@
-"""What the loops are told of tables, limits and listeners, and what they tell of themselves."""
+"""Tests how the DNS loops get tables, limits and callbacks, and how their health is reported."""
 
 import asyncio
 import socket
@@ -30,7 +30,7 @@ NOTIFY = 0x2400
 
 
 class Stage:
-    """Two endpoints on loopback; `notified` has the zones that a primary told of."""
+    """Serves DNS on two loopback endpoints; `notified` lists the zones of received NOTIFYs."""
 
     def __init__(self) -> None:
         config = configure(TEXT)
@@ -89,7 +89,7 @@ async def test_a_reload_does_not_lift_the_limit_of_the_machine(stage: Stage) -> 
     endpoint = stage.answers.binding.bound[0].endpoint
     first, closing = await asyncio.open_connection(endpoint.address, endpoint.port)
     _, other = await asyncio.open_connection(endpoint.address, endpoint.port)
-    # The newer connection takes the place of the one that is idle for longer.
+    # At the limit of one TCP connection, the new connection replaces the idle one.
     assert await first.read() == b""
     closing.close()
     other.close()
@@ -139,7 +139,7 @@ def test_an_executor_that_is_not_there_is_told(monkeypatch: pytest.MonkeyPatch) 
 
 
 async def test_one_look_without_progress_is_no_trouble(stage, monkeypatch):
-    """After a pause of the whole process a look may come before the loops have their turn."""
+    """After the process was suspended, the watchdog may run before the DNS loops do."""
     monkeypatch.setattr(answers, "_CHECK_SECONDS", 0)
     looks, healthy = iter([0, 0, 0, 1, 1, 1, 1, 1]), []
 

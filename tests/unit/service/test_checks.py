@@ -1,4 +1,4 @@
-"""When a start waits for the first checks, and which verdicts the next start has."""
+"""Tests when startup waits for the first health checks, and which states a restart restores."""
 
 import asyncio
 import socket
@@ -22,7 +22,7 @@ ONCE = ProbeSettings(fall=1, rise=1)
 
 
 class Checker:
-    """The other end of the channel: it reports what a test says."""
+    """A fake checker process that sends the results that a test gives it."""
 
     def __init__(self) -> None:
         ours, self._theirs = socket.socketpair()
@@ -31,7 +31,7 @@ class Checker:
         self._connected = False
 
     async def report(self, reasons: Mapping[TargetKey, Reason]) -> None:
-        """Report that a check of each target ended so."""
+        """Report one health check result for each of these targets."""
         loop, now = asyncio.get_running_loop(), time.monotonic()
         if not self._connected:
             self._connected = True
@@ -43,7 +43,7 @@ class Checker:
         self._channel.send(Report(states, {}, 0, (), ()))
 
     def close(self) -> None:
-        """Close this end."""
+        """Close the checker's end of the channel."""
         if self._connected:
             self._channel.close()
         else:
@@ -51,7 +51,7 @@ class Checker:
 
 
 class Stage:
-    """The checks of a configuration, whose checker is the test."""
+    """The health check component of a server, connected to a fake checker."""
 
     def __init__(self, directory: Path) -> None:
         inputs = Inputs(healths=lambda: self.checking.checks.healths())
@@ -66,7 +66,7 @@ class Stage:
         )
 
     async def start(self, stack: AsyncExitStack) -> None:
-        """Start the checks, and end them and their checker with the stack."""
+        """Start the health checks; closing `stack` stops them and the fake checker."""
         stack.callback(self.checker.close)
         await self.checking.start(stack)
 
@@ -91,7 +91,7 @@ async def test_a_start_waits_for_the_first_verdicts_and_the_next_one_has_them(
         assert first.checking.checks.healths()[one] is Health.DOWN
     second = Stage(tmp_path)
     async with AsyncExitStack() as stack:
-        # Every target has a verdict already, so nothing is waited for.
+        # Every target has a restored state, so the second start does not wait for health checks.
         await second.start(stack)
         assert second.checking.checks.healths() == first.checking.checks.healths()
 

@@ -1,4 +1,4 @@
-"""A start that finds a broken configuration takes the last accepted one."""
+"""Tests that a server that starts with a broken configuration uses the last accepted one."""
 
 import os
 import pwd
@@ -65,7 +65,7 @@ async def test_a_start_takes_no_configuration_that_lost_its_customers(stage: Sta
     write(30)
     async with stage.running(state_directory=str(state)):
         await until((state / "accepted.json").exists, "the configuration to be kept")
-    # A person may have removed a few.
+    # Losing up to 20 of the 30 domains is accepted, because an operator may have removed them.
     write(10)
     assert load_or_recall(str(stage.path)).stale is None
     write(9)
@@ -132,7 +132,7 @@ def test_without_a_copy_the_start_fails_as_ever(
 
 @pytest.fixture
 def stage_path(tmp_path: Path) -> Path:
-    """Where a configuration would stand."""
+    """The path of a configuration file that does not exist yet."""
     return tmp_path / "rrdns.yaml"
 
 
@@ -173,7 +173,7 @@ async def test_the_copies_are_not_taken_for_the_files_of_today(stage: Stage) -> 
     stale = load_or_recall(str(stage.path))
     assert b"\xc0\0\2\1" in packed_zones(stale.config.zones)[from_text("shop.test.")]
     stage.path.write_text(good)
-    # This is how a reload goes on from there.
+    # Load the repaired configuration as a reload would, reusing the active zones.
     earlier = replace(stale.known.earlier, zones=stale.config.zones)
     now = load(stage.path, known=replace(stale.known, earlier=earlier))
     assert b"\xc0\0\2\2" in packed_zones(now.config.zones)[from_text("shop.test.")]

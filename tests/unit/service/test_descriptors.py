@@ -1,4 +1,4 @@
-"""What each configuration may use of the open files, told at the start and after a reload."""
+"""Tests that file descriptors are budgeted at startup and after a reload."""
 
 from contextlib import AsyncExitStack
 from dataclasses import replace
@@ -17,6 +17,6 @@ async def test_each_configuration_gets_its_share() -> None:
     async with AsyncExitStack() as stack:
         await shortage.start(stack)
         shortage.adopt(replace(publisher.config, probe_concurrency=7))
-        # Domains come and go, and the files stay where they are.
+        # A change of the domains alone does not recompute the descriptor budget.
         shortage.adopt(replace(publisher.config, probe_concurrency=7, domains={}))
     assert shares == [(1000, 500), (1000, 7)]

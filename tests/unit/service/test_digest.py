@@ -1,4 +1,4 @@
-"""Pages in several threads get one digest."""
+"""Tests that HTTP requests in several threads share one digest of the answers."""
 
 import asyncio
 

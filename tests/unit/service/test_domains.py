@@ -1,4 +1,4 @@
-"""Orders that cannot be carried out, each with what to do instead."""
+"""Tests that refused requests to add or remove domains explain what to do instead."""
 
 import asyncio
 from dataclasses import replace
@@ -19,7 +19,7 @@ from rrdns.service.domains import Domains
 
 @pytest.fixture
 def config(tmp_path: Path) -> Config:
-    """A configuration with one whole zone."""
+    """A configuration with one hosted zone, which is loaded from a zone file."""
     soa = "@ 60 SOA ns.panel.test. root.panel.test. 1 7200 900 1209600 300\n"
     (tmp_path / "shop.test.zone").write_text(soa)
     (tmp_path / "rrdns.yaml").write_text("""\

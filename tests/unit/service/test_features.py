@@ -1,4 +1,4 @@
-"""Features are loaded when a configuration first uses them, and reach the pages as components."""
+"""Tests that a feature is loaded when first configured, and extends the HTTP endpoints."""
 
 import asyncio
 import json

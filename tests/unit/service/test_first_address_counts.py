@@ -1,4 +1,4 @@
-"""Counts of leads from some minutes ago."""
+"""Tests the samples that count how often each address was listed first in recent answers."""
 
 from contextlib import AsyncExitStack
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The first answers wait for new lists, but not for long."""
+"""Tests that startup waits for new domain lists to be fetched, but only briefly."""
 
 import asyncio
 from contextlib import AsyncExitStack
@@ -47,7 +47,7 @@ async def test_a_source_that_hangs_delays_the_start_for_some_seconds(
     assert not first.were_complete
     first.note("hangs")
     assert first.were_complete
-    # What a reload adds later makes no server unready.
+    # A source that a later reload adds does not make the server unready again.
     sources["later"] = _source()
     first.note("hangs")
     assert first.were_complete

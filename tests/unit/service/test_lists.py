@@ -1,4 +1,4 @@
-"""Lists of domains in a running service: fetched, ordered, held back, and over a reload."""
+"""Tests domain lists in a running server: fetches, API changes, held-back lists and reloads."""
 
 import sqlite3
 import time
@@ -23,14 +23,14 @@ PANEL = "sqlite:///panel.db"
 
 
 def _write(stage: Stage, *items: str, more: str = "") -> None:
-    """Write a configuration with further items of `domains`."""
+    """Write a configuration with these additional items under `domains`."""
     stage.write("127.0.4.1", check="none")
     listed = "".join(f"  - {item}\n" for item in items)
     stage.path.write_text(f"{stage.path.read_text()}{listed}{more}")
 
 
 def _fill(directory: Path, names: Sequence[str]) -> None:
-    """Have the panel's database hold exactly these names."""
+    """Replace the domains in the fake hosting panel's database with these names."""
     connection = sqlite3.connect(directory / "panel.db")
     with connection:
         connection.execute("create table if not exists domains (name)")
@@ -45,14 +45,14 @@ def _has(service: Service, name: str) -> bool:
 
 @pytest.fixture(autouse=True)
 def _patience(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Have a start wait for a list however busy the machine is."""
+    """Make startup wait long enough for a domain list, even on a busy machine."""
     monkeypatch.setattr(lists, "_FIRST_SECONDS", 60.0)
     monkeypatch.setattr(firstlists, "_SECONDS", 60.0)
 
 
 @pytest.fixture
 def reports(monkeypatch: pytest.MonkeyPatch) -> list[OnChange]:
-    """What the source would call, if SQLite could say that its list changed."""
+    """Collect the SQL source's change callbacks, so that a test can simulate notifications."""
     found: list[OnChange] = []
 
     async def listen(_fetcher: SqlFetcher, on_change: OnChange) -> None:
@@ -64,7 +64,7 @@ def reports(monkeypatch: pytest.MonkeyPatch) -> list[OnChange]:
 
 @pytest.fixture
 def sql() -> str:
-    """The item of the panel's database."""
+    """The `domains` item that reads the fake hosting panel's database."""
     return f'{{sql: {{url: "{PANEL}", query: select name from domains, refresh: 1s}}}}'
 
 
@@ -108,7 +108,8 @@ async def test_two_lists_of_a_database_change_places_and_lose_nobody(stage: Stag
         assert _has(service, "a1.test")
         assert _has(service, "b1.test")
         assert told(service) == [None, None]
-    # A restart finds them in another order, and no database.
+    # After a restart, both saved lists are used, although the sources have swapped places and the
+    # database is missing.
     (stage.path.parent / "panel.db").rename(stage.path.parent / "away.db")
     _write(stage, second, first)
     async with stage.running(state_directory=str(stage.path.parent)) as service:
@@ -136,7 +137,8 @@ async def test_new_names_are_asked_for_alone(
         reports[0]("new.test", "one.test")
         await until(lambda: _has(service, "new.test"), "the new domain")
         assert _has(service, "two.test")
-        # What is odd is told with the whole list, which does not have the new one.
+        # A notification with an invalid name causes a full fetch, which removes new.test because
+        # the database lacks it.
         reports[0]("other.test", "no domain")
         await until(lambda: not _has(service, "new.test"), "the whole list")
         assert not _has(service, "other.test")
@@ -148,7 +150,7 @@ async def test_a_move_from_a_file_to_a_database_loses_nobody(stage: Stage, sql: 
     (directory / "domains.txt").write_text("\n".join(names))
     _write(stage, "{file: domains.txt}")
     async with stage.running() as service:
-        # The database is not there yet: the reload would lose all of them.
+        # The database does not exist yet, so the reload would lose all domains of the file.
         _write(stage, sql)
         done = await service.reload()
         assert done.refused
@@ -173,7 +175,7 @@ async def test_changes_without_a_place_for_them(stage: Stage) -> None:
         done = await service.domains.add(["one.test"], "parked")
         assert "will not survive a restart" in done.warnings[0]
         assert _has(service, "one.test")
-        # That of the configuration's item.
+        # A request without a profile uses the profile of the `api` item in the configuration.
         await service.domains.add(["two.test"], None)
         domains = service.publisher.config.domains
         found = [domains[from_text(name)].name for name in ("one.test", "two.test")]
@@ -209,7 +211,7 @@ async def test_a_restart_takes_up_changes_and_a_reload_accepts_what_is_held_back
         for name in ("two.test", "three.test"):
             await service.domains.add([name], None)
         await service.domains.remove(["two.test"])
-        # The API's list is never old: nobody has to fetch it.
+        # The API's list has no time of last fetch, because it is never fetched.
         assert service.view().sources["api"].good_at is None
         assert service.view().sources[PANEL].good_at
     _fill(directory, [])
@@ -217,7 +219,7 @@ async def test_a_restart_takes_up_changes_and_a_reload_accepts_what_is_held_back
         assert _has(service, "three.test")
         assert not _has(service, "two.test")
         assert (ListFiles(directory).read("api") or b"").endswith(b"\n*\n")
-        # The last good list stands in for the empty one.
+        # The database is now empty, so its list is held back and the last good list is served.
         await until(lambda: service.view().sources[PANEL].held_back, "the empty list")
         assert _has(service, "one.test")
         assert not (await service.reload(accept=True)).refused
@@ -241,7 +243,8 @@ async def test_domains_of_the_api_return_with_what_a_reload_took_from_them(stage
             stage.path.write_text(whole)
             assert not (await service.reload()).refused
             assert _has(service, "one.test"), mistake
-        # Removed while a zone hides it, it does not come back with the zone's end.
+        # A domain that is removed while a configured zone hides it must not return when that zone
+        # is removed.
         stage.path.write_text(zone)
         assert not (await service.reload()).refused
         await service.domains.remove(["one.test"])

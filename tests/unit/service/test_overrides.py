@@ -1,4 +1,4 @@
-"""The owner of the overrides: in force at once, on the disk before it says so, gone in time."""
+"""Tests that overrides apply at once, are saved before they are confirmed, and expire on time."""
 
 import asyncio
 import contextlib
@@ -31,7 +31,7 @@ PLACE: Place = ("server1", None)
 
 
 class Disk(OverrideFile):
-    """A file whose disk can fail, or hang until `release` is set."""
+    """An overrides file whose writes can fail, or hang until `release` is set."""
 
     def __init__(self, directory: Path) -> None:
         super().__init__(directory)
@@ -49,7 +49,7 @@ class Disk(OverrideFile):
 
 
 class Counting(Publisher):
-    """Counts the changes that are reported to it."""
+    """A publisher that only counts the changes that are reported to it."""
 
     told = 0
 
@@ -63,7 +63,7 @@ def configuration(*nodes: str) -> Config:
 
 
 class Stage:
-    """An owner of overrides with its disk."""
+    """The overrides component, with a fake publisher and a file whose writes can fail."""
 
     def __init__(self, directory: Path, *, with_file: bool) -> None:
         self.disk = Disk(directory)
@@ -76,13 +76,13 @@ class Stage:
 
     @property
     def kept(self) -> Overrides:
-        """What a restart would find."""
+        """The overrides on disk, which a restart would load."""
         return OverrideFile(self.disk.path.parent).load()
 
 
 @contextlib.asynccontextmanager
 async def owning(directory: Path, *, with_file: bool = True) -> AsyncIterator[Stage]:
-    """Start an owner of overrides; it saves what is left at the end."""
+    """Start the overrides component; it saves pending changes when the block ends."""
     stage = Stage(directory, with_file=with_file)
     async with contextlib.AsyncExitStack() as stack:
         await stage.owner.start(stack)
@@ -99,7 +99,7 @@ async def test_an_override_is_on_the_disk_when_it_is_answered(tmp_path: Path) ->
         assert stage.told == 1
         await stage.owner.carry_out(replace(DOWN, state=None), ROLES)
         assert stage.kept == {}
-        # What changes nothing is neither written nor told.
+        # A request that changes nothing is neither saved nor published.
         assert await stage.owner.carry_out(replace(DOWN, state=None), ROLES) == ((), None)
         assert (len(stage.disk.writes), stage.told) == (2, 2)
         with pytest.raises(NoSuchNodeError):
@@ -158,7 +158,8 @@ async def test_a_new_override_has_a_time_of_its_own(tmp_path: Path) -> None:
         await stage.owner.carry_out(replace(DOWN, seconds=3600.0), ROLES)
         await stage.owner.carry_out(OverrideRequest("server2", Verdict.UP, 0.05), ROLES)
         await until(lambda: ("server2", None) not in stage.owner.current)
-        # It would have ended by now.
+        # The first override of server1 would have expired by now, but it was replaced by a longer
+        # one.
         assert set(stage.owner.current) == {PLACE}
         await stage.owner.carry_out(replace(DOWN, seconds=None), ROLES)
         assert stage.owner._timer is None
@@ -170,7 +171,8 @@ async def test_what_expired_while_the_server_was_away_is_gone(
     now = time.time()
     OverrideFile(tmp_path).save({
         PLACE: Override(Verdict.DOWN, now - 100, now - 1),
-        # By a clock that was set back meanwhile: so it has its whole time left.
+        # This override was set "in the future", because the clock was set back since. Its whole
+        # duration is still left.
         ("server2", None): Override(Verdict.DOWN, now + 1000, now + 1000.2),
     })  # fmt: skip
 
@@ -201,7 +203,7 @@ async def test_a_clock_that_is_set_in_a_running_server_changes_nothing(
         clock = time.time
         monkeypatch.setattr("rrdns.service.overrides.time.time", lambda: clock() + 86400)
         await until(lambda: set(stage.owner.current) == {PLACE})
-        # Other servers hear this, too.
+        # The remaining time, which is shared with other servers, is not affected by the clock step.
         assert 3000 < (stage.owner.left_seconds(PLACE) or 0.0) <= 3600
         assert stage.owner.left_seconds(("server2", None)) is None
 
@@ -219,7 +221,7 @@ async def test_the_saved_times_follow_a_step_of_the_clock(
         assert set(stage.owner.current) == {PLACE}
 
 
-# --- disks ------------------------------------------------------------------------------------
+# --- failing and hanging disks ------------------------------------------------------------------
 
 
 async def test_a_full_disk_is_told_and_the_override_is_in_force(
@@ -235,11 +237,11 @@ async def test_a_full_disk_is_told_and_the_override_is_in_force(
         assert set(stage.owner.current) == {PLACE}
         assert stage.owner.saved == stage.kept == {}
         stage.disk.trouble = None
-        # Nobody has to do anything for it to be kept in the end.
+        # The failed write is retried automatically.
         await until(lambda: set(stage.kept) == {PLACE})
         await until(lambda: stage.owner.saved is stage.owner.current)
     events = [line.split()[0] for line in caplog.messages]
-    # However often it was tried.
+    # The failure is logged only once, however often the write was retried.
     assert events == [
         "event=override_set",
         "event=overrides_not_saved",
@@ -283,7 +285,7 @@ async def test_overrides_at_once_leave_the_last_state_on_the_disk(tmp_path: Path
         stage.disk.release.set()
         assert {why for _, why in await asyncio.gather(*orders)} == {None}
         assert stage.kept[PLACE].reason == "19"
-        # The first one, and all others together.
+        # At most two writes: one for the first request, and one for all the others together.
         assert len(stage.disk.writes) <= 2
 
 

@@ -1,4 +1,4 @@
-"""The change to another user: what it must write, and what it must read later."""
+"""Tests which directories and files the server needs access to after dropping root."""
 
 from contextlib import AsyncExitStack
 from types import SimpleNamespace

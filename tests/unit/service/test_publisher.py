@@ -1,4 +1,4 @@
-"""The publisher alone: when it publishes, its listeners, and failures."""
+"""Tests the publisher in isolation: when it publishes, its listeners, and failures."""
 
 import asyncio
 import contextlib
@@ -21,7 +21,7 @@ from rrdns.table.table import Table
 
 
 class Outlet:
-    """Keeps the tables that it would answer from; can refuse them."""
+    """Stands in for the DNS loops: records published tables, or refuses them on request."""
 
     def __init__(self) -> None:
         self.tables: list[Table] = []
@@ -168,7 +168,7 @@ async def test_generations_never_go_back(config: Config) -> None:
     loop = asyncio.get_running_loop()
 
     def slowly(now: Config) -> Config:
-        # Verdicts come in while the revision is made.
+        # Simulate health state changes that arrive while the new configuration is being built.
         for _ in range(3):
             loop.call_soon_threadsafe(publisher.note_change)
         return replace(now, sha256="other")
@@ -188,7 +188,7 @@ async def test_another_thread_stands_in_while_the_event_loop_hangs(
     publisher = Publisher(config, Inputs(healths=lambda: healths))
 
     def stand_in() -> None:
-        # Called here, the event loop hangs for as long as it takes.
+        # Run `stand_in` in a thread, and block the event loop until it returns.
         with ThreadPoolExecutor(1) as threads:
             threads.submit(publisher.stand_in).result()
 

@@ -1,4 +1,4 @@
-"""Whatever a publish calls may fail: the answers follow the checks, and the trouble is told."""
+"""Tests that answers still follow health checks if a publisher input fails, which is reported."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -19,7 +19,7 @@ def fail(*_: object) -> Any:
 
 
 def failing_once(works: Callable[..., Any]) -> Callable[..., Any]:
-    """Fail at the first call after a change of the answers' origin; later ones work."""
+    """Wrap a function so that its first call raises and later calls work."""
     calls = []
 
     def call(*args: Any, **kwargs: Any) -> Any:

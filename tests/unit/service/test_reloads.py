@@ -14,7 +14,7 @@ from rrdns.config.files.loader import Loaded, load
 from rrdns.service import reloads
 from rrdns.service.service import Service
 
-# --- reloading --------------------------------------------------------------------------------
+# --- reloading the configuration ----------------------------------------------------------------
 
 
 async def test_a_good_reload_changes_the_answers(
@@ -28,7 +28,7 @@ async def test_a_good_reload_changes_the_answers(
         stage.write("127.0.4.1", "127.0.4.2", check="none", domains="customer.test, new.test")
         done = await service.reload()
         assert not done.errors
-        # The file's port is not the one that the test listens on.
+        # `listen` is reported as changed because the test server does not use the port in the file.
         assert list(done.changes) == [
             "nodes: added server2",
             "hosts: changed mx1.example.com.",
@@ -42,7 +42,7 @@ async def test_a_good_reload_changes_the_answers(
         assert after.generation > before.generation
         assert after.reload.last_successful
         assert after.reload.loaded_at >= before.reload.loaded_at
-        # On a slow machine the watchdog is fed meanwhile.
+        # Ignore systemd watchdog messages, which may be sent in between on a slow machine.
         told = [state for state in stage.told.states if state != "WATCHDOG=1"]
         assert told == ["READY=1", "RELOADING=1", "READY=1"]
 
@@ -140,7 +140,7 @@ async def test_a_reload_without_change_warns_of_nothing(
     ]
 
 
-# --- a first configuration with bad lines -----------------------------------------------------
+# --- starting with a configuration that has invalid lines ---------------------------------------
 
 
 async def test_a_cold_start_with_bad_lines_says_so(stage: Stage) -> None:

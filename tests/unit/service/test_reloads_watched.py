@@ -1,4 +1,4 @@
-"""Domain files that a running service watches: a reload shares what did not change."""
+"""Tests automatic reloads of watched domain and zone files, which reuse unchanged data."""
 
 import logging
 from importlib.util import find_spec
@@ -21,7 +21,7 @@ NAMES = [f"customer{number}.test" for number in range(100)]
 
 
 def _put(path: Path, *lines: str) -> None:
-    """Replace a file at once, as a deployment does."""
+    """Replace a file atomically, as a deployment tool does."""
     fresh = path.with_suffix(".new")
     fresh.write_text("".join(f"{line}\n" for line in lines))
     fresh.replace(path)
@@ -55,12 +55,12 @@ async def test_changed_files_cost_their_changed_lines(
             assert not _has(service, NAMES[number])
             assert rcode(await stage.ask(f"{new}.", "MX")) == 0
         assert have_same_blocks(service.publisher.config.domains, before)
-        # All servers with these files have this digest, however they came to them.
+        # The configuration's digest is the same after incremental reloads as after a fresh load.
         assert service.view().config.sha256 == load(stage.path).config.sha256
         _put(second, "other.test", "not a domain", "more.test")
         await until(lambda: _has(service, "more.test"), "the list with a bad line")
         await until(lambda: "second.txt:2:1" in str(service.view().reload.last_error), "the error")
-        # A configuration may also end the watching.
+        # An automatic reload can itself turn off the watching of files.
         stage.path.write_text(text.replace("watch: true", "watch: false"))
         await until(lambda: "event=changed server: watch" in caplog.text, "the last reload")
 
@@ -88,7 +88,7 @@ async def test_a_changed_zone_file_is_read_alone(
             await until(is_answered, "the new address")
             line = "event=changed zones: changed shop.test."
             await until(lambda: line in caplog.text, "the change to be told")
-            # What is read of it now is the same for a reload.
+            # A full reload afterwards finds no further change in the zone.
             monkeypatch.setattr(reloads, "load", load)
             sha256 = service.view().config.sha256
             assert "zones" not in str((await service.reload()).changes)

@@ -1,4 +1,4 @@
-"""Lists of domains that are written down, or are not to be."""
+"""Tests which domain lists are saved to disk, and the retries after failed writes."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -31,7 +31,7 @@ async def test_only_what_the_configuration_wants_is_written(stage: Stage, tmp_pa
     assert kept.files(config, ["panel"]) == {str(tmp_path / "panel"): "panel"}
     await kept.note_good({"panel": 7.0})
     assert kept.good_at("panel") == 7.0
-    # What the API was told is nowhere else.
+    # The API's list is saved even without `sources.keep`, because it exists nowhere else.
     assert kept.keep_changes("api", Changes({}, ()), NO_DOMAINS, without)
 
 
@@ -80,7 +80,7 @@ async def test_what_a_full_disk_did_not_take_is_written_later(
         await kept.keep("panel", domains, config, Changes({}, [from_text("old.test.")]))
         await kept.keep_files(loaded, {"panel": domains})
         await kept.keep_again({"panel": domains}, config)
-    # The next change is not written behind a list that lacks the one before.
+    # After a failed write, the next change is not appended to the outdated file.
     assert kept.keep_changes("panel", Changes({}, ()), domains, config)
     assert b"old.test" not in (files.read("panel") or b"")
     await kept.keep_again({"panel": domains}, config)

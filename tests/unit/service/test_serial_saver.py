@@ -1,4 +1,4 @@
-"""What is written of the serials: after changes the same as if all were written again."""
+"""Tests that appending changed serials gives the same result as rewriting the whole file."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -51,7 +51,7 @@ def test_changes_add_up_to_the_whole(tmp_path: Path, monkeypatch: pytest.MonkeyP
         anew.path.parent.mkdir()
         SerialSaves(anew).save(served)
         assert file.load() == anew.load()
-    # The first one, one without secondaries, and the last one.
+    # Only three saves rewrote the whole file: the first, one without secondaries, and the last.
     assert len(whole) == 3
 
 

@@ -1,4 +1,4 @@
-"""Serials over hundreds of publishes, restarts, clocks that are set, and restored backups."""
+"""Tests SOA serials across many publishes, restarts, clock changes and restored backups."""
 
 import shutil
 from collections.abc import AsyncIterator, Mapping
@@ -33,7 +33,7 @@ transfers:
 
 
 class Clock:
-    """The time that the serials are made from."""
+    """A fake clock, from which the SOA serials are derived."""
 
     def __init__(self) -> None:
         self.now = 2_000_000_000.0
@@ -43,7 +43,7 @@ class Clock:
 
 
 class Running:
-    """A publisher with its serials, as in a server."""
+    """A publisher connected to the component that assigns serials, as in a server."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -64,7 +64,7 @@ class Running:
         }
 
     def serials(self) -> tuple[int, int, int, int]:
-        """Return those of example.com, wild.example, the profile default, and the catalog."""
+        """Return the serials of example.com, wild.example, the default profile and the catalog."""
         snapshot = self.publisher.table.snapshot
         zones = [snapshot.zones[apex].contents.soa.serial for apex in (APEX, OTHER)]
         listing = snapshot.listing
@@ -98,7 +98,7 @@ def write(path: Path, old: str = "", new: str = "", *, transfers: bool = True) -
 
 @asynccontextmanager
 async def running(path: Path) -> AsyncIterator[Running]:
-    """Run until the end of the block, which is an end in good order."""
+    """Run a publisher with serials until the block ends, then shut down cleanly."""
     async with AsyncExitStack() as stack:
         found = Running(path)
         await found.zone_serials.start(stack)
@@ -144,13 +144,14 @@ async def test_a_whole_zone_is_the_same_object_until_its_file_changes(
         clock.now += 100
         file.touch()
         assert await reloaded() is first
-        # The answers are the same, but not what they replace.
+        # The new MX record is replaced by the profile's, so the zone is reloaded but its answers
+        # stay the same.
         file.write_text(f"{file.read_text()}@ 60 MX 10 mail\n")
         second = await reloaded()
         assert second is not first
         assert contents_of(second) == contents_of(first)
         file.write_text(f"{file.read_text()}www 60 A 192.0.2.1\n")
-        # Its owner has not raised the serial.
+        # The zone file has changed without a higher serial, so the serial is taken from the clock.
         assert contents_of(await reloaded()).soa.serial == clock.now
 
 
@@ -198,7 +199,8 @@ async def test_after_a_crash_the_addresses_are_in_doubt(clock: Clock, path: Path
         stack.pop_all()
     clock.now += 1000
     async with running(path) as server:
-        # It may have counted ahead of the clock, some changes in a second.
+        # After a crash the serial skips ahead, because several changes per second may have pushed
+        # it past the clock.
         assert server.serials() == (clock.now + 32, *before[1:])
 
 
@@ -220,7 +222,7 @@ async def test_a_restored_backup_serves_newer_serials(clock: Clock, path: Path) 
     async with running(path):
         pass
     shutil.copytree(state, path.parent / "backup")
-    # Within a moment, the file system could give the copy the number of this file.
+    # Keep the old inode in use, or the file system could give its number to the restored copy.
     (path.parent / "kept").hardlink_to(state / "serials.json")
     clock.now += 100
     async with running(path) as server:

@@ -19,7 +19,7 @@ from rrdns.server.udp import UdpLoop
 from rrdns.service import answers
 from rrdns.service.service import serve
 
-# --- starting and stopping --------------------------------------------------------------------
+# --- starting and stopping the server -----------------------------------------------------------
 
 
 async def test_answers_after_the_first_round_and_stops_clean(stage: Stage) -> None:
@@ -28,7 +28,7 @@ async def test_answers_after_the_first_round_and_stops_clean(stage: Stage) -> No
     stage.write("127.0.4.1", "127.0.4.2")
     async with stage.running(listen=(Endpoint("127.0.0.1", free_port()),)) as service:
         workers = cores() if available() == "native" else 1
-        # The very first answer knows who is down.
+        # Even the first answer excludes the node that is down.
         assert await stage.addresses() == {"127.0.4.1"}
         assert stage.line == (
             f"ready listen=127.0.0.1:{stage.port} http=off control={stage.path.parent}"
@@ -102,7 +102,7 @@ async def test_a_busy_port_is_told_and_leaves_no_control_socket(stage: Stage) ->
     assert not (stage.path.parent / "control.sock").exists()
 
 
-# --- health -----------------------------------------------------------------------------------
+# --- answers that follow the health checks ------------------------------------------------------
 
 
 async def test_a_node_leaves_the_answers_and_returns(stage: Stage) -> None:
@@ -153,7 +153,7 @@ async def test_a_loop_that_stalls_is_seen(
     assert "makes no progress" in caplog.text
 
 
-# --- what survives a restart ------------------------------------------------------------------
+# --- state that survives a restart --------------------------------------------------------------
 
 
 async def test_verdicts_survive_a_restart(stage: Stage) -> None:
@@ -163,7 +163,8 @@ async def test_verdicts_survive_a_restart(stage: Stage) -> None:
     stage.write("127.0.4.1", "127.0.4.2")
     async with stage.running(state_directory=directory):
         await until((stage.path.parent / "health.json").exists, "the first save")
-    # Nobody says anything now; the dead one stays out of the first answers all the same.
+    # Both nodes now hang instead of replying. The restored state still keeps the dead node out of
+    # the first answers.
     stage.peers.handlers = dict.fromkeys(stage.peers.handlers, silent)
     async with stage.running(state_directory=directory):
         assert await stage.addresses() == {"127.0.4.1"}

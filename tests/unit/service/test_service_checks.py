@@ -1,4 +1,4 @@
-"""What /healthz says of the checks, and what becomes of a change that cannot be published."""
+"""Tests what /healthz reports about health checks, and about a change that fails to publish."""
 
 import asyncio
 import os
@@ -15,7 +15,7 @@ from rrdns.table import compiler
 
 
 async def healthz(stage: Stage) -> tuple[int, str]:
-    """Ask over HTTP."""
+    """Request /healthz over HTTP; return the status code and the body."""
     port = int(stage.line.partition("http=127.0.0.1:")[2].split()[0])
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     writer.write(b"GET /healthz HTTP/1.0\r\n\r\n")
@@ -79,7 +79,8 @@ async def test_a_change_that_cannot_be_published_is_tried_again(
         monkeypatch.setattr(publisher, "compile_table", compile_table)
         stage.peers.handlers["127.0.4.2"] = REFUSES
         await until(lambda: tries > 2, "a publish fails")
-        # The last table goes on answering, and probing goes on.
+        # While publishing fails, queries are answered from the previous table and health checks
+        # continue.
         assert await stage.addresses() == {"127.0.4.1", "127.0.4.2"}
         told = "a change could not be published: see the log\n"
         assert await healthz(stage) == (503, told)

@@ -1,4 +1,4 @@
-"""Overrides in a service: answers follow them at once, through reloads and restarts."""
+"""Tests that overrides change a running server's answers at once, across reloads and restarts."""
 
 import asyncio
 
@@ -23,7 +23,8 @@ async def put(stage: Stage, pattern: str, state: Verdict | None) -> OverrideResu
 async def test_answers_follow_an_override_before_it_is_answered(stage: Stage) -> None:
     stage.write(ONE, TWO, check="none")
     async with stage.running():
-        # One right after another: changes within 100 ms are published together.
+        # Set overrides in quick succession: each must be in the answers when it is confirmed,
+        # although changes within 100 ms are batched.
         for _ in range(3):
             done = await put(stage, "server1", DOWN)
             assert done.warnings == ()
@@ -101,7 +102,7 @@ async def test_an_override_that_ends_by_itself_is_published(stage: Stage) -> Non
     stage.write(ONE, TWO, check="none")
     async with stage.running():
         await stage.service.override(OverrideRequest("server1", DOWN, 0.2))
-        # It may be over on a slow machine.
+        # On a slow machine the override may already have expired.
         assert await stage.addresses() in ({TWO}, {ONE, TWO})
 
         async def both() -> bool:

@@ -1,4 +1,4 @@
-"""The transaction, agent and command checks in a running server, with simulated nodes."""
+"""Tests the transaction, agent and command checks in a running server, with simulated nodes."""
 
 import asyncio
 import sys
@@ -18,7 +18,7 @@ SAMPLES = "interval: 100ms, recipient: probe@customer.test, samples: [gtube, eic
 
 @asynccontextmanager
 async def nodes(directory, health):
-    """Yield a stage with three filter nodes; `health` replaces the key `check`."""
+    """Yield a test server with three simulated nodes; `health` replaces the key `check`."""
     async with set_up(directory) as stage:
         filters = [FilterNode() for _ in ADDRESSES]
         for address, node in zip(ADDRESSES, filters, strict=True):

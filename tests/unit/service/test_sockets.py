@@ -1,4 +1,4 @@
-"""The sockets of all endpoints are held until the server ends."""
+"""Tests that the DNS sockets of all endpoints stay bound until the server stops."""
 
 from contextlib import AsyncExitStack
 from types import SimpleNamespace

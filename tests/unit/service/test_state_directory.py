@@ -1,4 +1,4 @@
-"""The state directory is opened once, and nothing is kept without one."""
+"""Tests that the state directory is opened once, and that nothing is saved without one."""
 
 from contextlib import AsyncExitStack
 from pathlib import Path

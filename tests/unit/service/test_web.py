@@ -1,4 +1,4 @@
-"""A listener that cannot be opened is told once and tried again."""
+"""Tests that a listener that cannot be opened is logged once and retried."""
 
 import asyncio
 import socket

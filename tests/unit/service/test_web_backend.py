@@ -1,4 +1,4 @@
-"""Pages in another thread get what they ask for from the main event loop."""
+"""Tests how HTTP handlers in another thread get the server's state from the main event loop."""
 
 import asyncio
 import threading
@@ -12,7 +12,7 @@ from rrdns.service.web_backend import PageBackend
 
 
 class _Backend(SimpleNamespace):
-    """Answers with the thread that it was asked in."""
+    """A fake backend that returns the ID of the thread in which it is called."""
 
     ready = True
 
@@ -40,7 +40,7 @@ async def test_a_page_does_not_wait_for_a_loop_that_is_stuck(
     monkeypatch.setattr(pagebackend, "_HEALTH_SECONDS", 0.01)
     backend: Any = _Backend()
     pages = PageBackend(backend, asyncio.get_running_loop())
-    # This loop is stuck, as it waits for the thread here.
+    # This call blocks the main event loop, so the loop cannot respond and the call times out.
     with pytest.raises(TimeoutError):
         pages.view()
     assert pages.troubles() == ("the main event loop hangs",)

@@ -1,4 +1,4 @@
-"""The archive of the last accepted configuration."""
+"""Tests the archive of the last accepted configuration."""
 
 import json
 import os
@@ -34,7 +34,7 @@ def test_files_come_back_with_their_times(tmp_path: Path, files: list[str]) -> N
     assert found.files == {files[0]: (b"one", 7.0), files[1]: (b"two", 7.0)}
     assert found.owner == os.geteuid()
     assert archive.load("/elsewhere.yaml") is None
-    # There may be secrets in it.
+    # Only the owner may read the archive, because the configuration may contain secrets.
     assert (tmp_path / "accepted.zip").stat().st_mode & 0o777 == 0o600
 
 
@@ -45,7 +45,8 @@ def test_a_file_that_cannot_be_read_holds_up_no_other(tmp_path: Path, files: lis
     found = archive.load(HERE)
     assert found is not None
     assert list(found.files) == [missing, *files]
-    # A start from it answers with the profile's mail servers, and denies nothing.
+    # The placeholder for an unreadable zone file is a syntax error, so a start from the archive
+    # does not serve it as an empty zone.
     zone = read_whole_file(missing, lambda _: found.files[missing][0])
     assert zone.named == from_text("shop.test.")
     assert zone.problems
@@ -74,7 +75,7 @@ def test_lists_that_are_kept_elsewhere_are_not_copied(tmp_path: Path, files: lis
         assert [name for name in kept.namelist() if kept.read(name) == b"one"] == []
     found = archive.load(HERE)
     assert found is not None
-    # The list of the other file could not be written.
+    # The second file has no saved domain list, so the archive contains the file itself.
     assert found.files == {two: (b"two", 7.0), one: (b"one.test\n", 7.0)}
     lists.forget_others([])
     found = archive.load(HERE)

@@ -50,7 +50,8 @@ def test_a_failure_leaves_the_old_file_and_nothing_else(
     assert [(path.name, path.read_text()) for path in tmp_path.iterdir()] == [("a.json", "one")]
 
 
-# Ends itself before the given line of what it runs in files.py, with nothing cleaned up.
+# A program that replaces a file, and kills itself with SIGKILL after a given number of lines of
+# files.py.
 KILLED_AT = """
 import os, signal, sys
 from pathlib import Path
@@ -83,7 +84,7 @@ def test_a_kill_at_any_step_leaves_the_old_file_or_the_new_one(tmp_path: Path) -
             break
         assert done.returncode == -signal.SIGKILL
     assert set(found) == {"old", "new"}
-    # Once it is the new one it stays so.
+    # Once a kill leaves the new content, every later kill does too.
     assert found == sorted(found, reverse=True)
     assert len(found) > 8
 

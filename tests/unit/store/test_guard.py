@@ -1,4 +1,4 @@
-"""The guard of a state file: what it reports, preserves and asks of the file's owner."""
+"""Tests the guard of a state file: error reports, protection from overwriting, and callbacks."""
 
 import errno
 import json

@@ -1,4 +1,4 @@
-"""The file history.json."""
+"""Tests saving and loading the outage history in history.json."""
 
 import pytest
 

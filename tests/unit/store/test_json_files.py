@@ -1,4 +1,4 @@
-"""Files of JSON with the number of their format."""
+"""Tests reading and writing JSON state files with a format version."""
 
 import pytest
 

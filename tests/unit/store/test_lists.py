@@ -1,4 +1,4 @@
-"""The last good lists of domains: whole, with changes at the end, and after a broken write."""
+"""Tests the saved domain lists: replacing, appending changes, and recovery from failed writes."""
 
 import errno
 import os
@@ -12,7 +12,7 @@ from rrdns.store.lists import ListFiles, kept_list
 
 @pytest.fixture
 def files(tmp_path: Path) -> ListFiles:
-    """The lists of a state directory."""
+    """The store for domain lists, in a temporary state directory."""
     return ListFiles(tmp_path)
 
 
@@ -52,7 +52,8 @@ def test_after_a_broken_write_the_list_is_replaced(
             files.append("one", b"two\n")
         with pytest.raises(OSError, match="No space left"):
             files.replace("one", [b"two\n"])
-    # Nobody knows what of it is on the disk.
+    # After a failed write the file's content is unknown, so appending is refused until it is
+    # replaced.
     assert not files.append("one", b"three\n")
     files.replace("one", [b"three\n"])
     assert files.append("one", b"four\n")
@@ -65,7 +66,8 @@ def test_a_full_disk_takes_a_change_whole_or_not_at_all(files: ListFiles, tmp_pa
     (path,) = (tmp_path / "sources").iterdir()
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     for free_bytes in range(len(change)):
-        # The kernel writes up to the limit and refuses the rest, as it does on a full disk.
+        # With a file size limit the kernel writes part of the data and then fails, as it does on a
+        # full disk.
         resource.setrlimit(resource.RLIMIT_FSIZE, (path.stat().st_size + free_bytes, hard))
         try:
             with pytest.raises(OSError, match="too large"):
@@ -85,7 +87,7 @@ def test_a_list_of_an_earlier_release_gets_its_new_name(files: ListFiles, tmp_pa
     assert (files.read("db"), files.good_at("db")) == (b"one\n", 1000.0)
     (path,) = (tmp_path / "sources").iterdir()
     assert b"sec" not in path.read_bytes()
-    # A newer list stays.
+    # Renaming does not overwrite a list that already exists under the new name.
     files.replace("db/sec:ret", [b"old\n"])
     files.rename("db/sec:ret", "db")
     assert files.read("db") == b"one\n"

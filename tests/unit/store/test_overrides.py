@@ -29,7 +29,7 @@ def test_overrides_are_read_as_they_were_written(tmp_path: Path) -> None:
     assert file.load() == {}
     file.save(OVERRIDES)
     assert OverrideFile(tmp_path).load() == OVERRIDES
-    # Which one still holds is not the file's business.
+    # Loading returns expired overrides too; the caller decides which ones still apply.
     assert file.load() == OVERRIDES
     file.save({})
     assert file.load() == {}

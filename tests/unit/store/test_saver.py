@@ -1,4 +1,4 @@
-"""What keeps files as new as the state: threads, failures, pauses, the end."""
+"""Tests saving state in the background: threads, failures, pauses and shutdown."""
 
 import errno
 import threading
@@ -11,7 +11,7 @@ from rrdns.store.saver import Saver
 
 
 class Disk:
-    """Takes numbers, fails with `trouble`, and hangs until `release` is set."""
+    """A fake disk that records writes; it can raise `trouble`, or hang until `release` is set."""
 
     def __init__(self):
         self.written = []
@@ -55,7 +55,7 @@ async def test_the_first_failure_and_the_recovery_are_logged(tmp_path, caplog, m
         disk.trouble = ValueError("what nobody expects")
         assert "nobody expects" in (await kept.save() or "")
         disk.trouble = None
-        # It is tried again without a change.
+        # The failed write is retried even if the state does not change again.
         await until(lambda: disk.written, "the write")
         await until(lambda: kept.trouble is None, "the recovery")
     assert [line.split()[0] for line in caplog.messages] == [

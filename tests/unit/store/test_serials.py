@@ -1,4 +1,4 @@
-"""The file of serials: what it keeps, and how it knows that it was restored from a backup."""
+"""Tests the file of SOA serials, and how a file restored from a backup is detected."""
 
 import json
 import shutil
@@ -34,7 +34,7 @@ def test_a_change_is_a_line_beside_the_file(
 ) -> None:
     file = SerialFile(tmp_path)
     gone, back = from_text("gone.test"), from_text("back.test")
-    # There is nothing yet that a line could change.
+    # Appending is refused until the file has been saved once.
     assert not file.append(Serials(), (), ())
     many = {
         f"shop{number}.test.": Numbered(number, "ab", lower_bound=2, signing="")
@@ -57,19 +57,19 @@ def test_a_change_is_a_line_beside_the_file(
         is_complete=False,
     )
     assert SerialFile(tmp_path).load() == expected
-    # A crash in the middle of a line loses that line.
+    # An incomplete last line of the log, as left by a crash, is ignored.
     log = tmp_path / "serials.log"
     lines = log.read_bytes()
     log.write_bytes(lines + b'{"zones": {"shop2')
     assert SerialFile(tmp_path).load() == expected
-    # The log of another version of the file does not count.
+    # A log that belongs to another version of serials.json is ignored.
     log.write_bytes(b"[1, 2.0]" + lines[lines.index(b"\n") :])
     assert SerialFile(tmp_path).load().zones == {**many, **KEPT.zones}
     monkeypatch.setattr("rrdns.store.serials._SHORT_LOG_BYTES", 10)
     file.save(Serials())
     assert not log.exists()
     assert file.append(Serials(many), (), ())
-    # It is longer than the file now.
+    # The log is now larger than the file, so appending is refused and the file must be rewritten.
     assert not file.append(Serials(many), (), ())
 
 

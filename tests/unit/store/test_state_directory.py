@@ -44,7 +44,8 @@ def test_a_second_server_with_the_same_directory_is_told(
         other.kill()
         other.wait()
         caplog.clear()
-        # Its checker may be there for a moment.
+        # The killed server's child process is still running, but must not keep the directory
+        # locked.
         with held(tmp_path), held(tmp_path / "absent"):
             assert not caplog.messages
         os.kill(child, signal.SIGKILL)

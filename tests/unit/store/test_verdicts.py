@@ -22,7 +22,7 @@ def test_verdicts_survive_with_their_times_on_another_monotonic_clock(tmp_path: 
     store = VerdictFile(tmp_path)
     store.save(STATES, monotonic_now=1000.0, unix_now=1_764_000_000.0)
 
-    # The machine restarted: its monotonic clock began anew, 20 s have passed.
+    # Simulate a reboot: the monotonic clock has restarted, and 20 s have passed.
     restored = store.restore(monotonic_now=7.0, unix_now=1_764_000_020.0)
 
     assert set(restored) == {UP, DOWN}

@@ -1,4 +1,4 @@
-"""The hooks, with real programs, a real page and a small mail server."""
+"""Tests the notification channels with real programs, an HTTP server and a small mail server."""
 
 import asyncio
 import json
@@ -313,7 +313,7 @@ async def test_a_page_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def sendmail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A program sendmail that comes first; it keeps its arguments and the mail."""
+    """Put a fake sendmail first in PATH; it saves its arguments and the mail to a file."""
     program = tmp_path / "sendmail"
     program.write_text(
         f"#!{sys.executable}\nimport sys\n"
@@ -336,7 +336,7 @@ async def test_mail_leaves_by_the_program_sendmail(sendmail: Path) -> None:
 async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
     sendmail: Path, monkeypatch: pytest.MonkeyPatch, takes: bool
 ) -> None:
-    """systemd keeps a service from gaining privileges, which Postfix's program needs."""
+    """Under systemd's NoNewPrivileges, Postfix's setgid sendmail fails, so SMTP is used."""
     sendmail.chmod(0o2755)
     monkeypatch.setattr(alerthooks, "_may_gain_privileges", lambda: False)
     taken: list[bytes] = []
@@ -436,7 +436,7 @@ async def test_without_a_mail_server_the_program_is_tried(
     await Mail(["root"]).send(MESSAGE)
     assert (sendmail.parent / "mail").exists()
     sendmail.write_text("#!/bin/sh\necho no rights >&2\nexit 1\n")
-    # A write by an ordinary user clears the setgid bit.
+    # Set the setgid bit again: the kernel cleared it when an ordinary user wrote the file.
     sendmail.chmod(0o2755)
     with pytest.raises(
         HookError, match=r"no mail server answers.*sendmail ended with 1: no rights"

@@ -1,4 +1,4 @@
-"""`rrdns alerts`: of what somebody was told, and whether anybody can be."""
+"""Tests `rrdns alerts`, which lists active alerts and tests the notification channels."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""What the keys of `alerts` mean."""
+"""Tests how the configuration section `alerts` is validated and turned into settings."""
 
 from pathlib import Path
 

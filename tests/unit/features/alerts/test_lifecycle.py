@@ -1,4 +1,4 @@
-"""An alert is told once when it begins and once when it ends, whatever happens in between."""
+"""Tests that an alert is notified once when it fires and once when it resolves."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -12,7 +12,7 @@ SLOW: Key = ("Forgotten", frozenset())
 
 
 class Looks:
-    """Looks every five seconds, and tells what there is to tell."""
+    """Simulates a rule evaluation every five seconds, and reports alerts that fire or resolve."""
 
     def __init__(self) -> None:
         self.alerts: Mapping[Key, Alert] = {}
@@ -70,10 +70,11 @@ def test_short_outages_in_quick_succession_add_up() -> None:
 def test_it_goes_on_to_age_once_it_can_be_seen_again() -> None:
     looks = Looks()
     looks.after(25, NODE)
-    # Nobody waits for it: it may be over.
+    # An alert in an unknown state does not delay other alerts, because its condition may have
+    # cleared.
     assert looks.after(50, OTHER, unsure=[NODE]) == [(1060.0, "begun", {OTHER})]
     assert looks.after(10, NODE, OTHER) == [(1085.0, "begun", {NODE})]
-    # After a long time it begins anew.
+    # After a long time in an unknown state, a pending alert's delay starts again from zero.
     looks = Looks()
     looks.after(25, NODE)
     assert looks.after(CALM_SECONDS, unsure=[NODE]) == []
@@ -105,7 +106,7 @@ def test_none_is_told_before_its_time_because_of_another_one() -> None:
     looks.after(60, NODE, OTHER)
     looks.after(10, OTHER)
     assert looks.after(50) == []
-    # One that comes back has not ended, although another one has.
+    # An alert whose condition returns does not resolve, even when another alert of its group does.
     assert [keys for _, _, keys in looks.after(30, OTHER)] == [{NODE}]
 
 
@@ -137,11 +138,11 @@ def test_a_kill_costs_little_of_what_was_not_told_yet() -> None:
         age = looks.alerts[SLOW].held_seconds
         assert not age or kept[SLOW].held_seconds >= 0.8 * age
     assert writes < 30
-    # One that is over must not be there after a restart.
+    # A pending alert that has cleared must be saved, so that a restart does not bring it back.
     looks.after(CALM_SECONDS)
     assert is_worth_keeping(looks.alerts, kept)
     assert not is_worth_keeping(looks.alerts, {})
-    # The same for the end of one that was told.
+    # The time for which a firing alert has been clear is also saved when it changes enough.
     told = replace(kept[SLOW], told="1", away_seconds=30.0)
     assert is_worth_keeping({SLOW: told}, {SLOW: replace(told, away_seconds=20.0)})
     assert not is_worth_keeping({SLOW: told}, {SLOW: replace(told, away_seconds=25.0)})

@@ -1,4 +1,4 @@
-"""The messages about alerts: what Alertmanager would send, and a mail."""
+"""Tests the formats of notifications: Alertmanager's webhook JSON, and mail text."""
 
 import re
 from dataclasses import replace
@@ -15,7 +15,7 @@ from rrdns.model.targets import Verdict
 
 
 def down(conditions: Conditions) -> Alert:
-    """Return the alert about the node that is down in the cluster."""
+    """Return the alert about the node that is down in the sample cluster."""
     found = conditions.ask(replace(cluster(), name="ns1"), []).values
     (key,) = (key for key in found if ("address", "192.0.2.21") in key[1])
     return Alert(key, found[key], UNIX_NOW - 60)
@@ -224,7 +224,7 @@ def test_a_total_outage_lists_every_node_once() -> None:
     view = make_view(*hosts, states={one.target.key: failed for one in members}, failopen=True)
     conditions = Conditions()
     keys = conditions.ask(view, []).values
-    # The alerts about server1 were sent earlier.
+    # Leave out the alerts about server1, as if they had been sent earlier.
     alerts = [Alert(key, 1.0, UNIX_NOW) for key in keys if ("node", "server1") not in key[1]]
     alerts.append(Alert(("RrdnsReloadFailed", frozenset()), 1.0, UNIX_NOW))
     message = conditions.message(view, alerts, "1")

@@ -1,4 +1,4 @@
-"""Conditions hold here when they hold in Prometheus: the cases of its own tests."""
+"""Tests that the built-in PromQL evaluator passes the rule tests written for Prometheus."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -36,7 +36,7 @@ def time_of(text: str) -> int:
 
 
 def fired(name: str, given: list[Series], interval: int, end: int) -> Iterator[list[Any]]:
-    """Yield the alerts of each minute, as Prometheus would have them."""
+    """Yield the firing alerts for each minute, evaluating the rule as Prometheus would."""
     rule = RULE[name]
     condition = Condition(rule.when)
     history = History(condition.kept_seconds)

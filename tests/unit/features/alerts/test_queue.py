@@ -1,4 +1,4 @@
-"""A notification that fails holds up no other, and none is dropped in silence."""
+"""Tests that a failing notification blocks no other, and that none is dropped silently."""
 
 import asyncio
 
@@ -33,7 +33,7 @@ def notification(summary, group=None, alerts=1):
 
 
 class Receiver:
-    """A hook that raises the error that `errors` has for a summary."""
+    """A fake channel; `errors` maps an alert's summary to the error that sending it raises."""
 
     def __init__(self):
         self.errors, self.attempts, self.delivered, self.last = {}, [], [], None

@@ -1,4 +1,4 @@
-"""Each alert names its reason, where the status has one."""
+"""Tests that each alert names its cause, if the status document has one."""
 
 from typing import Any
 

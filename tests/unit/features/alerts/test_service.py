@@ -1,4 +1,4 @@
-"""Who is told of alerts, and when: once each, whatever hooks, restarts and reloads do."""
+"""Tests that each alert is sent exactly once, despite failing channels, restarts and reloads."""
 
 import asyncio
 import json
@@ -34,7 +34,7 @@ COMMAND = AlertSettings(command=("tell",))
 
 
 class Told:
-    """Takes the messages of all hooks, as long as `trouble` is empty."""
+    """A fake notification channel that records messages, or fails if `trouble` is set."""
 
     def __init__(self) -> None:
         self.messages: list[Any] = []
@@ -58,7 +58,7 @@ class Told:
 
 
 class Publisher:
-    """What the part asks of the publisher."""
+    """A fake publisher, with only the attributes that the alerts component uses."""
 
     def __init__(self, config: Config) -> None:
         self.config = config
@@ -82,7 +82,7 @@ def told(monkeypatch: pytest.MonkeyPatch) -> Told:
 
 
 class Stage:
-    """A part that runs over a View that the test changes."""
+    """Runs the alerts component on a server state (`view`) that the test can change."""
 
     def __init__(self, directory: Path | None, alerts: AlertSettings = COMMAND) -> None:
         self.view = make_view()
@@ -265,7 +265,7 @@ async def test_a_hook_that_fails_is_tried_again_also_after_a_restart(
 
 async def test_a_test_message_says_that_nothing_is_wrong(told: Told) -> None:
     assert await Stage(None, AlertSettings()).part.test() == {}
-    # Also while the server starts.
+    # The test notification also works before the component has started.
     assert await Stage(None).part.test() == {"command": None}
     async with Stage(None) as stage:
         told.trouble = "no money"
@@ -289,7 +289,7 @@ async def test_a_reload_changes_who_is_told(told: Told) -> None:
         stage.part.adopt(stage.config)
         stage.part.adopt(replace(stage.config, alerts=COMMAND))
         await until(lambda: told.said == [("firing", NODE)])
-        # What was told stays so.
+        # Adding a channel does not repeat alerts that were already sent.
         stage.part.adopt(replace(stage.config, alerts=replace(COMMAND, mail=("root",))))
         await asyncio.sleep(0.1)
         assert told.said == [("firing", NODE)]
@@ -312,7 +312,7 @@ async def test_a_bug_ends_nothing(
 
 
 def member(name: str, *tellers: str, alone: bool = False) -> Cluster:
-    """Return a cluster as one of its servers sees it; the first of `tellers` runs longest."""
+    """Return a member's view of a cluster; the first of `tellers` has been running longest."""
     return Cluster(
         name=name,
         connected=True,
@@ -332,7 +332,8 @@ async def test_in_a_cluster_one_server_tells(told: Told, monkeypatch: pytest.Mon
     async with Stage(None) as stage:
         stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"))
         await until(lambda: stage.part.told is not None and stage.part.told.alerts)
-        # The other one has told it; now that one is gone.
+        # ns2 was responsible for sending the alert. When it leaves, ns1 must not send the alert
+        # again.
         stage.view = replace(cluster(), cluster=member("ns1", "ns1"))
         await asyncio.sleep(0.2)
         assert told.said == []
@@ -347,7 +348,7 @@ async def test_what_another_server_told_is_told_by_nobody_else(told: Told) -> No
         stage.view = replace(cluster(), cluster=member("ns1", "ns1", "ns2"))
         await until(lambda: told.said == [("firing", NODE)] and names[-1])
     async with Stage(None) as stage:
-        # It has just started, and the one that told is gone a moment later.
+        # ns2 has just started, and ns1, which sent the alert, leaves a moment later.
         stage.view = replace(
             cluster(), name="other", cluster=member("ns2", "ns1", "ns2")._replace(told=names[-1])
         )

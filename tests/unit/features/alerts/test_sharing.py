@@ -1,4 +1,4 @@
-"""Each alert of a cluster is told by one server, which knows what it is about."""
+"""Tests that one cluster member sends each alert: one that checks the address concerned."""
 
 from dataclasses import replace
 
@@ -22,7 +22,7 @@ def is_shared(rule: str) -> bool:
 
 
 def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
-    """Return the share of a server; each one has run longer than the next."""
+    """Return a member's `Sharing`; members earlier in `votes` have been running longer."""
     made = Cluster(
         name=name,
         connected=True,
@@ -53,7 +53,7 @@ def test_who_checks_an_address_tells_of_it() -> None:
         "ns1": [HOST, down("a"), down("none")],
         "ns2": [down("new")],
         "ns3": [],
-        # Another cluster with the same prefix.
+        # ns9 belongs to another cluster with the same etcd prefix, so it sends its own host alert.
         "ns9": [HOST],
     }
     assert sharing("ns3", votes).is_ours(("RrdnsBlind", frozenset()))
@@ -62,7 +62,7 @@ def test_who_checks_an_address_tells_of_it() -> None:
 def test_who_stays_alone_tells_and_who_knows_nobody_does_not() -> None:
     votes = {"ns1": ["a"], "ns2": ["a"]}
     assert sharing("ns2", votes, alone_since=UNIX_NOW - 100).is_ours(HOST)
-    # It has been alone for less than a lease.
+    # A member that has been cut off for less than a lease period does not send alerts yet.
     assert not sharing("ns1", votes, alone_since=UNIX_NOW + 1).is_ours(HOST)
     assert not sharing("ns2", votes, tellers=frozenset()).is_ours(HOST)
 

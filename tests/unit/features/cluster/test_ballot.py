@@ -1,4 +1,4 @@
-"""A server writes only what has changed, and all of it after a trouble."""
+"""Tests that a member writes only changed keys to etcd, and all keys after an error."""
 
 from unittest.mock import AsyncMock
 

@@ -1,4 +1,4 @@
-"""What the keys of `cluster` mean together."""
+"""Tests how the configuration section `cluster` is validated and turned into settings."""
 
 from support.worlds.reports import make_report, said
 

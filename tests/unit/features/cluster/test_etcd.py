@@ -1,4 +1,4 @@
-"""The client of etcd, against a real one."""
+"""Tests the etcd client against a real etcd."""
 
 from collections.abc import Iterator
 
@@ -21,7 +21,7 @@ async def test_a_key_is_replaced_only_as_it_was_seen(etcd: EtcdServer) -> None:
         first = await client.replace("/a/key", b"one", 0)
         assert first is not None
         assert first.value == b"one"
-        # Somebody who has not seen it gets what is there.
+        # A write with an outdated revision changes nothing, and returns the current value.
         assert await client.replace("/a/key", b"two", 0) == first
         second = await client.replace("/a/key", b"two", first.revision)
         assert second is not None

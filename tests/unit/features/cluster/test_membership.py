@@ -1,4 +1,4 @@
-"""Members of a cluster over a real etcd."""
+"""Tests cluster members that communicate through a real etcd."""
 
 import asyncio
 import json
@@ -30,7 +30,7 @@ LIFTED = Record(None, 2000.0, "ns1")
 
 
 class Heard:
-    """What a member told its server; `on_votes` may be replaced."""
+    """Records the events that a member passes to its listener; tests may replace `on_votes`."""
 
     def __init__(self) -> None:
         self.wakes: list[TargetKey] = []
@@ -53,7 +53,7 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
 
 
 def _settings(etcd: EtcdServer, prefix: str) -> ClusterSettings:
-    # A dead endpoint comes first: a member goes on to the next.
+    # The first endpoint is unreachable, so the member has to move on to the second.
     endpoints = ("http://127.0.0.1:1", etcd.endpoint)
     return ClusterSettings(EtcdSettings(endpoints), prefix=prefix, lease_seconds=2)
 
@@ -78,7 +78,7 @@ async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> N
         one.cast({TARGET: Verdict.UP, OTHER: Verdict.DOWN})
         assert await one.share({PLACE: DOWN}, 30.0) is None
         assert await one.late(0.0) == []
-        # Who comes later finds it all.
+        # A member that joins later gets the existing votes and overrides.
         two, heard = await stack.enter_async_context(member(settings, "ns2"))
         await until(lambda: heard.orders == [DOWN], "the order is followed")
         await until(lambda: two.votes.get("ns1") == {TARGET: Verdict.UP, OTHER: Verdict.DOWN})
@@ -89,7 +89,8 @@ async def test_votes_wakes_and_overrides_reach_the_others(etcd: EtcdServer) -> N
         await until(lambda: heard.wakes == [TARGET], "a wake-up")
         lifted = Record(None, DOWN.stamp - 600, "ns2")
         assert await two.share({PLACE: lifted}, 30.0) is None
-        # The clock of ns2 is ten minutes slow, and yet its order is the later one.
+        # The override from ns2 wins because it was written later, although the clock of ns2 is ten
+        # minutes slow.
         await until(lambda: one.overrides.known[PLACE] == lifted, "the later order counts")
         assert await two.late(30.0) == []
         one.overrides.revisions[PLACE] += 1
@@ -108,7 +109,7 @@ async def test_votes_count_while_a_member_connects_again(
         one.cast({TARGET: Verdict.DOWN, OTHER: Verdict.UP})
         await until(lambda: len(two.votes.get("ns1", ())) == 2, "the votes are there")
         heard.on_votes = lambda: seen.append(dict(two.votes["ns1"]))
-        # It loses sight of one target, and its connection.
+        # ns1 withdraws its vote on one target, and loses its etcd connection while writing that.
         monkeypatch.setattr(Etcd, "write", Mock(side_effect=EtcdError("a trouble")))
         one.cast({TARGET: Verdict.DOWN})
         await until(lambda: not one.connected, "ns1 has lost its connection")
@@ -127,7 +128,7 @@ async def test_overrides_without_etcd_are_passed_on_later(etcd: EtcdServer, tmp_
             await until(lambda: one.overrides.synced.get(PLACE) == DOWN, "the order is in etcd")
             one.cast({TARGET: Verdict.UP})
             await until(lambda: "up" in server.ctl("get", "--prefix", "/two/1/votes"))
-            # Lost data is written again.
+            # If its keys are deleted from etcd, the member writes them again.
             server.ctl("del", "--prefix", "/two")
             await until(lambda: "new disks" in server.ctl("get", "--prefix", "/two/1/orders"))
             await until(lambda: "ns1" in server.ctl("get", "--prefix", "/two/1/members"))
@@ -146,7 +147,7 @@ async def test_a_backup_of_etcd_brings_no_override_back(tmp_path: Path) -> None:
             server.ctl("snapshot", "save", str(tmp_path / "backup"))
             assert await one.share({PLACE: LIFTED}, 30.0) is None
     server.restore(tmp_path / "backup")
-    # The server was restarted meanwhile, and knows only what it kept.
+    # The rrdns server has restarted too, and knows only the overrides that it saved.
     async with member(settings, "ns1") as (again, heard):
         again.overrides = one.overrides
         with server.running():
@@ -202,7 +203,7 @@ async def test_nonsense_below_the_prefix_is_ignored(etcd: EtcdServer) -> None:
         for name in ("ns8", "ns9"):
             value = write_member(MEMBER).decode()
             etcd.ctl("put", f"/four/1/members/{name}", value, f"--lease={lease}")
-        # Who is no member has no vote.
+        # Votes from a server that is not a member, and invalid values, are ignored.
         etcd.ctl("put", "/four/1/votes/ns7/192.0.2.11,25,ehlo", "down")
         etcd.ctl("put", "/four/1/votes/ns9/192.0.2.11,25,ehlo", "down")
         etcd.ctl("put", "/four/1/votes/ns9/192.0.2.11,25,ehlo", "dwon")
@@ -249,7 +250,7 @@ async def test_an_override_passes_an_etcd_that_answers_two_seconds_late(etcd: Et
 
 @pytest.fixture(scope="module")
 def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
-    """An etcd that forgets a token after a second without a request."""
+    """An etcd whose authentication tokens expire after one second without a request."""
     server = EtcdServer(tmp_path_factory.mktemp("guarded"), "--auth-token-ttl=1")
     with server.running():
         yield server
@@ -258,7 +259,7 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServer]:
 async def test_a_password_before_and_after_etcd_asks_for_it(
     guarded: EtcdServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In the order of docs/cluster.md; a token that ended makes no connection anew."""
+    """Enable authentication as docs/cluster.md describes; an expired token needs no reconnect."""
     monkeypatch.setattr("rrdns.features.cluster.etcd.DEADLINE_SECONDS", 60.0)
     (tmp_path / "password").write_text("secret\n")
     settings = EtcdSettings(
@@ -273,7 +274,7 @@ async def test_a_password_before_and_after_etcd_asks_for_it(
         ):  # fmt: skip
             await asyncio.to_thread(guarded.ctl, *words.split())
         assert set((await client.read("/rrdns/"))[1]) == {"/rrdns/1/one"}
-        # etcd looks for old tokens once a second.
+        # Wait until the token has expired; etcd removes expired tokens once a second.
         await asyncio.sleep(2.5)
         assert set((await client.read("/rrdns/"))[1]) == {"/rrdns/1/one"}
 

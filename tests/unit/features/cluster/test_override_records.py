@@ -24,13 +24,13 @@ LATER = Record(Verdict.UP, NOW + 5, "ns2")
 LIFTED = Record(None, NOW + 9, "ns1")
 
 
-# --- records and overrides ----------------------------------------------------------------------
+# --- converting between overrides and their records in etcd -------------------------------------
 
 
 def test_an_override_becomes_a_record_and_holds_elsewhere() -> None:
     given = Override(Verdict.DOWN, NOW, NOW + 7200, "new disks")
     assert record(given, "ns1", NOW) == DOWN
-    # The other machine's clock is ten minutes slow: the override ends after the same time.
+    # On a machine whose clock is ten minutes slow, the override still lasts just as long.
     slow = NOW - 600
     assert DOWN.override(slow) == Override(Verdict.DOWN, slow, slow + 7200, "new disks")
     forever = Override(Verdict.UP, NOW)
@@ -51,25 +51,25 @@ def test_times_are_refreshed_for_those_who_come_later() -> None:
     assert refreshed(DOWN, NOW, None, NOW).left_seconds is None
 
 
-# --- meeting the store again --------------------------------------------------------------------
+# --- reconciling local overrides with etcd after a reconnect ------------------------------------
 
 
 @pytest.mark.parametrize(
     ("known", "synced", "stored", "follow", "write"),
     [
-        # Nothing new.
+        # The local override and the one in etcd are the same: nothing to do.
         (DOWN, DOWN, DOWN, None, None),
         (DOWN, None, replace(DOWN, age_seconds=30.0), None, None),
-        # Changed there alone, whatever the stamps say.
+        # Only etcd has changed: its override wins, whatever the timestamps are.
         (None, None, DOWN, DOWN, None),
         (LATER, LATER, DOWN, DOWN, None),
-        # Changed here alone.
+        # Only the local override has changed: it is written to etcd.
         (DOWN, None, None, None, DOWN),
         (LIFTED, DOWN, DOWN, None, LIFTED),
-        # Changed on both sides: the later order counts.
+        # Both the local override and etcd have changed: the later override wins.
         (DOWN, None, LATER, LATER, None),
         (LATER, None, DOWN, None, LATER),
-        # It was there and is gone, so it was lost.
+        # A record that has disappeared from etcd was lost, so it is written again.
         (LIFTED, LIFTED, None, None, LIFTED),
     ],
 )
@@ -90,7 +90,8 @@ def test_the_last_override_counts(
 def test_after_a_restart_what_changed_without_a_record_gets_one() -> None:
     held = Override(Verdict.DOWN, NOW - 100)
     found = implied({HERE: DOWN, ("x", None): LIFTED}, {THERE: held}, "ns1", NOW)
-    # Its time has run out. Whatever was ordered since is later.
+    # An override that expired while the server was down is lifted with its original timestamp, so
+    # that any override set since then wins.
     assert found[HERE] == Record(None, DOWN.stamp, "ns1")
     assert found[THERE] == Record(Verdict.DOWN, NOW - 100, "ns1", "", 100.0, None)
     assert found["x", None] == LIFTED
@@ -106,7 +107,7 @@ def test_after_a_restart_the_store_knows_whether_an_endless_override_was_lifted(
     assert settle(known, {HERE: LATER}, {HERE: LIFTED}).follow == {HERE: LIFTED}
 
 
-# --- as text ------------------------------------------------------------------------------------
+# --- encoding and parsing records ---------------------------------------------------------------
 
 
 @pytest.mark.parametrize("one", [DOWN, LATER, LIFTED])

@@ -1,4 +1,4 @@
-"""The orders that this server knows, beside those that etcd has."""
+"""Tests how this server's overrides are synchronized with those in etcd."""
 
 from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.override_records import Record, encode, place_of
@@ -21,7 +21,7 @@ def test_an_override_is_written_until_etcd_has_it() -> None:
     assert not orders.are_shared({ONE: DOWN})
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
-    # Another server was faster: its revision is the one to replace.
+    # Another server wrote the key first, so the write is retried with that server's revision.
     orders.note(ONE, item(UP, 7))
     assert next(writes) == (ONE, DOWN, 7)
     orders.note(ONE, item(DOWN, 8))
@@ -44,7 +44,8 @@ def test_late_news_of_an_override_does_not_bring_it_back() -> None:
     orders.known[ONE] = DOWN
     writes = orders.unshared()
     assert next(writes) == (ONE, DOWN, 0)
-    # It is lifted while it is written, and only then etcd tells that it was given.
+    # The override is lifted while it is being written, and the watch event for that write arrives
+    # afterwards.
     orders.known[ONE] = UP
     assert orders.follow("server1", item(DOWN, 7)) is None
     orders.note(ONE, item(DOWN, 7))
@@ -52,7 +53,8 @@ def test_late_news_of_an_override_does_not_bring_it_back() -> None:
     assert next(orders.unshared()) == (ONE, UP, 7)
     orders.note(ONE, item(UP, 8))
     assert orders.follow("server1", item(DOWN, 7)) is None
-    # Another server may well give it again.
+    # The same override at a newer revision is applied, because another server may have set it
+    # again.
     assert orders.follow("server1", item(DOWN, 9)) == (ONE, DOWN)
 
 
@@ -90,11 +92,11 @@ def test_an_etcd_from_a_backup_brings_no_override_back() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = orders.synced[ONE] = UP
-    # As a restart finds it.
+    # The saved revision is higher than etcd's, as it is after etcd was restored from a backup.
     orders.revisions[ONE] = 9
     assert orders.catch_up({"server1": item(DOWN, 2)}) == {}
     assert next(orders.unshared()) == (ONE, UP, 2)
-    # What was ordered since the backup was restored counts.
+    # An override that was set after the backup was restored is applied, despite its low revision.
     later = Record(None, 300.0, "ns2")
     orders.revisions[ONE] = 9
     assert orders.catch_up({"server1": item(later, 3)}) == {ONE: later}

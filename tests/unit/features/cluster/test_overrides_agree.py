@@ -1,4 +1,4 @@
-"""Servers that get late news of etcd, in any order of steps: they agree, and on the last order."""
+"""Tests that all servers agree on the last override, however etcd's events are delayed."""
 
 import random
 from collections.abc import Iterator
@@ -17,20 +17,20 @@ STEPS = 5000
 
 
 class Store:
-    """What etcd does with one key."""
+    """Simulates one etcd key, with its revisions and compare-and-swap writes."""
 
     def __init__(self) -> None:
         self.news: list[Item] = []
 
     def replace(self, value: bytes, revision: int) -> Item:
-        """Write the key if it still has that revision, and return what is there."""
+        """Write the key if it still has this revision, and return its current value."""
         if revision == len(self.news):
             self.news.append(Item(value, revision + 1))
         return self.news[-1]
 
 
 class Server:
-    """One that writes, hears of changes and connects anew, a step at a time."""
+    """A simulated member that writes, receives events and reconnects, one step at a time."""
 
     def __init__(self, store: Store, chance: random.Random) -> None:
         self.overrides, self.store, self.chance = SharedOverrides(), store, chance
@@ -40,11 +40,11 @@ class Server:
         self.reply: Item | None = None
 
     def step(self) -> None:
-        """Do one thing, by chance."""
+        """Take one random step: reconnect, receive an event, or advance a write."""
         draw = self.chance.random()
         if draw < 0.02:
             if self.request and not self.reply and self.chance.random() < 0.5:
-                # The connection broke, and the request has arrived all the same.
+                # The connection broke, but the write request still reached etcd.
                 self.store.replace(*self.request)
             self.writes, self.request, self.reply = iter(()), None, None
             self.heard = len(self.store.news)
@@ -63,7 +63,7 @@ class Server:
             self.go_on()
 
     def go_on(self) -> None:
-        """Begin the next write, where there is one."""
+        """Start the next write to etcd, if an override is waiting to be written."""
         self.request = self.reply = None
         for _, record, revision in self.writes:
             self.request = encode(record), revision
@@ -71,7 +71,7 @@ class Server:
 
     @property
     def is_done(self) -> bool:
-        """Whether it has heard and written everything."""
+        """Whether this server has received all events and written all its overrides."""
         return (
             self.heard == len(self.store.news)
             and self.request is None
@@ -93,7 +93,8 @@ def test_all_servers_agree(seed: int, givers: int) -> None:
         overrides = servers[giver].overrides
         overrides.known[PLACE] = last
         for step in range(STEPS):
-            # An operator waits for the answer; several do not wait for each other.
+            # A single operator waits until the override is in etcd before setting the next. Several
+            # operators do not wait for each other.
             if step > 9 and (givers > 1 or overrides.are_shared({PLACE: last})):
                 break
             chance.choice(servers).step()

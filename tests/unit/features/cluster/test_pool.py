@@ -1,4 +1,4 @@
-"""Members and votes follow the keys of etcd."""
+"""Tests that the local copy of members and votes follows the keys in etcd."""
 
 from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.keys import Member, target_text, write_member
@@ -14,7 +14,7 @@ def test_a_member_comes_and_goes() -> None:
     pool = Pool()
     pool.take("members", "ns1", Item(write_member(MEMBER), 1, is_leased=True))
     assert pool.members == {"ns1": MEMBER}
-    # Only who is a member has votes.
+    # Only the votes of registered members count.
     for place in (VOTE, VOTE.replace("ns1", "ns2")):
         pool.take("votes", place, Item(b"up", 2))
     assert pool.ballots == {"ns1": {TARGET: Verdict.UP}}
@@ -25,7 +25,7 @@ def test_a_member_comes_and_goes() -> None:
     assert pool.left.keys() == {"ns1"}
     pool.take("members", "ns1", Item(write_member(MEMBER), 1, is_leased=True))
     assert pool.left == {}
-    # Who went while etcd was away has left, too.
+    # When etcd is read again after an outage, members count as having left until their key is seen.
     assert pool.anew().left.keys() == {"ns1"}
 
 
@@ -48,7 +48,8 @@ def test_how_far_a_member_follows_is_known() -> None:
     pool.take("seen", "ns1", Item(b"12", 13))
     assert pool.seen == {"ns1": 12}
     pool.take("members", "ns1", Item(write_member(MEMBER), 1, is_leased=True))
-    # An older version does not say it.
+    # ns2 runs an older release that does not publish its applied revision, so it never counts as
+    # late.
     pool.take("members", "ns2", Item(write_member(MEMBER), 1, is_leased=True))
     assert (pool.late(12), pool.late(13)) == ([], ["ns1"])
     pool.take("seen", "ns1", Item(b"far", 14))
@@ -65,7 +66,7 @@ def test_what_a_member_told_is_known() -> None:
 
 def test_what_makes_no_sense_is_ignored() -> None:
     pool = Pool()
-    # Whoever writes by hand has no lease, and would be a member for good.
+    # A member key without a lease, as written by hand, is ignored because it would never expire.
     pool.take("members", "ns9", Item(write_member(MEMBER), 1))
     for name in ("", "ns1/notes"):
         pool.take("members", name, Item(write_member(MEMBER), 1, is_leased=True))

@@ -30,7 +30,7 @@ ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
         (ALL, [UP, UP, UP, UP, DOWN]),
         (1, [UP, DOWN, DOWN, DOWN, DOWN]),
         (2, [UP, UP, DOWN, DOWN, DOWN]),
-        # A number that is never reached means all.
+        # A quorum larger than the number of servers means that all of them must vote down.
         (9, [UP, UP, UP, UP, DOWN]),
     ],
 )
@@ -51,7 +51,7 @@ def test_a_target_without_votes_keeps_its_own_state() -> None:
     own = {ONE: Health.UP, TWO: Health.PENDING}
     ballots = [{ONE: UP}, {ONE: DOWN}, {ONE: DOWN}]
     assert pooled(own, ballots, MAJORITY) == {ONE: Health.DOWN, TWO: Health.PENDING}
-    # Others' targets are none of ours.
+    # Votes on targets that this server does not check are ignored.
     assert pooled({}, ballots, MAJORITY) == {}
 
 

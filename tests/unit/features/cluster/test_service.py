@@ -1,4 +1,4 @@
-"""What a server says to the others of a cluster, and hears from them; the cluster is a stand-in."""
+"""Tests the votes that a server sends to its cluster and receives from it, without etcd."""
 
 import asyncio
 import time
@@ -37,7 +37,7 @@ OK, REFUSED = ProbeResult(Reason.OK), ProbeResult(Reason.UNREACHABLE, "connect")
 
 
 class StandIn:
-    """A membership that notes what it is told."""
+    """A fake cluster membership that records the calls made to it."""
 
     made: "StandIn"
 
@@ -72,7 +72,7 @@ class StandIn:
 
 
 class Server:
-    """A part of a server that belongs to a cluster, and the results of its checks."""
+    """A server's cluster component, with health checks whose results the test supplies."""
 
     def __init__(self, publisher: Publisher) -> None:
         checking = NodeChecks(publisher, lambda: None, asyncio.Event(), lambda: pytest.fail("no"))
@@ -86,7 +86,7 @@ class Server:
         self.one, self.two = self.checks.states
 
     def see(self, key: TargetKey, result: ProbeResult) -> TargetState:
-        """Take the result of a check."""
+        """Apply one health check result to a target, and return its new state."""
         state = step(self.checks.states[key], result, 1.0, ProbeSettings())
         self.checks._enter({key: state})
         return state
@@ -135,7 +135,8 @@ async def test_the_votes_of_all_decide_until_a_server_is_alone(server: Server) -
         server.see(key, OK)
     others.others = {"ns2": {server.one: Verdict.DOWN}, "ns3": {server.one: Verdict.DOWN}}
     assert server.part.healths() == {server.one: Health.DOWN, server.two: Health.UP}
-    # Its own network may be cut: the last votes count until it has seen every node.
+    # A server that is cut off from etcd may have a broken network itself, so the last votes apply
+    # until it has checked every node again.
     others.alone = True
     assert server.part.healths()[server.one] is Health.DOWN
 
@@ -148,7 +149,7 @@ async def test_a_node_that_returns_first_is_not_answered_alone(server: Server) -
     others.others = {name: dict.fromkeys(others.own, Verdict.UP) for name in ("ns2", "ns3")}
     others.alone = True
     assert set(server.part.healths().values()) == {Health.DOWN}
-    # A report has come that the event loop has not taken yet.
+    # Queue a health check report that the event loop has not processed yet.
     up = replace(server.checks.states[server.one], verdict=Verdict.UP)
     server.checks._reports.waiting.append(Report({server.one: up}, {}, 0, (), ()))
     assert set(server.part.healths().values()) == {Health.UP}

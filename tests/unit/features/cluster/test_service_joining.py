@@ -1,4 +1,4 @@
-"""How a server joins and leaves a cluster, and passes its orders on; no etcd is asked."""
+"""Tests how a server joins and leaves a cluster and shares its overrides, without etcd."""
 
 import asyncio
 import sys
@@ -28,14 +28,14 @@ CLUSTER = 'cluster: {etcd: {endpoints: ["http://127.0.0.1:1"]}, name: ns1}\n'
 
 
 class Offline(Membership):
-    """A member that talks to no etcd."""
+    """A cluster member that never connects to etcd."""
 
     async def run(self) -> None:
         await asyncio.Event().wait()
 
 
 class Stage:
-    """The parts that a cluster needs; no target is checked."""
+    """The cluster component and the components that it needs; no health check runs."""
 
     def __init__(self, config: Config, directory: Path) -> None:
         self.publisher = Publisher(config)
@@ -55,7 +55,7 @@ class Stage:
 
     @property
     def name(self) -> str | None:
-        """The name in the cluster."""
+        """The server's name in the cluster, or None if it is in no cluster."""
         shown = self.cluster_member.cluster
         return None if shown is None else shown.name
 

@@ -50,7 +50,7 @@ def test_the_status_has_votes_and_what_came_of_them() -> None:
     first, second, third = found["nodes"][:3]
     assert first["votes"] == {"ns1": "down", "ns2": "up"}
     assert (first["state"], first["since"]) == ("up", UNIX_NOW - 5)
-    # What this server sees itself does not decide alone.
+    # Without votes the node's state is unknown, although this server's own check sees it down.
     assert (second["state"], second["probed"]["state"], second["votes"]) == ("unknown", "down", {})
     assert third["state"] == "unknown"
 
@@ -98,7 +98,8 @@ def test_the_screen_and_the_page_show_votes_and_since_when_a_server_is_alone() -
     page = "".join(page_of(view, summary(view), document["nodes"], document["hosts"]))
     assert alone in page
     assert "in rotation; ns2 up; ns1 down" in page
-    # A full etcd answers, and takes no votes.
+    # A member that is cut off counts as not connected even if etcd responds, as a full etcd does
+    # while it rejects votes.
     assert samples(view, "rrdns_cluster_connected") == {"": 0.0}
 
 

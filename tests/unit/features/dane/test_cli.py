@@ -1,4 +1,4 @@
-"""tlsa: the records of a host beside the certificates that its nodes show."""
+"""Tests `rrdns tlsa`, which compares a host's TLSA records with its nodes' certificates."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -37,7 +37,7 @@ def test_records_and_certificates_are_compared(
     assert "server1 127.0.0.1" in lines[1]
     assert lines[2] == f"  {OTHER}: matches no node"
     assert lines[3] == "  server2 127.0.3.9: no certificate to compare (unreachable)"
-    # No server runs that answers with it.
+    # No server is running, so the TLSA record of the new key is reported as not served yet.
     assert "its record is not served yet, run rrdns reload first" in lines[-1]
 
 

@@ -1,4 +1,4 @@
-"""The TLSA records of a host: as text, or from a certificate's file."""
+"""Tests the configuration of a host's TLSA records, given as text or as a certificate file."""
 
 import pytest
 from support.worlds.reports import make_report, said

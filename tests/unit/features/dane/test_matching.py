@@ -1,4 +1,4 @@
-"""Which TLSA records a chain fits."""
+"""Tests which TLSA records match a certificate chain."""
 
 from hashlib import sha256, sha512
 
@@ -41,7 +41,8 @@ def key(certificate: x509.Certificate) -> bytes:
         (b"\2\1\1" + sha256(key(LEAF)).digest(), False),
         (b"\2\1\1" + sha256(key(STRANGER)).digest(), False),
     ],
-    # Certificates are made anew, and all test processes need the same names.
+    # Use fixed test IDs: the certificates differ on every run, and parallel test processes must
+    # agree on the IDs.
     ids=["key", "certificate", "whole", "issuer-3", "issuer", "key-2", "stranger"],
 )
 def test_a_record_fits_a_key_or_an_authority(record: bytes, fits: bool) -> None:

@@ -1,4 +1,4 @@
-"""TLSA records of an authority: the verdicts are those of `openssl s_client -dane_tlsa_rrdata`."""
+"""Tests TLSA records for a CA; the expected results are those of `openssl s_client`."""
 
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
@@ -41,7 +41,7 @@ def make(
     more: x509.ExtensionType | None = None,
     below: int | None = None,
 ) -> Made:
-    """Make a certificate; one without names is an authority's."""
+    """Create a certificate; it is a CA certificate unless it has a `san` or is named HOST."""
     pair = pair or ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
     builder = x509.CertificateBuilder(

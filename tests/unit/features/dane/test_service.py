@@ -1,4 +1,4 @@
-"""When TLSA records came, also before a restart."""
+"""Tests that the time when each TLSA record was first published survives a restart."""
 
 import time
 from collections.abc import AsyncIterator
@@ -59,7 +59,7 @@ async def test_records_keep_the_time_at_which_a_reload_added_them(
     part.adopt(configured(tmp_path, "22"))
     assert part.since.keys() == {new}
     await until(lambda: TlsaFile(tmp_path).load() == part.since)
-    # After a restart it is as old as before, and one that came with it is new.
+    # After a restart, a known record keeps its publication time, and an added record counts as new.
     again = await started(configured(tmp_path, "22", "33"), stack)
     assert again.since[new] == part.since[new]
     assert min(again.since.values()) >= before

@@ -1,4 +1,4 @@
-"""The file with the times of TLSA records."""
+"""Tests the state file that stores when each TLSA record was first published."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""The metrics of TLSA records."""
+"""Tests the metrics about TLSA records."""
 
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ KEY = TargetKey("192.0.2.11", 25, Check.STARTTLS)
 
 
 def seen(*fitting: bytes, dane: Dane = Dane.WARN, age: float = 0.0, compared: bool = True) -> View:
-    """A node that fits these of two records; the new one came `age` seconds ago."""
+    """Return a state in which a node matches the TLSA records `fitting`; NEW is `age` s old."""
     mx1 = host(
         "mx1.example.com.",
         member("server1", "primary", "192.0.2.11", check=Check.STARTTLS, dane=dane),
