@@ -189,7 +189,7 @@ class _Reader(pickle.Unpickler):
             return _member
         cls = _CLASSES.get((module_name, global_name))
         if cls is None:
-            raise pickle.UnpicklingError(f"{module_name}.{global_name} has no place in a message")
+            raise pickle.UnpicklingError(f"{module_name}.{global_name} is not allowed in a message")
         return cls
 
 

@@ -41,7 +41,7 @@ _MIN_GAP_SECONDS: Final = 10.0
 # too, the node stays up and its timeout is multiplied by _PATIENCE.
 _COMPARED_NODES: Final = 3
 _PATIENCE: Final = 5
-_SLOW_TEXT: Final = "the other nodes are as slow: check the DNS block lists and shared scanners"
+_SLOW_TEXT: Final = "other nodes are slow too: check the DNS block lists and shared scanners"
 
 
 class SlowChecks:

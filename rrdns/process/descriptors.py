@@ -38,8 +38,8 @@ def share(connections: int, probes: int, loops: int = 0) -> Capacity:
     capacity = Capacity(min(connections, max(1, rest - for_probes)), for_probes)
     _log.warning(
         "event=few_open_files: %d open files are too few for %d TCP connections and %d probes at"
-        " once, there will be %d and %d: raise the limit (LimitNOFILE, ulimit -n) to %d, or lower"
-        " limits.tcp_connections or health.concurrency",
+        " once, so these limits are reduced to %d and %d: raise the open-file limit (LimitNOFILE,"
+        " ulimit -n) to %d, or lower limits.tcp_connections or health.concurrency",
         *(allowed, connections, probes, *capacity, wanted),
     )
     return capacity

@@ -89,7 +89,7 @@ def _find(name: str) -> pwd.struct_passwd:
         user = pwd.getpwnam(name)
     except KeyError:
         raise StartError(
-            f"there is no user {name}, (server.user): create it with"
+            f"there is no user {name} (server.user): create it with"
             f" useradd --system --no-create-home {name}"
         ) from None
     if user.pw_uid == 0:
@@ -118,7 +118,8 @@ def _give(directory: Path, user: pwd.struct_passwd) -> None:
         finally:
             os.close(parent)
     _log.warning(
-        "event=not_made %s: users other than root can write to %s; make it for the user %s",
+        "event=not_made %s: this directory was not created, because users other than root can write"
+        " to %s; create it yourself, owned by the user %s",
         *(directory, above, user.pw_name),
     )
 

@@ -49,7 +49,7 @@ class KeptFiles(Reader):
         """Return a file's saved copy with the real file's metadata, so that edits are noticed."""
         found = self._accepted.files.get(str(Path(path).absolute()))
         if found is None:
-            return None, SourceFile(path, failure="no copy of it was kept")
+            return None, SourceFile(path, failure="there is no saved copy of this file")
         data, mtime = found
         return stamp(path), SourceFile(path, in_utf_8(data), mtime)
 

@@ -103,7 +103,7 @@ def _recall(path: str, directories: Iterable[Path]) -> Loaded | None:
             if user is not None:
                 server = replace(loaded.config.server, user=user or loaded.config.server.user)
                 return replace(loaded, config=replace(loaded.config, server=server))
-            about = f"user {accepted.owner} wrote it, and no such user exists here"
+            about = f"the saved configuration belongs to uid {accepted.owner}, which has no account"
             _log.warning("event=restore_failed directory=%s: %s", directory, about)
     return None
 

@@ -62,7 +62,7 @@ def alert_settings(
     elif command and "/" in command[0]:
         command = (posixpath.join(directory, command[0]), *command[1:])
     if url is not None and (url.url is None) == (url.file is None):
-        message = "needs either url, or file with the name of a file that holds the URL"
+        message = "needs either url, or file (the path of a file that contains the URL)"
         report.error(report.at("alerts", "url"), message, needs=["alerts"])
     if url is not None and url.url is not None and urls.has_password(url.url):
         message = "the URL contains a password: move it to a private file, as url: {file: FILE}"

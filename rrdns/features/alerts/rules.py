@@ -66,7 +66,7 @@ RULES: Final = (
         "The fast health check from {{ $labels.instance }} fails. The address is out of DNS unless"
         " its host is failing open. `rrdns probe {{ $labels.node }}` shows the SMTP dialogue.",
         "operations.md#a-node-is-down", unsure=_STILL_DOWN, shared=True,
-        remark="The other checks have alerts of their own.",
+        remark="Covers only the fast check; the other checks have their own alerts.",
     ),
     Rule(
         "RrdnsNodeRefusesMail", "ticket", "20s", _down_by('reason="refuses_mail"'),
@@ -119,9 +119,9 @@ RULES: Final = (
         "RrdnsSampleNeverRefused", "ticket", "15m",
         'rrdns_check_warning{warning="never_refused"} == 1',
         _NODE + " has never refused a sample",
-        "The transaction check cannot tell whether this node filters. Either its filter is broken"
-        " or exempts the check, or it filters after the queue: then remove `samples` for this node"
-        " and use the agent.",
+        "The transaction check cannot tell whether this node filters mail. Its filter may be"
+        " broken, or may exempt the check. If the node filters only after accepting mail, remove"
+        " `samples` for it and use the agent instead.",
         "alerts.md#alerts-about-nodes", shared=True,
     ),
     Rule(
@@ -142,9 +142,9 @@ RULES: Final = (
     Rule(
         "RrdnsHostDegraded", "page", "20s", "rrdns_host_degraded == 1",
         "{{ $labels.host }} ({{ $labels.family }}) has no healthy address of its own",
-        "The host returns its fallback's addresses or fails open, which IPv4 does even while IPv6"
-        " is healthy. Legitimate senders move on to the next MX, so filters should not penalize"
-        " them for skipping the primary until this ends.",
+        "The host returns its fallback's addresses, or fails open and returns unhealthy ones."
+        " IPv4 fails open even while IPv6 is healthy. Until this ends, legitimate senders move on"
+        " to the next MX, so filters should not penalize them for skipping the primary MX.",
         "operations.md#all-nodes-are-down", unsure=_ALL_UNCHECKED, shared=True,
     ),
     Rule(
@@ -160,8 +160,9 @@ RULES: Final = (
     Rule(
         "RrdnsBlind", "page", "20s", "rrdns_checks_blind == 1",
         "{{ $labels.instance }} cannot check any node",
-        "The cause is local to that server: its firewall, routes or limit of open files. `rrdns"
-        " status` there shows the error. A node that fails now stays in its DNS answers.",
+        "The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status`"
+        " there to see the error. Until it is fixed, that server cannot remove a failed node from"
+        " DNS.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
@@ -190,7 +191,8 @@ RULES: Final = (
     Rule(
         "RrdnsChecksVoid", "ticket", "5m", "increase(rrdns_probes_void_total[10m]) > 50",
         "{{ $labels.instance }} is too busy to run health checks reliably",
-        "Health checks that ended while the process was delayed are discarded.",
+        "The health check process is stalling, so rrdns discards results that the stalls may have"
+        " distorted.",
         "operations.md#the-checks-do-not-work",
     ),
     Rule(
@@ -232,7 +234,7 @@ RULES: Final = (
         "The list of domains {{ $labels.source }} is {{ $value | humanizeDuration }} old",
         "`rrdns status` on {{ $labels.instance }} shows why it cannot be updated.",
         "domains.md#a-source-that-fails",
-        remark="A list with a long `refresh` may be old.",
+        remark="Age alone raises no alert, because a source may have a long `refresh` interval.",
     ),
     Rule(
         "RrdnsZonesExpired", "page", "1m", 'rrdns_whole_zones{state="expired"} > 0',
@@ -254,7 +256,7 @@ RULES: Final = (
         "{{ $labels.instance }} serves their last good versions until they expire. `rrdns status`"
         " there shows why the refresh fails.",
         "whole-zones.md#zones-from-a-primary",
-        remark="A zone may wait an hour between retries.",
+        remark="The delay is long because retries of a zone transfer may be an hour apart.",
     ),
     Rule(
         "RrdnsConfigStale", "page", "1m", "rrdns_config_stale == 1",
@@ -275,8 +277,9 @@ RULES: Final = (
         "RrdnsStateFileProblem", "ticket", "1m",
         'rrdns_state_file_problem{problem!="unreadable"} == 1',
         "State file {{ $labels.file }} on {{ $labels.instance }}: {{ $labels.problem }}",
-        "unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged"
-        " file was renamed, and its content is rebuilt. `rrdns status` gives the remedy.",
+        "`unwritable` means that the last write failed, so a restart would lose changes."
+        " `set_aside` means that rrdns renamed a damaged file and rebuilds its content. `rrdns"
+        " status` gives the remedy.",
         "state.md",
     ),
     Rule(
@@ -286,7 +289,7 @@ RULES: Final = (
         " > 0.25 * rrdns_probe_ssl_cert_lifetime_seconds",
         "{{ $labels.node }} ({{ $labels.address }}): its certificate expires in"
         " {{ $value | humanizeDuration }}",
-        "Renew it on the node.",
+        "Renew the TLS certificate on that node.",
         "mx-records.md#a-certificate-is-about-to-expire",
     ),
     Rule(
@@ -349,7 +352,8 @@ RULES: Final = (
     Rule(
         "RrdnsClusterAlone", "page", "5m", "rrdns_cluster_connected == 0",
         "{{ $labels.instance }} cannot reach etcd",
-        "It uses only its own health checks, and does not receive overrides set on other members.",
+        "This server now uses only its own health checks, and does not receive overrides that are"
+        " set on other cluster members.",
         "cluster.md",
     ),
     Rule(
@@ -371,8 +375,8 @@ RULES: Final = (
         "RrdnsAuditFindings", "ticket", "1h",
         f'max by (code) (rrdns_audit_domains{{code=~"{_AUDITED}"}}) > 0',
         "{{ $value }} filtered domains have the finding {{ $labels.code }}",
-        "Their mail does not pass the filter, or does not arrive. The page /audit has the text to"
-        " send to each customer.",
+        "Mail for these domains bypasses the filter, or does not arrive. The page /audit has a"
+        " text to send to each customer.",
         "audit.md#what-each-finding-means",
     ),
     Rule(
@@ -400,7 +404,7 @@ RULES: Final = (
     Rule(
         "RrdnsSigningFails", "ticket", "5m", "increase(rrdns_dnssec_failures_total[15m]) > 0",
         "{{ $labels.instance }} cannot use a key of a signed zone",
-        "Its log names the file and says what to do.",
+        "The server's log names the key file and gives the remedy.",
         "dnssec.md#when-something-is-wrong",
     ),
     Rule(

@@ -115,7 +115,7 @@ TLSA_FAMILIES = (
            "1 while an address is removed from a host because its certificate is invalid for it.",
            (*TARGET, "host"), _invalid),
     Family("rrdns_tlsa_state", "gauge",
-           "1 for the result of matching a node's certificate against a host's TLSA records.",
+           "Whether a node's certificate matches a host's TLSA records: 1 for the current state.",
            (*TARGET, "host", "state"), _states),
     Family("rrdns_tlsa_unused", "gauge", "TLSA records of a host that match no node's certificate.",
            ("host",), _unused),

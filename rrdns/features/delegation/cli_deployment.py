@@ -88,6 +88,6 @@ def check_notifications(config: Config) -> Iterator[Result]:
     if config.alerts != type(config.alerts)():
         yield Passed("alerts", "a channel is configured; `rrdns alerts --test` tries it")
     else:
-        text = "no notification channel is configured, so rrdns reports an outage to nobody"
+        text = "no notification channel is configured, so rrdns cannot report outages"
         remedy = "Add a channel under `alerts`, and try it with `rrdns alerts --test`."
         yield Finding(Code.NO_NOTIFICATION, "alerts", text, remedy, Severity.WARNING)

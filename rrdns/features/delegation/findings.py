@@ -125,7 +125,8 @@ def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
         return Passed(subject, f"{label} answers over UDP and TCP")
     text = f"{label} does not answer over {' or '.join(server.silent)}"
     if "UDP" in server.silent and not (observed.parent.is_direct or server.is_local):
-        return Unchecked(subject, f"{text}, but port 53 may be blocked here", _SERVER_CODES)
+        text += ", but this machine's outgoing DNS traffic may be blocked"
+        return Unchecked(subject, text, _SERVER_CODES)
     remedy = (
         f"Start the server, make it listen on {server.address}, and open port 53 for"
         f" {' and '.join(server.silent)} in its firewall; or correct the address."
@@ -142,8 +143,8 @@ def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
     if not resolution.addresses:
         text = f"the resolver finds no address ({resolution.failure}), so senders cannot use it"
         remedy = (
-            "Repair the findings of its zone. If there are none, open port 53 to the Internet, or"
-            " wait until the resolver's cache expires."
+            "Fix the problems reported for its zone. If there are none, open port 53 of the name"
+            " servers to the Internet, or wait until the resolver's cache expires."
         )
         return Finding(Code.MX_UNRESOLVED, subject, text, remedy)
     if mx.addresses is not None and (foreign := resolution.addresses - mx.addresses):

@@ -19,7 +19,7 @@ def families(
                "1 for each confirmed finding about a zone's delegation or an MX name.",
                ("name", "code"), lambda _: [(labels, 1) for labels in problems]),
         Family("rrdns_delegation_checked", "gauge",
-               "Whether the last check of the delegation reached a verdict.",
+               "Whether the last check of the delegation was conclusive.",
                (), lambda _: [((), int(is_conclusive))]),
     )  # fmt: skip
 

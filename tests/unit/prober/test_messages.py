@@ -105,7 +105,7 @@ def test_nothing_is_made_but_messages(made: Any) -> None:
     forged = b"c" + f"{made.__module__}\n{made.__qualname__}\n.".encode()
     if made is tuple:
         forged = b"crrdns.model.targets\ndataclass\n."
-    with pytest.raises(pickle.UnpicklingError, match="has no place in a message"):
+    with pytest.raises(pickle.UnpicklingError, match="is not allowed in a message"):
         _Reader(io.BytesIO(forged)).load()
 
 
