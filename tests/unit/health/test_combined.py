@@ -113,7 +113,7 @@ def test_a_target_that_a_reload_added_waits_for_all_checks():
     assert health(after(state, TRANSACTION, OK)) is Health.UP
 
 
-def test_only_what_passed_is_claimed():
+def test_only_passed_checks_are_listed():
     steps = ["tcp", "banner", "ehlo", "mail", "rcpt", "gtube", "agent", "command"]
     assert combined.tested(UP, SETTINGS) == steps
     assert "gtube" not in combined.tested(after(UP, TRANSACTION, OK), SETTINGS)

@@ -86,7 +86,7 @@ def test_a_tally() -> None:
     assert list(tally.take()) == []
 
 
-def test_hosts_that_a_certificate_does_not_fit() -> None:
+def test_hosts_that_a_certificate_does_not_match() -> None:
     fits = [{}, {"mx2": Fit(is_out=True), "mx1": Fit(is_out=True)}, {"mx1": Fit(is_out=True)}]
     none, both, one = (replace(new_state(0.0), fits=each) for each in fits)
     assert describe_fits(none, both) == "left=mx1,mx2"

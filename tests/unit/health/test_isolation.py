@@ -24,7 +24,7 @@ def test_nothing_is_seen_until_a_check_passes() -> None:
     assert look(ALONE, [down(103.0), up(99.0)]) == ALONE
 
 
-def test_a_dead_node_is_believed_once_it_fails_beside_one_that_answers() -> None:
+def test_a_failure_is_trusted_once_another_node_answers() -> None:
     dawn = look(ALONE, [down(102.0), up(101.0)])
     assert dawn == Sight(Light.DAWN, 101.0)
     # A failed check that began right after the network returned is not trusted: it may have lost
@@ -33,7 +33,7 @@ def test_a_dead_node_is_believed_once_it_fails_beside_one_that_answers() -> None
     assert look(dawn, [down(106.1), up(107.0)]) == Sight(Light.DAY, 101.0)
 
 
-def test_a_node_that_fails_for_the_first_time_is_looked_at_again() -> None:
+def test_a_node_that_fails_for_the_first_time_is_checked_again() -> None:
     dawn = Sight(Light.DAWN, 101.0)
     doubted = TargetState(Verdict.UP, 0.0, failures=1, last=LATE, last_at=107.0)
     assert look(dawn, [up(107.0), doubted]) == dawn
@@ -46,7 +46,7 @@ def test_by_day_each_node_counts_for_itself() -> None:
     assert look(day, [down(104.0), up(101.0)]) == day
 
 
-def test_after_a_night_all_nodes_are_looked_at_first() -> None:
+def test_after_an_outage_all_nodes_are_checked_first() -> None:
     night = look(Sight(Light.DAY, 101.0), [down(104.0), down(105.0)])
     assert night == Sight(Light.DARK, 105.0)
     returning = replace(down(107.0), last=OK, successes=1)
@@ -54,7 +54,7 @@ def test_after_a_night_all_nodes_are_looked_at_first() -> None:
     assert look(Sight(Light.DAWN, 106.0), [up(110.0), up(109.5)]).light is Light.DAY
 
 
-def test_targets_without_checks_say_nothing() -> None:
+def test_targets_without_checks_are_ignored() -> None:
     assert is_nothing_up([down(1.0), unprobed_state(0.0)])
     assert not is_nothing_up([down(1.0), up(1.0)])
     assert look(ALONE, [unprobed_state(0.0)]) == Sight(Light.DARK, 0.0)

@@ -43,5 +43,5 @@ def test_a_stall_is_late_before_its_beat_at_it_and_a_moment_after() -> None:
         (ProbeResult(Reason.REJECTED, "ehlo", 550), False),
     ],
 )
-def test_only_what_our_timing_can_cause_is_excused(result: ProbeResult, excused: bool) -> None:
+def test_only_timing_dependent_failures_are_discarded(result: ProbeResult, excused: bool) -> None:
     assert excuses(result) is excused

@@ -20,7 +20,7 @@ def taken(agenda: Agenda[TargetKey], now: float) -> list[int]:
     return found
 
 
-def test_turns_come_in_the_order_of_their_times() -> None:
+def test_targets_are_taken_in_time_order() -> None:
     agenda: Agenda[TargetKey] = Agenda()
     numbers = list(range(100))
     random.Random(1).shuffle(numbers)
@@ -36,7 +36,7 @@ def test_turns_come_in_the_order_of_their_times() -> None:
     assert agenda.take(1000) is None
 
 
-def test_the_urgent_go_first_among_those_that_are_due() -> None:
+def test_urgent_targets_go_first_among_due_ones() -> None:
     agenda: Agenda[TargetKey] = Agenda()
     for number in range(10):
         agenda.plan(key(number), number, urgent=number in (3, 5, 9))
@@ -121,7 +121,7 @@ def test_many_starts_are_spread() -> None:
     assert len(set(times)) > 30
 
 
-def test_what_is_planned_again_and_again_takes_no_memory() -> None:
+def test_repeated_rescheduling_takes_no_memory() -> None:
     agenda: Agenda[TargetKey] = Agenda()
     agenda.plan(key(1), 1e6)
     for second in range(5000):

@@ -80,7 +80,7 @@ def test_every_reason_of_the_far_end_counts(reason: Reason) -> None:
     assert state.last == ProbeResult(reason)
 
 
-def test_local_trouble_is_remembered_and_counts_for_nothing() -> None:
+def test_a_local_error_is_stored_but_not_counted() -> None:
     before, state = after("+-"), after("+-.")
     assert (state.last, state.last_at) == (LOCAL, 3)
     assert (state.verdict, state.failures, state.renewed_at) == (
@@ -152,7 +152,7 @@ def test_a_verdict_lapses_when_it_is_not_renewed(history: str) -> None:
     assert lapse(lapsed, end + 1000, SETTINGS) is lapsed
 
 
-def test_local_trouble_does_not_renew_a_verdict() -> None:
+def test_a_local_error_does_not_renew_a_verdict() -> None:
     state = after("+")
     for now in range(2, 60):
         state = lapse(step(state, LOCAL, now, SETTINGS), now, SETTINGS)

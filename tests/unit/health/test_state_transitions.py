@@ -3,7 +3,7 @@
 from tools.transitions import PAGE, page, table
 
 
-def test_the_page_has_the_table_of_the_code() -> None:
+def test_the_documented_table_matches_the_code() -> None:
     text = PAGE.read_text()
     assert text == page(text), "run `make docs`"
 

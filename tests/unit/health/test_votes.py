@@ -35,7 +35,7 @@ ONE, TWO = (TargetKey(f"192.0.2.{number}", 25, Check.EHLO) for number in (1, 2))
         (TargetState(DOWN, 0.0, last=LOCAL), None),
     ],
 )
-def test_only_what_a_server_sees_itself_is_a_vote(state: TargetState, cast: Verdict | None) -> None:
+def test_only_own_check_results_are_votes(state: TargetState, cast: Verdict | None) -> None:
     assert vote(state) is cast
 
 

@@ -17,7 +17,7 @@ def up(now: float) -> Watched:
     return watched
 
 
-def test_a_verdict_lapses_when_it_is_older_than_it_may_be() -> None:
+def test_a_verdict_expires_when_it_is_too_old() -> None:
     watched = up(100)
     assert watched.lapsed(100 + HOLDS) is None
     lapsed = watched.lapsed(100.1 + HOLDS)

@@ -85,7 +85,7 @@ async def test_a_first_round_has_an_end(peers: Peers) -> None:
     assert healths(checks) == {ONE: Health.PENDING}
 
 
-async def test_another_checker_goes_on_from_what_is_known(
+async def test_a_new_checker_continues_from_the_known_states(
     peers: Peers, caplog: pytest.LogCaptureFixture
 ) -> None:
     async with checking(peers, ONE, TWO) as (checks, changes):
@@ -127,7 +127,7 @@ async def test_a_silent_checker_is_replaced(
     assert "event=checker_silent" in caplog.text
 
 
-async def test_a_checker_without_memory_is_replaced_and_blames_nobody(peers: Peers) -> None:
+async def test_a_checker_without_memory_is_replaced_and_fails_no_node(peers: Peers) -> None:
     async with checking(peers, ONE) as (checks, changes):
         await checks.first_round(60)
         changes.clear()
@@ -180,7 +180,7 @@ def _lapse(state: TargetState, now: float, _: ProbeSettings) -> TargetState:
     return new_state(now) if state.last else state
 
 
-async def test_what_was_known_before_a_start_is_taken_over(peers: Peers) -> None:
+async def test_restored_states_are_used_at_startup(peers: Peers) -> None:
     checks = Checks(spawn_checker, lambda: None)
     watch(checks, peers, ONE)
     [key] = checks.states

@@ -28,7 +28,7 @@ class Owner:
         self.link = Link(target(port), self.connected.set, on_data or self.data.extend)
 
 
-async def test_what_the_kernel_does_not_take_follows_later() -> None:
+async def test_unsent_data_is_written_later() -> None:
     heard, whole = bytearray(), asyncio.Event()
 
     async def slow(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -87,7 +87,7 @@ async def test_a_link_that_was_closed_fails_no_more() -> None:
         await owner.link.ended()
 
 
-async def test_what_a_callback_raises_reaches_who_waits() -> None:
+async def test_a_callback_exception_reaches_the_waiting_task() -> None:
     async def greets(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(b"220 mx\r\n")
         await reader.read()

@@ -69,7 +69,9 @@ def icmp_error_from(sender: str, kind: int, code: int) -> bytes:
         (None, errno.EACCES),
     ],
 )
-def test_who_refused(kernel_data: bytes | None, number: int) -> None:
+def test_local_and_remote_refusals_are_distinguished(
+    kernel_data: bytes | None, number: int
+) -> None:
     class Socket(socket.socket):
         def recvmsg(self, *_: object) -> object:  # type: ignore[override]
             if kernel_data is None:

@@ -18,7 +18,7 @@ def anyio_backend() -> object:
     return VIRTUAL_TIME
 
 
-async def test_a_new_bound_holds_for_what_is_under_way_too() -> None:
+async def test_a_new_limit_counts_running_probes_too() -> None:
     many = [target(f"192.0.2.{number}") for number in range(1, 201)]
     async with Stage(*many, concurrency=40) as stage:
         stage.peers.modes = {one.address: "silent" for one in many}
@@ -78,7 +78,7 @@ async def test_confirming_goes_before_routine() -> None:
         assert all(after - before < 6 for before, after in itertools.pairwise(down))
 
 
-async def test_nobody_starves_while_others_flap() -> None:
+async def test_no_target_starves_while_others_flap() -> None:
     many = [target(f"192.0.2.{number}") for number in range(1, 41)]
     flapping = {one.address for one in many[:20]}
     async with Stage(*many, concurrency=2) as stage:
@@ -123,7 +123,7 @@ async def test_starts_spread_over_the_interval(monkeypatch: pytest.MonkeyPatch) 
         assert min(a_half.values()) > 0.6 * mean
 
 
-async def test_closing_waits_for_what_is_under_way() -> None:
+async def test_closing_waits_for_running_probes() -> None:
     closed = []
 
     async def work(begun: Run) -> None:

@@ -92,7 +92,7 @@ async def test_a_peer_that_accepts_no_connection() -> None:
     assert 0.25 <= result.seconds["connect"] < 5
 
 
-async def test_a_tcp_check_says_nothing() -> None:
+async def test_a_tcp_check_sends_nothing() -> None:
     heard = []
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -41,14 +41,14 @@ async def test_the_source_address() -> None:
     assert sources == ["127.0.0.9", "::1"]
 
 
-async def test_a_source_address_that_this_machine_lacks_blames_nobody() -> None:
+async def test_a_missing_source_address_is_a_local_error() -> None:
     settings = replace(PATIENT, source_ipv4="192.0.2.99")
     result = await probe(target(25, settings))
     text = "Cannot assign requested address"
     assert outcome(result) == (Reason.LOCAL, "connect", None, text)
 
 
-async def test_no_descriptor_left_blames_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_no_descriptor_left_is_a_local_error(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_: object) -> None:
         raise OSError(errno.EMFILE, "Too many open files")
 

@@ -51,7 +51,7 @@ async def ends(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Ends]:
         made.theirs.close()
 
 
-async def test_a_thread_hears_what_comes_while_the_event_loop_hangs(ends: Ends) -> None:
+async def test_a_thread_reads_reports_while_the_event_loop_hangs(ends: Ends) -> None:
     ends.report(1)
     await until(lambda: ends.taken == [1])
     ends.late.clear()

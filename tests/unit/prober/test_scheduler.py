@@ -61,7 +61,7 @@ def gaps(stage: Stage) -> list[float]:
     return [after - before for before, after in itertools.pairwise(starts)]
 
 
-async def test_what_another_server_saw_fail_is_probed_at_once_and_once() -> None:
+async def test_a_failure_seen_by_a_peer_triggers_one_immediate_probe() -> None:
     async with Stage() as stage:
         await asyncio.sleep(30)
         before, hurried_at = len(stage.peers.starts), now()

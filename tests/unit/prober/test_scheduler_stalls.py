@@ -55,7 +55,7 @@ async def under_way(stage: Stage) -> None:
         (ProbeResult(Reason.REJECTED, "banner", 554, "no"), False),
     ],
 )
-async def test_what_a_stall_excuses(result: ProbeResult, void: bool) -> None:
+async def test_which_failures_a_stall_discards(result: ProbeResult, void: bool) -> None:
     many = [target(f"192.0.2.{number}", ONCE) for number in range(1, 101)]
     async with Stage(*many) as stage:
         await stage.first_round()
@@ -75,7 +75,9 @@ async def test_what_a_stall_excuses(result: ProbeResult, void: bool) -> None:
 
 
 @pytest.mark.parametrize(("seconds", "void"), [(3.0, True), (7.0, False)])
-async def test_what_was_under_way_is_excused_for_as_long_again(seconds: float, void: bool) -> None:
+async def test_running_probes_are_excused_for_the_length_of_the_stall(
+    seconds: float, void: bool
+) -> None:
     async with Stage(target(settings=ONCE)) as stage:
         await stage.until(Health.UP)
         answer_after(stage, 5.0 + seconds, TIMEOUT)
@@ -199,7 +201,7 @@ async def test_a_target_whose_probes_die_is_stuck(
     assert len([r for r in caplog.records if "event=probe_error" in r.message]) > 10
 
 
-async def test_local_trouble_is_not_stuck() -> None:
+async def test_a_local_error_is_not_stuck() -> None:
     async with Stage() as stage:
         stage.peers.modes[ADDRESS] = "local"
         await asyncio.sleep(200)

@@ -56,7 +56,7 @@ async def test_a_dead_checker_lets_its_verdict_lapse(monkeypatch: pytest.MonkeyP
         assert stage.changes[0] - last - lapse_seconds(SETTINGS) < 1.1
 
 
-async def test_local_trouble_ages_to_unknown_and_is_logged_once(
+async def test_a_local_error_ages_to_unknown_and_is_logged_once(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async with Stage() as stage:

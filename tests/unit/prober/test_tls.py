@@ -85,7 +85,7 @@ async def test_the_session_of_a_good_peer() -> None:
     ]
 
 
-async def test_no_other_check_looks_at_tls() -> None:
+async def test_no_other_check_uses_tls() -> None:
     async with peer(secured()) as port:
         target = Target("127.0.0.1", replace(PATIENT, port=port), NAME)
         assert (await probe(target, helo="probe.test")).tls is None
@@ -104,7 +104,7 @@ async def test_an_expired_certificate_is_reported_whether_it_counts_or_not(verif
 
 
 @pytest.mark.parametrize("verify", [False, True])
-async def test_a_certificate_that_nobody_needs_does_not_count(tmp_path: Path, verify: bool) -> None:
+async def test_an_unneeded_certificate_does_not_count(tmp_path: Path, verify: bool) -> None:
     leaf, spare = issued(NAME), issued("other.example.com", not_after=EXPIRED)
     chain = tmp_path / "chain.pem"
     chain.write_bytes(
@@ -157,7 +157,7 @@ async def test_a_handshake_that_computes_long_holds_up_no_other_probe(
     assert (await probing)[0].ok
 
 
-async def test_a_handshake_without_a_certificate_tells_nothing() -> None:
+async def test_a_handshake_without_a_certificate_reports_no_details() -> None:
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await until_go(reader, writer)
         await reader.read(65536)
@@ -179,7 +179,7 @@ async def asked_names(name: str | None) -> list[str | None]:
     return asked
 
 
-async def test_the_name_that_is_asked_for() -> None:
+async def test_the_name_sent_in_sni() -> None:
     assert await asked_names(NAME) == [NAME]
     assert await asked_names("mx_1.example.com") == ["mx_1.example.com"]
     assert await asked_names(None) == [None]
@@ -232,14 +232,14 @@ async def test_a_trust_store_that_changed_is_read_again(trust: str) -> None:
     assert (await ask(secured(), verify=True))[0].ok
 
 
-async def test_a_missing_trust_store_trusts_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_missing_trust_store_trusts_no_certificate(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SSL_CERT_FILE", "/nowhere/at-all.pem")
     monkeypatch.setenv("SSL_CERT_DIR", "/nowhere")
     assert (await ask(secured(), verify=True))[0].reason is Reason.TLS
     assert (await ask(secured()))[0].ok
 
 
-async def test_the_end_of_tls_is_said() -> None:
+async def test_tls_ends_with_close_notify() -> None:
     said: list[bytes] = []
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -29,7 +29,7 @@ UNLIMITED = resource.RLIM_INFINITY
         (4, 4, 4, (1, 1)),
     ],
 )
-def test_it_is_raised_as_far_as_needed_and_allowed(
+def test_the_limit_is_raised_as_far_as_needed_and_allowed(
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
     soft: int,

@@ -46,7 +46,7 @@ def test_lines_come_in_order(pipe: tuple[int, int]) -> None:
     assert log.dropped == 0
 
 
-def test_what_does_not_fit_is_dropped_and_counted(
+def test_overflowing_lines_are_dropped_and_counted(
     pipe: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(logwriter, "_MAX_WAITING_OCTETS", 10_000)
@@ -70,7 +70,7 @@ def test_what_does_not_fit_is_dropped_and_counted(
     assert "last" in read_all(reader)[-1]
 
 
-def test_a_closed_descriptor_harms_nobody(pipe: tuple[int, int]) -> None:
+def test_a_closed_descriptor_is_harmless(pipe: tuple[int, int]) -> None:
     reader, writer = pipe
     os.close(reader)
     log = LogWriter(writer)
@@ -79,7 +79,7 @@ def test_a_closed_descriptor_harms_nobody(pipe: tuple[int, int]) -> None:
     assert log.dropped == 1
 
 
-def test_a_record_that_cannot_be_written_down_harms_nobody(
+def test_a_record_that_cannot_be_formatted_is_harmless(
     pipe: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(logging, "raiseExceptions", False)

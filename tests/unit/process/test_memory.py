@@ -83,7 +83,7 @@ def thawed() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("thawed")
-def test_what_stays_is_looked_at_no_more_and_what_was_under_way_only_now_and_then() -> None:
+def test_frozen_objects_are_collected_only_occasionally() -> None:
     settling = Settling()
     stays, under_way = _Cycle(), _Cycle()
     settling.settle()
@@ -97,7 +97,7 @@ def test_what_stays_is_looked_at_no_more_and_what_was_under_way_only_now_and_the
     assert freed() is None
 
 
-def test_what_a_start_loads_is_looked_at_later() -> None:
+def test_garbage_collection_is_deferred_during_startup() -> None:
     with uncollected():
         assert not gc.isenabled()
     assert gc.isenabled()

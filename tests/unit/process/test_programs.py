@@ -30,7 +30,7 @@ def test_a_program_that_does_not_start(tmp_path: Path, script: bytes | None, why
     assert why_not_started([str(program)], error.value) == why
 
 
-def test_what_the_system_does_not_number() -> None:
+def test_errors_without_an_errno() -> None:
     assert why_not_started(["a\0b"], ValueError("embedded null byte")) == "embedded null byte"
 
 

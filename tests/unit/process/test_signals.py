@@ -10,7 +10,7 @@ from support.waiting import until
 from rrdns.process.signals import acting_on_signals
 
 
-async def test_a_signal_is_heard_before_the_event_loop_runs() -> None:
+async def test_a_signal_is_received_before_the_event_loop_runs() -> None:
     heard, done = list[tuple[int, str]](), list[str]()
 
     def hear(number: int) -> None:

@@ -19,7 +19,7 @@ def _ignore(_: object) -> None:
     pass
 
 
-async def test_it_begins_sheds_and_ends(
+async def test_a_shortage_begins_closes_connections_and_ends(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.ERROR, "rrdns")
@@ -65,7 +65,7 @@ async def test_it_begins_sheds_and_ends(
     assert told == ['event=shortage error="Too many open files"']
 
 
-async def test_other_errors_are_told_as_ever(caplog: pytest.LogCaptureFixture) -> None:
+async def test_other_errors_are_logged_as_usual(caplog: pytest.LogCaptureFixture) -> None:
 
     loop = asyncio.get_running_loop()
     # Use asyncio's default exception handler, as a server does.

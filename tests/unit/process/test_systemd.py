@@ -28,7 +28,7 @@ def manager(
         yield listener
 
 
-def test_tells_the_state(manager: socket.socket) -> None:
+def test_sends_the_state(manager: socket.socket) -> None:
     with closing(SystemdNotifier()) as notifier:
         notifier.tell("READY=1")
         notifier.tell("RELOADING=1\nMONOTONIC_USEC=5")
@@ -37,7 +37,7 @@ def test_tells_the_state(manager: socket.socket) -> None:
     assert manager.recv(100) == b"RELOADING=1\nMONOTONIC_USEC=5"
 
 
-def test_without_systemd_nothing_is_told(
+def test_without_systemd_nothing_is_sent(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.delenv("NOTIFY_SOCKET", raising=False)
@@ -55,7 +55,7 @@ def test_a_socket_that_is_gone_is_a_warning(
     assert "cannot send systemd the notification 'READY=1': No such file" in caplog.text
 
 
-def test_it_needs_no_descriptor_to_tell(
+def test_sending_needs_no_new_descriptor(
     manager: socket.socket, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def none_left(*_: object) -> None:

@@ -25,7 +25,7 @@ async def test_long_work_gives_way_to_others() -> None:
     assert priority() == before
 
 
-async def test_who_waits_can_be_cancelled() -> None:
+async def test_a_waiting_task_can_be_cancelled() -> None:
     forever = threading.Event()
     waiting = asyncio.create_task(run_in_thread(forever.wait))
     await asyncio.sleep(0)

@@ -3,7 +3,7 @@ from pathlib import Path
 from rrdns.process.version import version
 
 
-def test_what_was_built_or_archived_has_it_written_down(tmp_path: Path) -> None:
+def test_builds_and_archives_have_a_recorded_version(tmp_path: Path) -> None:
     assert version(tmp_path, "0.2.0+3.g1a2b3c4") == "0.2.0+3.g1a2b3c4"
     assert version(tmp_path, "0.2.0", archived="1a2b3c4d5") == "0.2.0+g1a2b3c4"
     # The default of `archived` is this placeholder only in a clone: `git archive` replaces it.

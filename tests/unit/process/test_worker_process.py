@@ -27,7 +27,7 @@ def test_work_is_done_elsewhere_and_its_time_is_known(worker: WorkerProcess) -> 
     assert worker.used_seconds > 0
 
 
-def test_it_gives_way_to_all_others(worker: WorkerProcess) -> None:
+def test_the_worker_has_idle_priority(worker: WorkerProcess) -> None:
     assert worker.call(os.sched_getscheduler, 0) == os.SCHED_IDLE
 
 
@@ -47,7 +47,7 @@ def test_work_that_fails_is_an_error(
     assert "ValueError" in capfd.readouterr().err
 
 
-def test_to_close_it_ends_the_work(worker: WorkerProcess, tmp_path: Path) -> None:
+def test_closing_the_worker_aborts_its_call(worker: WorkerProcess, tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     with ThreadPoolExecutor(1) as threads:

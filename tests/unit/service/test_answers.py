@@ -76,7 +76,7 @@ async def test_every_socket_answers_from_the_newest_table(stage: Stage) -> None:
     assert requests["udp", "ipv4", "A"] >= 3
 
 
-async def test_a_notify_is_heard_on_each_socket(stage: Stage) -> None:
+async def test_a_notify_is_received_on_each_socket(stage: Stage) -> None:
     for number in (0, 1):
         await stage.ask(make_query("shop.test.", "SOA", flags=NOTIFY), number)
     await until(lambda: len(stage.notified) == 2)
@@ -131,14 +131,14 @@ async def test_a_secondary_may_have_many_connections(stage: Stage) -> None:
         assert await is_admitted() is expected
 
 
-def test_an_executor_that_is_not_there_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_executor_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kinds, "_EXTENSIONS", ("rrdns.executor.missing",))
     text = CONFIGURATION.replace("server: {", "server: {executor: native, ")
     with pytest.raises(StartError, match="the C extension is not available"):
         Answers(Publisher(configure(text)), lambda: None)
 
 
-async def test_one_look_without_progress_is_no_trouble(stage, monkeypatch):
+async def test_one_watchdog_check_without_progress_is_tolerated(stage, monkeypatch):
     """After the process was suspended, the watchdog may run before the DNS loops do."""
     monkeypatch.setattr(answers, "_CHECK_SECONDS", 0)
     looks, healthy = iter([0, 0, 0, 1, 1, 1, 1, 1]), []

@@ -29,7 +29,7 @@ def _domains(loaded: Loaded) -> list[str]:
     return [to_text(name) for name in loaded.config.domains]
 
 
-async def test_what_was_accepted_serves_after_a_start_with_a_broken_file(stage: Stage) -> None:
+async def test_a_start_with_a_broken_file_serves_the_accepted_configuration(stage: Stage) -> None:
     directory = stage.path.parent
     state = directory / "state"
     state.mkdir()
@@ -102,7 +102,7 @@ async def test_a_copy_of_a_user_without_a_name_is_not_run_as_root(
     assert "user 64321 wrote it" in caplog.text
 
 
-async def test_a_stale_start_is_told_until_a_reload_succeeds(
+async def test_a_stale_start_is_reported_until_a_reload_succeeds(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (stage.path.parent / "domains.txt").write_text("one.test\n")

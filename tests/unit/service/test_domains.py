@@ -58,7 +58,7 @@ def test_all_domains_are_collected_once_for_a_configuration(config: Config) -> N
     assert ordering.all()[1] == {}
 
 
-def test_a_zone_shows_what_is_left_out_of_its_file(tmp_path: Path, config: Config) -> None:
+def test_a_zone_shows_the_skipped_records_of_its_file(tmp_path: Path, config: Config) -> None:
     file = tmp_path / "shop.test.zone"
     file.write_text(file.read_text() + "www CNAME a.test.\nwww TXT x\n")
     loaded = load(tmp_path / "rrdns.yaml")

@@ -90,7 +90,7 @@ async def test_a_list_is_there_with_the_first_answer_and_follows_the_database(
         assert service.view().sources[PANEL].held_back is None
 
 
-async def test_two_lists_of_a_database_change_places_and_lose_nobody(stage: Stage) -> None:
+async def test_two_lists_of_a_database_swap_places_and_lose_no_domain(stage: Stage) -> None:
     _fill(stage.path.parent, [f"{kind}{number}.test" for kind in "ab" for number in range(30)])
     query = "select name from domains where name like"
     first, second = (
@@ -123,7 +123,7 @@ async def test_two_lists_of_a_database_change_places_and_lose_nobody(stage: Stag
         assert not _has(service, "b1.test")
 
 
-async def test_new_names_are_asked_for_alone(
+async def test_new_names_are_fetched_without_the_whole_list(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, reports: list[OnChange]
 ) -> None:
     async def fetch_some(_fetcher: SqlFetcher, names: Sequence[str]) -> Texts:
@@ -144,7 +144,7 @@ async def test_new_names_are_asked_for_alone(
         assert not _has(service, "other.test")
 
 
-async def test_a_move_from_a_file_to_a_database_loses_nobody(stage: Stage, sql: str) -> None:
+async def test_a_move_from_a_file_to_a_database_loses_no_domain(stage: Stage, sql: str) -> None:
     names = [f"customer{number}.test" for number in range(50)]
     directory = stage.path.parent
     (directory / "domains.txt").write_text("\n".join(names))
@@ -201,7 +201,7 @@ async def test_a_change_that_the_disk_refuses_changes_nothing(
         assert not _has(service, "one.test")
 
 
-async def test_a_restart_takes_up_changes_and_a_reload_accepts_what_is_held_back(
+async def test_a_restart_keeps_changes_and_a_reload_accepts_a_held_back_list(
     stage: Stage, sql: str
 ) -> None:
     directory = stage.path.parent
@@ -226,7 +226,7 @@ async def test_a_restart_takes_up_changes_and_a_reload_accepts_what_is_held_back
         assert not _has(service, "one.test")
 
 
-async def test_domains_of_the_api_return_with_what_a_reload_took_from_them(stage: Stage) -> None:
+async def test_api_domains_return_when_a_bad_reload_is_undone(stage: Stage) -> None:
     directory = stage.path.parent
     _write(stage, "{api: true}")
     whole = stage.path.read_text()
@@ -279,7 +279,7 @@ async def test_ages_and_failures_go_on_over_starts_and_reloads(stage: Stage, sql
         assert _has(service, "one.test")
 
 
-async def test_a_list_that_is_accepted_late_fits_the_configuration_of_today(
+async def test_a_list_accepted_late_uses_the_current_configuration(
     stage: Stage, reports: list[OnChange]
 ) -> None:
     _fill(stage.path.parent, [f"old{number}.test" for number in range(30)])

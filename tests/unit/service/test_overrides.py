@@ -89,7 +89,7 @@ async def owning(directory: Path, *, with_file: bool = True) -> AsyncIterator[St
         yield stage
 
 
-async def test_an_override_is_on_the_disk_when_it_is_answered(tmp_path: Path) -> None:
+async def test_an_override_is_saved_before_it_is_confirmed(tmp_path: Path) -> None:
     async with owning(tmp_path) as stage:
         done, why = await stage.owner.carry_out(DOWN, ROLES)
         assert why is None
@@ -116,7 +116,7 @@ async def test_an_override_is_answered_although_nothing_can_be_published(
     assert not done.not_kept
 
 
-async def test_a_restart_finds_what_was_in_force(
+async def test_a_restart_restores_active_overrides(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
 
@@ -165,7 +165,7 @@ async def test_a_new_override_has_a_time_of_its_own(tmp_path: Path) -> None:
         assert stage.owner._timer is None
 
 
-async def test_what_expired_while_the_server_was_away_is_gone(
+async def test_overrides_that_expired_during_downtime_are_gone(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     now = time.time()
@@ -224,7 +224,7 @@ async def test_the_saved_times_follow_a_step_of_the_clock(
 # --- failing and hanging disks ------------------------------------------------------------------
 
 
-async def test_a_full_disk_is_told_and_the_override_is_in_force(
+async def test_a_full_disk_is_reported_and_the_override_is_active(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(saver, "_RETRY_SECONDS", 0.01)
@@ -313,7 +313,7 @@ async def test_without_a_directory_it_holds_until_the_end(
     assert f"it will not survive a restart: {NOT_KEPT}" in caplog.text
 
 
-async def test_overrides_that_a_configuration_has_nothing_for_are_told(
+async def test_overrides_for_unknown_nodes_are_logged(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     async with owning(tmp_path) as stage:

@@ -65,7 +65,7 @@ async def test_a_change_before_the_beginning_is_published_with_it(config: Config
     assert [table.generation for table in outlet.tables] == [1]
 
 
-async def test_answers_follow_what_parts_say(config: Config) -> None:
+async def test_answers_follow_the_inputs(config: Config) -> None:
     healths = dict.fromkeys((target.key for target in targets_of(config)), Health.UP)
     publisher = Publisher(config, Inputs(healths=lambda: healths))
     publisher.begin()
@@ -74,7 +74,7 @@ async def test_answers_follow_what_parts_say(config: Config) -> None:
     assert publisher.table.snapshot.healths == healths
 
 
-async def test_listeners_are_told_after_each_publish_and_harm_nobody(
+async def test_listeners_are_called_after_each_publish_and_may_fail(
     config: Config, caplog: pytest.LogCaptureFixture
 ) -> None:
     publisher = Publisher(config)
@@ -117,7 +117,7 @@ async def test_a_failed_publish_is_tried_again_and_the_last_table_answers(
     assert caplog.text.count("event=publish_failed") >= 2
 
 
-async def test_a_revised_configuration_is_adopted_before_it_is_answered(config: Config) -> None:
+async def test_a_revised_configuration_is_adopted_before_it_is_served(config: Config) -> None:
     outlet, steps = Outlet(), []
 
     def adopt(adopted: Config) -> None:

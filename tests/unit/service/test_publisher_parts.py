@@ -29,7 +29,7 @@ def failing_once(works: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
-async def test_a_dead_node_leaves_whatever_part_fails(
+async def test_a_dead_node_is_removed_even_if_an_input_fails(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(module, "_RETRY_SECONDS", 0.05)

@@ -72,7 +72,7 @@ async def test_a_bad_reload_changes_nothing(stage: Stage) -> None:
         assert rcode(await stage.ask()) == 0
 
 
-async def test_a_fault_of_a_reload_is_told_and_changes_nothing(
+async def test_a_fault_of_a_reload_is_reported_and_changes_nothing(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     def broken(_path: str, **_: object) -> Loaded:

@@ -16,7 +16,7 @@ from rrdns.store.lists import ListFiles
 PANEL = Source("panel", "default", None, ("pa:nel",))
 
 
-async def test_only_what_the_configuration_wants_is_written(stage: Stage, tmp_path: Path) -> None:
+async def test_lists_are_saved_only_if_configured(stage: Stage, tmp_path: Path) -> None:
     stage.write("127.0.4.1", check="none")
     config = stage.loaded().config
     without = replace(config, sources=replace(config.sources, keep=False))
@@ -55,7 +55,7 @@ async def test_a_list_of_an_earlier_release_is_found(stage: Stage, tmp_path: Pat
     assert await kept.text("panel", stage.loaded().config) == b"+default\none.test\n*\n"
 
 
-async def test_what_a_full_disk_did_not_take_is_written_later(
+async def test_writes_to_a_full_disk_are_retried(
     stage: Stage,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,

@@ -68,7 +68,7 @@ def test_the_members_of_profiles_are_written_with_them(tmp_path: Path) -> None:
         assert SerialFile(tmp_path).load().members == members(domains)
 
 
-def test_what_a_disk_refused_is_written_whole(
+def test_a_failed_write_is_followed_by_a_full_rewrite(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = SerialFile(tmp_path)

@@ -177,9 +177,7 @@ async def test_without_the_state_directory_everything_is_new(clock: Clock, path:
         assert server.serials() == (clock.now,) * 4
 
 
-async def test_a_restart_keeps_the_serials_of_what_has_not_changed(
-    clock: Clock, path: Path
-) -> None:
+async def test_a_restart_keeps_the_serials_of_unchanged_zones(clock: Clock, path: Path) -> None:
     async with running(path) as server:
         before = server.serials()
     clock.now += 1000

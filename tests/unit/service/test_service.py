@@ -93,7 +93,7 @@ async def test_a_stop_during_the_first_round_does_not_wait_for_it(stage: Stage) 
     await serve(stage.loaded(), notify=False)
 
 
-async def test_a_busy_port_is_told_and_leaves_no_control_socket(stage: Stage) -> None:
+async def test_a_busy_port_is_reported_and_leaves_no_control_socket(stage: Stage) -> None:
     stage.write("127.0.4.1", check="none")
     with socket.create_server(("127.0.0.1", free_port())) as owner:
         port = owner.getsockname()[1]

@@ -25,7 +25,7 @@ async def healthz(stage: Stage) -> tuple[int, str]:
     return int(head.split()[1]), body
 
 
-async def test_trouble_of_the_checks_is_unhealthy_and_dead_nodes_are_not(stage: Stage) -> None:
+async def test_broken_checks_are_unhealthy_and_dead_nodes_are_not(stage: Stage) -> None:
     for address in ("127.0.4.1", "127.0.4.2"):
         await stage.peers.add(address)
     stage.write("127.0.4.1", "127.0.4.2")

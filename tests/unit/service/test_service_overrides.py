@@ -20,7 +20,7 @@ async def put(stage: Stage, pattern: str, state: Verdict | None) -> OverrideResu
     return await stage.service.override(OverrideRequest(pattern, state))
 
 
-async def test_answers_follow_an_override_before_it_is_answered(stage: Stage) -> None:
+async def test_answers_follow_an_override_before_it_is_confirmed(stage: Stage) -> None:
     stage.write(ONE, TWO, check="none")
     async with stage.running():
         # Set overrides in quick succession: each must be in the answers when it is confirmed,

@@ -33,7 +33,7 @@ async def test_the_main_event_loop_answers() -> None:
     assert (pages.ready, pages.domains, pages.signed_zones) == (True, "domains", "zones")
 
 
-async def test_a_page_does_not_wait_for_a_loop_that_is_stuck(
+async def test_an_http_request_does_not_wait_for_a_stuck_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(pagebackend, "_SECONDS", 0.01)

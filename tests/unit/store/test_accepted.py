@@ -93,7 +93,7 @@ def test_files_that_changed_meanwhile_replace_nothing(tmp_path: Path, files: lis
     assert not (tmp_path / "accepted.tmp").exists()
 
 
-def test_trouble_is_logged_and_harms_nobody(
+def test_errors_are_logged_and_harmless(
     tmp_path: Path, files: list[str], caplog: pytest.LogCaptureFixture
 ) -> None:
     lost = AcceptedFile(tmp_path / "missing")

@@ -65,7 +65,7 @@ async def test_the_first_failure_and_the_recovery_are_logged(tmp_path, caplog, m
     ]
 
 
-async def test_what_is_unsaved_is_written_at_the_end(tmp_path):
+async def test_unsaved_changes_are_written_at_shutdown(tmp_path):
     disk = Disk()
     disk.trouble = OSError(errno.EROFS, "Read-only file system")
     async with saving(tmp_path, disk) as kept:

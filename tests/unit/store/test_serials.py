@@ -22,16 +22,14 @@ KEPT = Serials(
 )
 
 
-def test_what_is_saved_is_there_after_a_restart(tmp_path: Path) -> None:
+def test_saved_serials_survive_a_restart(tmp_path: Path) -> None:
     SerialFile(tmp_path).save(KEPT)
     assert SerialFile(tmp_path).load() == KEPT
     SerialFile(tmp_path).save(Serials())
     assert SerialFile(tmp_path).load() == Serials()
 
 
-def test_a_change_is_a_line_beside_the_file(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_change_is_appended_to_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = SerialFile(tmp_path)
     gone, back = from_text("gone.test"), from_text("back.test")
     # Appending is refused until the file has been saved once.

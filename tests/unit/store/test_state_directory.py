@@ -25,7 +25,7 @@ def test_a_directory_is_left_as_it_was(tmp_path: Path) -> None:
     assert open_directory(None) is None
 
 
-def test_a_second_server_with_the_same_directory_is_told(
+def test_a_second_server_with_the_same_directory_is_reported(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     code = (
@@ -51,7 +51,7 @@ def test_a_second_server_with_the_same_directory_is_told(
         os.kill(child, signal.SIGKILL)
 
 
-def test_where_nothing_can_be_locked_nothing_is_told(
+def test_unsupported_locking_is_not_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     def flock(*_: object) -> None:
@@ -62,7 +62,7 @@ def test_where_nothing_can_be_locked_nothing_is_told(
         assert not caplog.messages
 
 
-def test_a_directory_that_is_not_there_is_told_and_may_come(
+def test_a_missing_directory_is_reported_and_may_appear_later(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     absent = tmp_path / "absent"
@@ -86,7 +86,7 @@ def test_without_the_default_one_the_server_does(
 
 
 @pytest.mark.parametrize("number", [errno.ENOSPC, errno.EROFS, errno.EDQUOT, errno.EIO])
-def test_trouble_of_the_disk_is_told_and_no_reason_to_stay_away(
+def test_a_disk_error_is_reported_and_does_not_prevent_the_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, number: int
 ) -> None:
     failing(monkeypatch, number)
@@ -96,7 +96,7 @@ def test_trouble_of_the_disk_is_told_and_no_reason_to_stay_away(
     assert f"server.state_directory {tmp_path}" in record.getMessage()
 
 
-def test_a_file_that_cannot_be_removed_again_is_no_trouble(
+def test_a_file_that_cannot_be_removed_again_is_no_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def unlink(self: Path, missing_ok: bool = False) -> None:

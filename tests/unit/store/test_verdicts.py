@@ -73,7 +73,7 @@ GOOD = {"address": "192.0.2.1", "port": 25, "check": "ehlo", "state": "up", "sin
         json.dumps({"format": 1, "targets": [{**GOOD, "probed": None}]}).encode(),
     ],
 )
-def test_a_broken_file_is_told_of_and_left_alone(
+def test_a_broken_file_is_reported_and_left_alone(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, content: bytes
 ) -> None:
     (tmp_path / "health.json").write_bytes(content)

@@ -50,7 +50,7 @@ def python(code: str, *words: str) -> list[str]:
     return [sys.executable, "-c", f"import os, sys, time; {code}", *words]
 
 
-def test_there_is_a_hook_for_each_key() -> None:
+def test_there_is_a_channel_for_each_key() -> None:
     assert list(hooks(AlertSettings())) == []
     found = dict(hooks(AlertSettings(("a",), ("b",), "http://c/")))
     assert {name: type(hook) for name, hook in found.items()} == {
@@ -117,7 +117,7 @@ async def _page(handler: Any) -> tuple[web.AppRunner, str]:
     return runner, f"http://127.0.0.1:{runner.addresses[0][1]}/hook"
 
 
-async def test_a_page_gets_the_message_with_our_headers(tmp_path: Path) -> None:
+async def test_a_webhook_gets_the_message_with_our_headers(tmp_path: Path) -> None:
     asked: list[Any] = []
 
     async def take(request: web.Request) -> web.Response:
@@ -294,7 +294,7 @@ async def test_apprise_sends_through_a_relay_with_a_login(
     assert mails == [["ops@example.net"]]
 
 
-async def test_a_page_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_webhook_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alerthooks, "_SECONDS", 0.2)
     ended = asyncio.Event()
 

@@ -21,7 +21,7 @@ def read(alerts: str) -> tuple[AlertSettings, list[str]]:
     ), said(report)
 
 
-def test_without_anybody_to_tell_there_is_nothing_to_do() -> None:
+def test_without_a_channel_there_is_nothing_to_do() -> None:
     assert read("") == (AlertSettings(), [])
 
 
@@ -91,7 +91,7 @@ domains: [{profile: default, names: [customer.test]}]
         ("mail: [ops@example.com, root]", False),
     ],
 )
-def test_an_alert_does_not_take_the_way_that_it_is_about(
+def test_mail_through_the_monitored_nodes_is_warned_about(
     tmp_path: Path, alerts: str, *, is_warned: bool
 ) -> None:
     (tmp_path / "rrdns.yaml").write_text(f"{ZONES}alerts: {{{alerts}}}\n")

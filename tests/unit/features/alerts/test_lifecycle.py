@@ -42,7 +42,7 @@ class Looks:
         return told
 
 
-def test_it_is_told_when_it_begins_and_when_it_has_ended() -> None:
+def test_an_alert_fires_and_resolves() -> None:
     looks = Looks()
     assert looks.after(60) == []
     assert looks.after(600, NODE) == [(1095.0, "begun", {NODE})]
@@ -51,7 +51,7 @@ def test_it_is_told_when_it_begins_and_when_it_has_ended() -> None:
     assert looks.alerts == {}
 
 
-def test_a_moment_of_trouble_is_not_told() -> None:
+def test_a_brief_failure_does_not_fire() -> None:
     looks = Looks()
     for _ in range(20):
         assert looks.after(25, NODE) == []
@@ -67,7 +67,7 @@ def test_short_outages_in_quick_succession_add_up() -> None:
     assert looks.alerts[NODE].began == 1005.0
 
 
-def test_it_goes_on_to_age_once_it_can_be_seen_again() -> None:
+def test_a_pending_alert_keeps_its_age_while_its_state_is_unknown() -> None:
     looks = Looks()
     looks.after(25, NODE)
     # An alert in an unknown state does not delay other alerts, because its condition may have
@@ -81,7 +81,7 @@ def test_it_goes_on_to_age_once_it_can_be_seen_again() -> None:
     assert looks.after(25, NODE) == []
 
 
-def test_a_flapping_node_is_told_once() -> None:
+def test_a_flapping_node_fires_once() -> None:
     looks = Looks()
     assert len(looks.after(40, NODE)) == 1
     for _ in range(50):
@@ -90,7 +90,7 @@ def test_a_flapping_node_is_told_once() -> None:
     assert [what for _, what, _ in looks.after(100)] == ["ended"]
 
 
-def test_those_that_begin_or_end_together_are_told_together() -> None:
+def test_simultaneous_alerts_are_grouped() -> None:
     looks = Looks()
     looks.after(10, NODE)
     assert looks.after(60, NODE, OTHER) == [(1045.0, "begun", {NODE, OTHER})]
@@ -98,7 +98,7 @@ def test_those_that_begin_or_end_together_are_told_together() -> None:
     assert [keys for _, _, keys in looks.after(100)] == [{NODE, OTHER}]
 
 
-def test_none_is_told_before_its_time_because_of_another_one() -> None:
+def test_grouping_never_fires_an_alert_early() -> None:
     looks = Looks()
     looks.after(10, NODE)
     assert looks.after(25, NODE, OTHER) == []
@@ -110,7 +110,7 @@ def test_none_is_told_before_its_time_because_of_another_one() -> None:
     assert [keys for _, _, keys in looks.after(30, OTHER)] == [{NODE}]
 
 
-def test_nobody_waits_for_more_and_more() -> None:
+def test_the_wait_for_grouping_is_bounded() -> None:
     looks, keys = Looks(), [("Down", frozenset({("node", str(each))})) for each in range(9)]
     told = [one for number in range(9) for one in looks.after(5, *keys[: number + 1])]
     assert told == [(1045.0, "begun", set(keys[:3]))]
@@ -122,14 +122,14 @@ def test_an_hour_is_an_hour() -> None:
     assert looks.after(5, SLOW) == [(4605.0, "begun", {SLOW})]
 
 
-def test_what_nobody_can_see_has_not_ended() -> None:
+def test_an_alert_in_an_unknown_state_does_not_resolve() -> None:
     looks = Looks()
     looks.after(60, NODE)
     assert looks.after(3600, unsure=[NODE]) == []
     assert len(looks.after(100)) == 1
 
 
-def test_a_kill_costs_little_of_what_was_not_told_yet() -> None:
+def test_a_crash_loses_little_of_a_pending_alerts_age() -> None:
     looks, kept, writes = Looks(), dict[Key, Alert](), 0
     for _ in range(700):
         looks.after(5, SLOW)

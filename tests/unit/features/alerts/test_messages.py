@@ -21,7 +21,7 @@ def down(conditions: Conditions) -> Alert:
     return Alert(key, found[key], UNIX_NOW - 60)
 
 
-def test_a_message_is_what_alertmanager_sends() -> None:
+def test_a_message_has_the_format_of_alertmanager() -> None:
     conditions = Conditions()
     view = replace(cluster(), name="ns1")
     message = conditions.message(view, [down(conditions)], "1")
@@ -77,7 +77,7 @@ def test_a_mail_says_when_which_why_and_whether_mail_flows() -> None:
     assert "  since 2025-11-24 15:59:00 UTC, until 2025-11-24 15:59:30 UTC\n" in text
 
 
-def test_what_is_urgent_comes_first_and_no_message_is_endless() -> None:
+def test_urgent_alerts_come_first_and_message_size_is_bounded() -> None:
     conditions = Conditions()
     dead = [
         Alert(("RrdnsNodeDown", frozenset({("node", f"filter{n}")})), 0.0, UNIX_NOW)
@@ -127,7 +127,7 @@ def test_a_rule_that_is_gone_can_still_end() -> None:
     assert message["alerts"][0]["annotations"]["summary"] == "RrdnsOld"
 
 
-def test_what_looks_back_is_unsure_after_a_start() -> None:
+def test_rules_that_need_history_are_unsure_after_a_start() -> None:
     conditions = Conditions()
     view = cluster()
     failing: Key = ("RrdnsSourceFailing", frozenset({("source", "panel")}))
@@ -136,7 +136,7 @@ def test_what_looks_back_is_unsure_after_a_start() -> None:
     assert conditions.ask(later, [failing]).unsure == set()
 
 
-def test_a_server_that_has_just_started_says_of_nothing_that_it_is_over() -> None:
+def test_a_server_that_has_just_started_resolves_nothing() -> None:
     conditions = Conditions()
     view = cluster()
     differs: Key = ("RrdnsServersDiffer", frozenset({("server", "192.0.2.53:53")}))
@@ -157,7 +157,7 @@ def test_a_node_that_was_down_before_a_start_is_up_after_its_first_check() -> No
     assert unsure == {Verdict.UNKNOWN: {key}, Verdict.UP: set()}
 
 
-def test_the_end_of_what_was_seen_since_the_start_is_sure() -> None:
+def test_an_alert_seen_since_startup_can_resolve() -> None:
     conditions = Conditions()
     view = cluster()
     found = conditions.ask(replace(view, blind=True), []).values
@@ -166,7 +166,7 @@ def test_the_end_of_what_was_seen_since_the_start_is_sure() -> None:
     assert Conditions().ask(view, [blind]).unsure == {blind}
 
 
-def test_a_chat_gets_text_that_calls_nobody() -> None:
+def test_chat_text_has_no_mentions() -> None:
     conditions = Conditions()
     message = conditions.message(cluster(), [down(conditions)], "1")
     message["alerts"][0]["annotations"]["reason"] = (
@@ -184,7 +184,7 @@ def dead(*nodes):
     return [Alert(("RrdnsNodeDown", frozenset({("node", node)})), 0.0, UNIX_NOW) for node in nodes]
 
 
-def test_a_partial_recovery_says_what_is_over_and_what_is_not() -> None:
+def test_a_partial_recovery_lists_resolved_and_firing_alerts() -> None:
     message = Conditions().message(make_view(), dead("two", "three"), "1", dead("one"))
     subject, text = mail(message)
     assert subject.startswith("rrdns: resolved: one/ () takes no mail. ")

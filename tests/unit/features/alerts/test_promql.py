@@ -86,12 +86,12 @@ def _in_order(alerts: list[Any]) -> list[Any]:
 
 
 @pytest.mark.parametrize("text", ["a = 1", "a == 1 b", "sum by (x) a", "a;", "rate(a[5])"])
-def test_what_is_not_understood_is_refused(text: str) -> None:
+def test_unsupported_expressions_are_refused(text: str) -> None:
     with pytest.raises((ValueError, IndexError)):
         Condition(text)
 
 
-def test_a_number_beside_series() -> None:
+def test_operators_between_a_scalar_and_series() -> None:
     def samples(_: str) -> Any:
         return [({"a": "1"}, 3.0), ({"a": "2"}, 5.0)]
 

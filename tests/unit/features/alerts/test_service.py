@@ -105,7 +105,7 @@ class Stage:
 NODE = ["RrdnsNodeDown"]
 
 
-async def test_an_alert_is_told_when_it_begins_and_when_it_ends(told: Told) -> None:
+async def test_an_alert_is_sent_when_it_fires_and_when_it_resolves(told: Told) -> None:
     async with Stage(None) as stage:
         stage.view = cluster()
         await until(lambda: told.said == [("firing", NODE)])
@@ -163,13 +163,13 @@ async def test_a_group_is_firing_until_its_last_alert_ends(told: Told) -> None:
     ]
 
 
-async def test_without_anybody_to_tell_nothing_runs() -> None:
+async def test_without_a_channel_nothing_runs() -> None:
     async with Stage(None, AlertSettings()) as stage:
         assert stage.part.told is None
         assert not [task for task in asyncio.all_tasks() if task.get_name().startswith("alerts")]
 
 
-async def test_a_restart_tells_nothing_twice(told: Told, tmp_path: Path) -> None:
+async def test_a_restart_sends_nothing_twice(told: Told, tmp_path: Path) -> None:
     for _ in range(3):
         async with Stage(tmp_path) as stage:
             stage.view = cluster()
@@ -201,7 +201,7 @@ async def test_a_server_that_is_killed_goes_on_to_count(
     assert told.said == []
 
 
-async def test_a_server_that_stood_still_looks_around_first(
+async def test_a_server_skips_one_evaluation_after_a_stall(
     told: Told, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     looks: list[float] = []
@@ -283,7 +283,7 @@ async def test_a_hook_that_hangs_delays_no_stop(told: Told) -> None:
             await stage.stack.aclose()
 
 
-async def test_a_reload_changes_who_is_told(told: Told) -> None:
+async def test_a_reload_changes_the_channels(told: Told) -> None:
     async with Stage(None, AlertSettings()) as stage:
         stage.view = cluster()
         stage.part.adopt(stage.config)
@@ -327,7 +327,7 @@ def member(name: str, *tellers: str, alone: bool = False) -> Cluster:
     )
 
 
-async def test_in_a_cluster_one_server_tells(told: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alertsharing, "_OTHER_SECONDS", 0.1)
     async with Stage(None) as stage:
         stage.view = replace(cluster(), cluster=member("ns1", "ns2", "ns1"))
@@ -341,7 +341,7 @@ async def test_in_a_cluster_one_server_tells(told: Told, monkeypatch: pytest.Mon
         await until(lambda: told.said == [("resolved", NODE)])
 
 
-async def test_what_another_server_told_is_told_by_nobody_else(told: Told) -> None:
+async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
     names: list[frozenset[str]] = []
     async with Stage(None) as stage:
         stage.part._tell_others = names.append
@@ -359,7 +359,7 @@ async def test_what_another_server_told_is_told_by_nobody_else(told: Told) -> No
 
 
 @pytest.mark.parametrize("seen", [member("ns1", "ns1", "ns2"), member("ns2", "ns1", alone=True)])
-async def test_a_server_tells_if_no_other_does(told: Told, seen: Cluster) -> None:
+async def test_a_server_sends_if_no_other_does(told: Told, seen: Cluster) -> None:
     async with Stage(None) as stage:
         stage.view = replace(cluster(), cluster=seen)
         await until(lambda: told.said == [("firing", NODE)])

@@ -42,7 +42,7 @@ def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
     return Sharing(view, is_shared)
 
 
-def test_who_checks_an_address_tells_of_it() -> None:
+def test_a_member_that_checks_an_address_sends_its_alerts() -> None:
     votes = {"ns1": ["a"], "ns2": ["a", "new"], "ns3": ["a", "new"], "ns9": ["another"]}
     told = {
         name: [key for key in (HOST, *map(down, ("a", "new", "none"))) if one.is_ours(key)]
@@ -59,7 +59,7 @@ def test_who_checks_an_address_tells_of_it() -> None:
     assert sharing("ns3", votes).is_ours(("RrdnsBlind", frozenset()))
 
 
-def test_who_stays_alone_tells_and_who_knows_nobody_does_not() -> None:
+def test_a_member_sends_once_it_is_cut_off_for_a_lease_period() -> None:
     votes = {"ns1": ["a"], "ns2": ["a"]}
     assert sharing("ns2", votes, alone_since=UNIX_NOW - 100).is_ours(HOST)
     # A member that has been cut off for less than a lease period does not send alerts yet.
@@ -67,7 +67,7 @@ def test_who_stays_alone_tells_and_who_knows_nobody_does_not() -> None:
     assert not sharing("ns2", votes, tellers=frozenset()).is_ours(HOST)
 
 
-def test_what_another_server_told_is_told() -> None:
+def test_an_alert_that_a_peer_sent_is_marked_as_sent() -> None:
     votes = {"ns1": ["a"], "ns2": ["a"]}
     alerts = {key: Alert(key, 1.0, UNIX_NOW) for key in (HOST, down("a"))}
     told = {key: replace(each, told="1") for key, each in alerts.items()}

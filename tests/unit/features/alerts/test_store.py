@@ -9,7 +9,7 @@ ALERT = Alert(("Down", frozenset({("node", "filter1")})), 1.0, 1000.0, 30.0, 5.0
 KEPT = KeptAlerts({ALERT.key: ALERT}, {"mail": [{"version": "4"}]})
 
 
-def test_what_was_told_survives(tmp_path: Path) -> None:
+def test_sent_alerts_survive_a_restart(tmp_path: Path) -> None:
     file = AlertFile(tmp_path)
     assert file.load() == NOTHING
     file.save(KEPT)
@@ -19,7 +19,7 @@ def test_what_was_told_survives(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "content", ["", "[]", "{}", '{"format": 2}', '{"format": 1, "alerts": [1], "waiting": {}}']
 )
-def test_a_broken_file_is_told_and_left_out(
+def test_a_broken_file_is_logged_and_ignored(
     tmp_path: Path, content: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     (tmp_path / "alerts.json").write_text(content)

@@ -15,7 +15,7 @@ SEEN, TOLD = "/r/1/seen/ns1", "/r/1/told/ns1"
 DAMPED = "/r/1/damped/ns1"
 
 
-async def test_what_has_changed_is_written_until_etcd_has_it() -> None:
+async def test_changes_are_written_until_etcd_has_them() -> None:
     ballot, etcd = Ballot(Keys("/r"), "ns1"), AsyncMock()
 
     async def written() -> object:
@@ -43,7 +43,7 @@ async def test_what_has_changed_is_written_until_etcd_has_it() -> None:
     assert await written() == {FIRST: b"down", SECOND: None, SEEN: b"12", TOLD: b"a b", **damped}
 
 
-async def test_what_is_lost_during_a_write_is_written_again() -> None:
+async def test_keys_lost_during_a_write_are_written_again() -> None:
     ballot, etcd = Ballot(Keys("/r"), "ns1"), AsyncMock()
     ballot.votes = {ONE: Verdict.UP}
     etcd.write.side_effect = lambda *_: ballot.begin_anew()

@@ -18,7 +18,7 @@ cluster:
 """
 
 
-def test_a_cluster_is_read_with_paths_beside_the_configuration(tmp_path: Path) -> None:
+def test_cluster_paths_are_relative_to_the_configuration(tmp_path: Path) -> None:
     path = tmp_path / "rrdns.yaml"
     path.write_text(CONFIGURATION)
     assert load(path).config.cluster == ClusterSettings(

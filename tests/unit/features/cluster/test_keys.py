@@ -51,5 +51,5 @@ def test_members_are_read_back() -> None:
         b'{"quorum": "most", "id": "1", "since": 1, "version": "1"}',
     ],
 )
-def test_what_is_no_member_is_none(value: bytes) -> None:
+def test_an_invalid_member_is_parsed_as_none(value: bytes) -> None:
     assert read_member(value) is None

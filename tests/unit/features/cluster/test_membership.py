@@ -181,7 +181,7 @@ async def test_a_full_etcd_leaves_a_server_alone_until_it_takes_writes(
     assert "event=cluster_full" in caplog.text
 
 
-async def test_two_servers_with_one_name_are_told(
+async def test_two_servers_with_one_name_are_reported(
     etcd: EtcdServer, caplog: pytest.LogCaptureFixture
 ) -> None:
     settings = _settings(etcd, "/three")

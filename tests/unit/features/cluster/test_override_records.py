@@ -43,7 +43,7 @@ def test_a_record_of_nothing_means_no_override() -> None:
     assert replace(DOWN, left_seconds=0.0).override(NOW) is None
 
 
-def test_times_are_refreshed_for_those_who_come_later() -> None:
+def test_times_are_refreshed_for_members_that_join_later() -> None:
     found = refreshed(DOWN, NOW - 60, 40.0, NOW)
     assert (found.age_seconds, found.left_seconds) == (60.0, 40.0)
     assert found.is_same(DOWN)
@@ -87,7 +87,7 @@ def test_the_last_override_counts(
     assert (found.follow, found.write) == (at(follow), at(write))
 
 
-def test_after_a_restart_what_changed_without_a_record_gets_one() -> None:
+def test_after_a_restart_changes_without_a_record_get_one() -> None:
     held = Override(Verdict.DOWN, NOW - 100)
     found = implied({HERE: DOWN, ("x", None): LIFTED}, {THERE: held}, "ns1", NOW)
     # An override that expired while the server was down is lifted with its original timestamp, so
@@ -134,7 +134,7 @@ def test_a_hostile_record_is_none(change: dict[str, object]) -> None:
 
 
 @pytest.mark.parametrize("value", [b"", b"[]", b"\xff", b"{}", b"[" * 5000, b"[" * 4000])
-def test_what_is_no_record_is_none(value: bytes) -> None:
+def test_an_invalid_record_is_parsed_as_none(value: bytes) -> None:
     assert decode(value) is None
 
 

@@ -38,7 +38,7 @@ def test_a_new_override_of_another_server_is_followed_once() -> None:
     assert (orders.known, orders.synced) == ({ONE: DOWN}, {})
 
 
-def test_late_news_of_an_override_does_not_bring_it_back() -> None:
+def test_a_late_event_does_not_restore_a_lifted_override() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.known[ONE] = DOWN
@@ -69,7 +69,7 @@ def test_an_override_that_comes_meanwhile_is_not_overwritten() -> None:
     assert list(writes) == []
 
 
-def test_an_override_is_written_anew_with_the_times_of_now() -> None:
+def test_an_override_is_rewritten_with_current_times() -> None:
     assert ONE is not None
     orders = SharedOverrides()
     orders.follow("server1", item(DOWN, 3))

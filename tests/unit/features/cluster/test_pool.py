@@ -56,7 +56,7 @@ def test_how_far_a_member_follows_is_known() -> None:
     assert pool.seen == {}
 
 
-def test_what_a_member_told_is_known() -> None:
+def test_the_alerts_that_a_member_sent_are_known() -> None:
     pool = Pool()
     pool.take("told", "ns1", Item(b"a b\xff", 13))
     assert pool.told == {"ns1": {"a", "b\ufffd"}}
@@ -64,7 +64,7 @@ def test_what_a_member_told_is_known() -> None:
     assert pool.told == {"ns1": frozenset()}
 
 
-def test_what_makes_no_sense_is_ignored() -> None:
+def test_invalid_keys_and_values_are_ignored() -> None:
     pool = Pool()
     # A member key without a lease, as written by hand, is ignored because it would never expire.
     pool.take("members", "ns9", Item(write_member(MEMBER), 1))

@@ -110,7 +110,9 @@ async def test_a_first_failure_wakes_the_others_once(server: Server) -> None:
     assert others.own == {server.one: Verdict.DOWN}
 
 
-async def test_who_is_woken_wakes_nobody(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_woken_member_does_not_wake_others(
+    server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
     hurried: list[TargetKey] = []
     monkeypatch.setattr(server.checks, "hurry", hurried.append)
     server.see(server.one, OK)
@@ -122,7 +124,7 @@ async def test_who_is_woken_wakes_nobody(server: Server, monkeypatch: pytest.Mon
     assert StandIn.made.woken == []
 
 
-async def test_local_trouble_withdraws_a_vote(server: Server) -> None:
+async def test_a_local_error_withdraws_a_vote(server: Server) -> None:
     server.see(server.one, OK)
     server.see(server.two, OK)
     server.see(server.one, ProbeResult(Reason.LOCAL, "connect"))
@@ -155,7 +157,7 @@ async def test_a_node_that_returns_first_is_not_answered_alone(server: Server) -
     assert set(server.part.healths().values()) == {Health.UP}
 
 
-async def test_another_quorum_is_told_once(
+async def test_a_different_quorum_is_logged_once(
     server: Server, caplog: pytest.LogCaptureFixture
 ) -> None:
     member = Member("1", 5.0, "0.2.0", "majority")
@@ -165,7 +167,9 @@ async def test_another_quorum_is_told_once(
     assert caplog.text.count("event=cluster_quorums_differ own=majority others=ns2:2") == 1
 
 
-async def test_an_override_names_who_left_and_the_status_waits_for_restarts(server: Server) -> None:
+async def test_an_override_names_departed_members_and_the_status_waits_for_restarts(
+    server: Server,
+) -> None:
     now = time.time()
     StandIn.made.pool.left = {"ns2": now - 5, "ns3": now - 100, "ns1": now, "ns4": now - 90000}
     StandIn.made.late = AsyncMock(return_value=["ns5"])

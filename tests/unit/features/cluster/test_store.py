@@ -26,7 +26,7 @@ def test_a_file_of_an_earlier_version_is_read(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("content", ["", "[]", '{"format": 2}', '{"format": 1, "known": 3}'])
-def test_a_broken_file_is_told_and_left_out(
+def test_a_broken_file_is_logged_and_ignored(
     tmp_path: Path, content: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     (tmp_path / "orders.json").write_text(content)

@@ -33,7 +33,7 @@ def _view(**changes: Any) -> View:
     return replace(view, cluster=made._replace(**changes))
 
 
-def test_the_status_has_votes_and_what_came_of_them() -> None:
+def test_the_status_has_votes_and_their_result() -> None:
     found = status(_view())
     assert found["cluster"] == {
         "name": "ns1",
@@ -55,14 +55,14 @@ def test_the_status_has_votes_and_what_came_of_them() -> None:
     assert third["state"] == "unknown"
 
 
-def test_a_server_that_stands_alone_says_nothing_of_clusters() -> None:
+def test_a_standalone_server_has_no_cluster_status() -> None:
     found = status(cluster())
     assert "cluster" not in found
     assert "votes" not in found["nodes"][0]
     assert samples(cluster(), "rrdns_cluster_members") == {}
 
 
-def test_troubles_of_the_cluster_are_told() -> None:
+def test_cluster_problems_are_reported() -> None:
     other = {**MEMBERS, "ns2": (6.0, "0.2.0", 2)}
     view = _view(connected=False, name_taken=True, members=other, why="PERMISSION_DENIED")
     assert status(view)["cluster"]["troubles"] == [
@@ -72,7 +72,7 @@ def test_troubles_of_the_cluster_are_told() -> None:
     ]
 
 
-def test_who_is_missing_and_who_checks_something_else_is_told() -> None:
+def test_missing_members_and_differing_targets_are_reported() -> None:
     votes = _view().cluster.votes
     (key,) = votes["ns1"]
     other = {key._replace(address="192.0.2.99"): Verdict.UP}

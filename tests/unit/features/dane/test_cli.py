@@ -70,7 +70,7 @@ def test_a_mismatch_makes_the_exit_code(rrdns: Rrdns, config_path: Path) -> None
     assert "server1 127.0.0.1: MISMATCH" in result.stdout
 
 
-def test_hosts_without_records_are_told(rrdns: Rrdns) -> None:
+def test_hosts_without_records_are_reported(rrdns: Rrdns) -> None:
     for words in (["tlsa"], ["tlsa", "mx1.example.com"]):
         result = rrdns(*words)
         assert result.exit_code == 1

@@ -45,11 +45,11 @@ def key(certificate: x509.Certificate) -> bytes:
     # agree on the IDs.
     ids=["key", "certificate", "whole", "issuer-3", "issuer", "key-2", "stranger"],
 )
-def test_a_record_fits_a_key_or_an_authority(record: bytes, fits: bool) -> None:
+def test_a_record_matches_a_key_or_a_ca(record: bytes, fits: bool) -> None:
     assert fitting([record], CHAIN, "mx1.example.com") == ((record,) if fits else ())
 
 
-def test_an_authority_counts_only_for_the_hosts_name_and_what_it_issued() -> None:
+def test_a_ca_matches_only_certificates_that_it_issued_for_the_host() -> None:
     record = b"\2\0\0" + CHAIN[1]
     assert fitting([record], CHAIN, "a.wild.example") == (record,)
     assert fitting([record], CHAIN, "mx2.example.com") == ()
@@ -57,7 +57,7 @@ def test_an_authority_counts_only_for_the_hosts_name_and_what_it_issued() -> Non
     assert fitting([b"\2\0\0" + stranger], [CHAIN[0], stranger], "mx1.example.com") == ()
 
 
-def test_an_unknown_kind_of_key_fits_nothing() -> None:
+def test_an_unknown_kind_of_key_matches_nothing() -> None:
     elliptic, unknown = bytes.fromhex("06072a8648ce3d0201"), bytes.fromhex("06072a8648ce3d0277")
     chain = [CHAIN[0].replace(elliptic, unknown)]
     assert chain != CHAIN[:1]
@@ -65,5 +65,5 @@ def test_an_unknown_kind_of_key_fits_nothing() -> None:
 
 
 @pytest.mark.parametrize("chain", [[], [b"junk"]])
-def test_no_certificate_fits_nothing(chain: list[bytes]) -> None:
+def test_a_missing_certificate_matches_nothing(chain: list[bytes]) -> None:
     assert fitting([b"\2\1\1x", b"\3\1\1x"], chain, "mx1.example.com") == ()

@@ -56,7 +56,7 @@ def test_the_state_of_a_node(view: View, wanted: str, unused: int | None) -> Non
     assert samples(view, "rrdns_tlsa_unused") == found
 
 
-def test_what_is_not_compared_has_no_samples() -> None:
+def test_unchecked_nodes_have_no_samples() -> None:
     assert samples(seen(OLD, dane=Dane.OFF), "rrdns_tlsa_state") == {}
 
 
