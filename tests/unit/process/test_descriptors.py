@@ -43,7 +43,7 @@ def test_the_limit_is_raised_as_far_as_needed_and_allowed(
     with caplog.at_level(logging.WARNING):
         assert share(1000, 500) == shares
     assert done == ([] if raised is None else [(resource.RLIMIT_NOFILE, (raised, hard))])
-    assert ("raise the limit" in caplog.text) == (shares != (1000, 500))
+    assert ("raise the open-file limit" in caplog.text) == (shares != (1000, 500))
 
 
 def test_few_connections_leave_the_rest_to_the_probes(monkeypatch: pytest.MonkeyPatch) -> None:

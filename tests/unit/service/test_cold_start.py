@@ -99,7 +99,7 @@ async def test_a_copy_of_a_user_without_a_name_is_not_run_as_root(
     monkeypatch.setattr(AcceptedFile, "load", lambda *_: replace(found, owner=64321))
     with pytest.raises(ConfigError, match="unknown key"):
         load_or_recall(str(stage.path))
-    assert "user 64321 wrote it" in caplog.text
+    assert "belongs to uid 64321" in caplog.text
 
 
 async def test_a_stale_start_is_reported_until_a_reload_succeeds(
