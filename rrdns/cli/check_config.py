@@ -117,7 +117,7 @@ def check_config(
         click.echo(f"{path}: some domain lists could not be fetched", err=True)
         sys.exit(EXIT_INVALID)
     if is_refused:
-        click.echo(f"{path}: refused by --strict because of its warnings", err=True)
+        click.echo(f"{path}: refused, because --strict treats warnings as errors", err=True)
         sys.exit(EXIT_INVALID)
 
 

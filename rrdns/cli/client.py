@@ -100,7 +100,10 @@ def warn_of_file(error: RrdnsError) -> None:
     """Warn that the configuration file is unusable, so the running server is queried instead."""
     first, *_ = str(error).splitlines()
     click.echo(f"warning: {first}", err=True)
-    click.echo("warning: querying the server, which keeps its previous configuration", err=True)
+    click.echo(
+        "warning: querying the running server, which still uses its previous configuration",
+        err=True,
+    )
 
 
 def _read(path: str) -> str:
@@ -283,7 +286,7 @@ def why_unreachable(server: Server, error: OSError) -> str:
     if error.errno in (errno.EACCES, errno.EPERM):
         group = _group_of(server.socket) or server.group
         whom = f"its group, {group}" if group else "its group"
-        return f"no permission to use {server.socket}: become a member of {whom}, or use sudo"
+        return f"no permission to use {server.socket}: run this as a member of {whom}, or use sudo"
     return f"cannot reach the server at {server.socket}: {error.strerror or error}"
 
 

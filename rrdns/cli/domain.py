@@ -53,7 +53,7 @@ def add(
     wanted = [*names, *(() if listed is None else _names(listed))]
     if not wanted:
         missing = "name at least one domain, or a --file"
-        raise click.UsageError(missing if listed is None else f"there is no domain in {listed}")
+        raise click.UsageError(missing if listed is None else f"{listed} contains no domains")
     server = client.find_server(path)
     total: dict[str, Any] = {"added": 0, "present": 0, "refused": [], "warnings": []}
     for start in range(0, len(wanted), _BULK):

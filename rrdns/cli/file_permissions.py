@@ -59,8 +59,8 @@ def unreadable(files: Iterable[str], named: str | None) -> Iterator[str]:
         places = [(path, stat.S_IROTH), *((parent, stat.S_IXOTH) for parent in path.parents)]
         if not all(_may(place, bit, user, groups) for place, bit in places):
             yield (
-                f"{file}: warning: you are root, and the service's user {name} cannot read this:"
-                f" give it and its directory to a group of {name} (chgrp), and run chmod g+rX"
+                f"{file}: warning: the service user {name} cannot read this file: chgrp the file"
+                f" and its directory to a group that {name} is in, and run chmod g+rX on both"
             )
 
 

@@ -59,9 +59,9 @@ def _read(text: str) -> tuple[Config | None, list[str]]:
 
 def _difference(rrtype: int, here: _Answer | None, there: _Answer | None) -> str:
     if here is None:
-        return "the file has it, this configuration does not"
+        return "in the zone file, but missing from the generated configuration"
     if there is None:
-        return "this configuration has it, the file does not"
+        return "in the generated configuration, but not in the zone file"
     if here.rdatas.keys() != there.rdatas.keys():
         ours, theirs = (
             " | ".join(rdata_text(rrtype, rdata) for rdata in each.rdatas.values())

@@ -43,7 +43,7 @@ _DETAIL = re.compile(r"\S*[.:0-9]\S*")
 @click.argument(
     "files", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path)
 )
-@click.option("--zone", "apex", type=DomainName(), help="The zone name, if FILE does not have it.")
+@click.option("--zone", "apex", type=DomainName(), help="The zone name, if FILE does not state it.")
 @click.option(
     "--host",
     "hosts",
@@ -66,7 +66,7 @@ def import_zone(
               rrdns import-zone zones/*.zone > rrdns.yaml
     """
     if apex is not None and len(files) > 1:
-        raise click.UsageError("--zone names the zone of one file: import the files one by one")
+        raise click.UsageError("--zone works with only one file: import the files one by one")
     read = [_zone(*_read(file, apex), file) for file in files]
     zones = [zone for zone, _ in read]
     _check_distinct(zones)
@@ -76,9 +76,9 @@ def import_zone(
         click.echo(text, nl=False)
     if not chosen:
         _note(
-            "no MX host has an address in these zones, so there are no nodes in the output: copy"
-            " its zones into the configuration that has your nodes, or name the MX hosts with"
-            " --host. A domain that is only filtered needs no zone, just a line under domains"
+            "no MX host has an address in these zones, so there are no nodes in the output. Name"
+            " the MX hosts with --host, or copy the zones into the configuration that has your"
+            " nodes. If you only filter a domain's mail, just list it under domains instead"
         )
     if unchecked := [to_text(name) for name in unchecked_hosts(zones, chosen)]:
         _note(
@@ -100,7 +100,9 @@ def _host(zones: Sequence[ImportedZone], host: Name) -> Name:
         if any(zone.may_be_host(name) for zone in zones):
             return name
     shown = ", ".join(zone.source for zone in zones)
-    raise RrdnsError(f"{shown} has no address for {to_text(host)} that a node can have")
+    raise RrdnsError(
+        f"{shown} has no address for {to_text(host)} that can be used as a node's address"
+    )
 
 
 # --- reading one zone file --------------------------------------------------------------------
@@ -151,7 +153,7 @@ def _zone(
     if any(
         rrset.ttl_seconds == _AUTOMATIC for types in fitting.values() for rrset in types.values()
     ):
-        _note(f"{file}: a TTL of 1 means automatic at the provider: changed to {_USUAL_SECONDS}")
+        _note(f"{file}: a TTL of 1 means 'automatic' at the provider: changed to {_USUAL_SECONDS}")
     own = rrsets.get(apex, {})
     if SOA not in own:
         raise RrdnsError(_without_soa(apex, parsed.apex, file))
@@ -160,7 +162,10 @@ def _zone(
         server = soa_of(own[SOA]).mname
         own[NS] = RRset(NS, own[SOA].ttl_seconds, (server,))
         shown = to_text(server)
-        _note(f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; add your own")
+        _note(
+            f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; replace it with"
+            " your name servers"
+        )
     return ImportedZone(apex, rrsets, str(file)), specials
 
 
@@ -197,7 +202,7 @@ def _importable(rrsets: Iterable[FileRRset], apex: Name, file: Path) -> Iterator
     if signed:
         _note(
             f"{file}: left out the DNSSEC records. While the parent zone has a DS, resolvers"
-            " refuse unsigned answers: sign here too, or have the DS removed first"
+            " refuse unsigned answers: enable dnssec for this zone, or have the DS removed first"
         )
     if outside:
         _note(
@@ -212,7 +217,9 @@ def _check_distinct(zones: Sequence[ImportedZone]) -> None:
     for zone in zones:
         other = first.setdefault(zone.apex, zone)
         if other is not zone:
-            raise RrdnsError(f"{zone.source} and {other.source} are both {to_text(zone.apex)}")
+            raise RrdnsError(
+                f"{zone.source} and {other.source} both contain the zone {to_text(zone.apex)}"
+            )
 
 
 # --- messages on stderr ----------------------------------------------------------------------

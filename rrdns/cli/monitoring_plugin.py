@@ -24,7 +24,7 @@ def check(fetch: Callable[[], dict[str, Any]]) -> tuple[int, str]:
     except RrdnsError as error:
         return unknown(str(error))
     except Exception as error:
-        return unknown(f"the status cannot be understood: {error!r}")
+        return unknown(f"cannot parse the server's status: {error!r}")
 
 
 def unknown(why: str) -> tuple[int, str]:

@@ -50,12 +50,14 @@ class State(click.Choice[str]):
     "names", metavar="NAME[/ROLE]...", nargs=-1, required=True, shell_complete=complete_places
 )
 @click.option("--for", "duration", metavar="DURATION", help="Expire after 30m, 2h, 1d, ...")
-@click.option("--reason", metavar="TEXT", help="Shown in status, explain and the log.")
+@click.option("--reason", metavar="TEXT", help="A note to show in status, explain and the log.")
 @click.option(
-    "--wait", is_flag=True, help="drain: wait for the TTL. undrain: wait until the node is back."
+    "--wait",
+    is_flag=True,
+    help="With drain, wait until cached answers expire; with undrain, until the node is healthy.",
 )
-@click.option("--force", is_flag=True, help="drain: allow draining the last healthy node.")
-@click.option("--timeout", metavar="DURATION", help="undrain --wait: give up after this. [10m]")
+@click.option("--force", is_flag=True, help="Allow draining the last healthy node.")
+@click.option("--timeout", metavar="DURATION", help="Time limit for undrain --wait. [10m]")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @config_option()
 @click.pass_obj
@@ -96,7 +98,7 @@ def node(
         ("--for", duration is not None and state == "undrain", "drain, down and up"),
     ):
         if is_misplaced:
-            raise click.UsageError(f"{option} goes with {place}")
+            raise click.UsageError(f"{option} can be used only with {place}")
     timeout_seconds = _seconds("--timeout", "10m" if timeout is None else timeout)
     for name in names:
         parts = name.split("/")
@@ -196,7 +198,9 @@ def _drain(
 def _wait_for_ttl(duration: str | None, result: _Result) -> None:
     ttl = duration_text(result.ttl_seconds)
     if duration is not None and _seconds("--for", duration) <= result.ttl_seconds:
-        result.errors.append(f"the drain ends before the TTL of {ttl} has passed: raise --for")
+        result.errors.append(
+            f"the drain ends before the TTL of {ttl} has passed: use a longer --for"
+        )
         return
     result.say(f"waiting for the TTL of {ttl}")
     time.sleep(result.ttl_seconds + _CACHE_MARGIN_SECONDS)
@@ -209,7 +213,9 @@ def _wait_until_back(
     result.servers.clear()
     for name in names:
         report = node_drain.wait_until_back(server, name, since, since + seconds)
-        result.add_servers(name, report, f"has not put it back after {duration_text(seconds)}")
+        result.add_servers(
+            name, report, f"has not returned the node to rotation after {duration_text(seconds)}"
+        )
         if report["ok"]:
             result.say(f"{name}: healthy on all servers")
 
@@ -245,7 +251,8 @@ def _override(
     # Remind the operator to repeat the command on the other name servers, but only on a terminal.
     if (servers := reply.get("name_servers")) and sys.stdout.isatty():
         result.say(
-            f"each name server needs this ({abridged(servers, _SHOWN)}): run there: {command}"
+            "this affects only this server; on each other name server"
+            f" ({abridged(servers, _SHOWN)}), run: {command}"
         )
     for line in reply["warnings"]:
         result.warn(line)

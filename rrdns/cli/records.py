@@ -62,7 +62,10 @@ def records(
     if domain is not None and websites([domain], lambda _: None):
         website = to_text(domain).removesuffix(".")
         mailed = website.partition(".")[2]
-        click.echo(f"warning: {website} is a website, and mail goes to {mailed}", err=True)
+        click.echo(
+            f"warning: {website} looks like a website; the mail domain is probably {mailed}",
+            err=True,
+        )
     config = load(path, tolerant=True).config
     profile = _profile_for(path, config, domain, profile_name)
     name = domain or PLACEHOLDER
@@ -130,5 +133,8 @@ def _profile_for(
         profile = config.profiles.get(profile_elsewhere(path, config, domain) or "")
         if profile is None:
             text = to_text(domain)
-            click.echo(f"{text} is not configured: records of profile {default.name!r}", err=True)
+            click.echo(
+                f"{text} is not configured: showing the records of profile {default.name!r}",
+                err=True,
+            )
     return profile or default

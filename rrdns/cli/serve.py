@@ -84,7 +84,9 @@ def _load(path: str, *, strict: bool) -> "Loaded":
         renounce()
     logs.set_up(loaded.config.server.log_level, loaded.config.server.log_format)
     if loaded.stale is not None:
-        log.error("event=config_stale: %s is refused: starting from the last accepted one", path)
+        log.error(
+            "event=config_stale: %s is refused: starting from the last accepted configuration", path
+        )
         for line in loaded.stale.splitlines():
             log.error("event=config_problem %s", line)
     log_problems(loaded.problems)

@@ -104,7 +104,7 @@ def _show_tables(server: client.Server, watch: bool) -> None:
 
 
 @click.command("reload")
-@click.option("--accept", is_flag=True, help="Reload even if many zones or domains are gone.")
+@click.option("--accept", is_flag=True, help="Reload even if this removes many zones or domains.")
 @json_option
 @config_option()
 @click.pass_obj
@@ -134,7 +134,7 @@ def reload(path: str, accept: bool, as_json: bool) -> None:
         print_json(verdict | {"changes": changes, "warnings": warnings, "errors": errors})
     elif is_applied:
         click.echo("reloaded: the new configuration is active")
-        for line in changes or ["nothing is different"]:
+        for line in changes or ["no changes"]:
             click.echo(f"  {line}")
     for line in (*warnings, *errors):
         click.echo(line, err=True)

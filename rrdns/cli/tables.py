@@ -121,7 +121,7 @@ def _headlines(document: Document, now: float) -> Iterable[Text]:
         yield Text(f"{what}: {config['last_error']}", "red")
     if cluster := document.get("cluster"):
         names = ", ".join(member["name"] for member in cluster["members"]) or "nobody"
-        yield Text(f"cluster: {cluster['name']} among {names}; quorum {cluster['quorum']}")
+        yield Text(f"cluster: {cluster['name']}; members: {names}; quorum {cluster['quorum']}")
         for trouble in cluster["troubles"]:
             yield Text(f"cluster: {trouble}", "red")
 

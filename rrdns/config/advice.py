@@ -54,8 +54,9 @@ def _check_negative_ttls(report: Report, root: RootModel) -> None:
         is_written = "minimum" in zone.soa.model_fields_set
         if is_written and shortest is not None and zone.soa.minimum > shortest:
             message = (
-                "secondaries use this as the TTL of an empty AAAA answer, so senders would miss a"
-                f" host's IPv6 addresses for that long after an outage: set it to {shortest}s"
+                "secondaries use this value as the TTL of empty AAAA answers, so after an IPv6"
+                " outage senders would not see a host's IPv6 addresses for that long: set it to"
+                f" {shortest}s"
             )
             report.warning(report.at("zones", name, "soa", "minimum"), message)
 
@@ -80,7 +81,8 @@ def _check_examples(report: Report, root: RootModel) -> None:
     if examples and any(not is_example(address) for _, address in addresses):
         shown = abridged([address for _, address in examples], _SHOWN)
         message = (
-            f"left over from an example: {shown}: reserved for documentation (RFC 5737, RFC 3849)"
+            f"probably left over from an example: {shown} (reserved for documentation by RFC 5737"
+            " and RFC 3849)"
         )
         report.warning(report.at(*examples[0][0]), message)
 

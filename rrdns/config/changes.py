@@ -194,8 +194,8 @@ def _domains(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
     if bogus.count:
         yield (
             f"domains: {bogus.count} no longer signed with the same key"
-            f" ({abridged(bogus.first, _SHOWN, bogus.count)}):"
-            " bogus while the parent has the old DS"
+            f" ({abridged(bogus.first, _SHOWN, bogus.count)}): DNSSEC validation fails while the"
+            " parent has the old DS"
         )
 
 

@@ -224,11 +224,13 @@ def _exceeded_limit(file: str, text: str) -> Problem | None:
         if extent.levels >= parent.levels:
             parent.levels = extent.levels + 1
         if extent.is_open:
-            message = "an alias that contains itself: write the value out"
+            message = "this YAML alias contains itself: write the value out"
         elif len(parents) - 1 + extent.levels > MAX_DEPTH:
             message = f"nested deeper than {MAX_DEPTH} levels: no setting is that deep"
         elif aliased > MAX_ALIASED:
-            message = f"aliases repeat more than the limit of {MAX_ALIASED:,} keys and values"
+            message = (
+                f"YAML aliases expand to more than the limit of {MAX_ALIASED:,} keys and values"
+            )
         elif written > MAX_VALUES:
             message = too_many
         else:

@@ -55,7 +55,10 @@ class HostMaker:
                 self.report.error(place, f"{to_text(name)} appears twice here: remove one")
                 continue
             if key and (to_ascii(key).lower() + ".").endswith("." + to_text(apex)):
-                message = f"means {to_text(name)}: keys are relative to the zone; end it in a dot"
+                message = (
+                    f"means {to_text(name)}: keys are relative to the zone; add a final dot for a"
+                    " full name"
+                )
                 self.report.warning(place, message)
             for named, ttl_seconds in (("ttl", model.ttl), ("ipv6_ttl", model.ipv6_ttl)):
                 if ttl_seconds is not None and ttl_seconds > MAX_HOST_TTL_SECONDS:
@@ -69,8 +72,8 @@ class HostMaker:
             blind = next(filter(_requires_in_vain, members), None)
             if tlsa and blind is not None:
                 message = (
-                    f"dane: require needs check: starttls: {blind.target.address} has the check"
-                    f" {blind.target.settings.check}, which sees no certificate"
+                    f"'dane: require' needs 'check: starttls', but {blind.target.address} has the"
+                    f" check {blind.target.settings.check}, which sees no certificate"
                 )
                 self.report.warning(self.report.at(*path, key, "tlsa"), message)
             hosts[prefix(name, apex)] = Host(
@@ -95,7 +98,7 @@ class HostMaker:
                 if model.role is None
                 else "has both role and addresses"
             )
-            message = f"{problem}: give it one of the two"
+            message = f"{problem}: set exactly one of the two"
             self.report.error(place, message, needs=["zones"] if model.role is None else [])
             return ()
         if model.addresses is not None:
@@ -135,7 +138,9 @@ class HostMaker:
         nodes = [node for node in pooled if model.tiers is None or node.tier <= model.tiers]
         if not nodes:
             lowest = min(node.tier for node in pooled)
-            message = f"no node has a tier up to {model.tiers}: the lowest here is {lowest}"
+            message = (
+                f"no node has tier {model.tiers} or lower: the lowest tier in this pool is {lowest}"
+            )
             self.report.error(self.report.at(*path, "tiers"), message, needs=["nodes"])
             return ()
         among = "" if model.tiers is None else f" of a tier up to {model.tiers}"

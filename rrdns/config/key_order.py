@@ -30,8 +30,9 @@ def _check_default_profile(report: Report, config: Config) -> None:
     )
     if written != if_sorted:
         message = (
-            "rrdns records and the audit use this profile for unlisted domains only because it"
-            f" comes first; with sorted keys they would use {min(candidates)}: call one default"
+            "`rrdns records` and the audit use this profile for unlisted domains only because it"
+            f" comes first; if a tool sorts the YAML keys, they would use {min(candidates)}: name"
+            " one profile 'default'"
         )
         report.warning(report.at_key("profiles", candidates[0]), message)
 
@@ -47,8 +48,9 @@ def _check_hosts(report: Report, config: Config) -> None:
     is_one_set = len({name[name[0] + 1 :] for name in names}) == 1
     if is_one_set and in_mx_order(names) != in_mx_order(sorted(names, key=to_text)):
         message = (
-            "the order of the hosts gives the MX preferences for rrdns records and the audit, and"
-            " sorted keys would change it: set profiles.default.mx, or make delegated.hosts a list"
+            "`rrdns records` and the audit take the MX preferences from the order of the hosts,"
+            " which would change if a tool sorts the YAML keys: set profiles.default.mx, or make"
+            " delegated.hosts a list"
         )
         section = "delegated" if report.written.delegated_hosts else "zones"
         report.warning(report.at(section), message)
@@ -62,7 +64,7 @@ def _check_primaries(report: Report, root: RootModel) -> None:
         servers = list(zone.nameservers)
         if servers[0] != min(servers):
             message = (
-                f"{servers[0]} is the primary name server only because it comes first; with sorted"
-                f" keys it would be {min(servers)}: set soa.mname"
+                f"{servers[0]} is the primary name server only because it comes first; if a tool"
+                f" sorts the YAML keys, it would be {min(servers)}: set soa.mname"
             )
             report.warning(report.at("zones", key, "nameservers"), message)

@@ -156,8 +156,8 @@ def _lint_mx(
             add_problem(place, message, needs=_ALL)
         if parts[0] in node_names:
             message = (
-                f"{shown} is named like the node {parts[0].decode()}: an MX host should stand for"
-                " all nodes"
+                f"{shown} is named like the node {parts[0].decode()}: an MX host name should cover"
+                " all nodes, not just one"
             )
             report.warning(place, message)
 

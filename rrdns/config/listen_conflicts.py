@@ -44,15 +44,14 @@ def check_families(
         if server_families or anywhere is not None:
             port = listen[0].port
             message = (
-                f"{anywhere or listen[0]} accepts IPv6 only,"
-                " and most resolvers query over IPv4: add"
-                f' "0.0.0.0:{port}", or the address itself'
+                f"{anywhere or listen[0]} accepts IPv6 only, and most resolvers query over IPv4:"
+                f' add "0.0.0.0:{port}", or a specific address of that family'
             )
             report.warning(report.at("server", "listen"), message)
     elif families == {False} and server_families and all(True in each for each in server_families):
         message = (
             "all name servers have IPv6 addresses, and this server listens on IPv4 only: add"
-            f' "[::]:{listen[0].port}", or the address itself'
+            f' "[::]:{listen[0].port}", or a specific address of that family'
         )
         report.warning(report.at("server", "listen"), message)
 

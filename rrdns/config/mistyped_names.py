@@ -49,7 +49,7 @@ def check_handwriting(report: Report) -> None:
             message = f"strict servers refuse an address without brackets: write [{scalar.text}]"
             report.warning(report.at(*where), message)
         elif where[-1] == "ttl" and scalar.text == "1":
-            message = "1 means automatic at Cloudflare, but here it is a TTL of one second"
+            message = "1 means 'automatic' at Cloudflare, but here it is a TTL of one second"
             report.warning(report.at(*where), message)
         elif where[-1] == "spf_include":
             # Operators sometimes paste SPF syntax along with the name, so check only the name.
@@ -65,7 +65,10 @@ def _check_key(report: Report, path: Path, key: str, apex: Name | None) -> None:
     elif apex is not None and not key.endswith("."):
         name = from_key(key, apex)
         if name.endswith(apex[:-1] + apex):
-            message = f"means {to_text(name)}: keys are relative to the zone; end it in a dot"
+            message = (
+                f"means {to_text(name)}: keys are relative to the zone; add a final dot for a full"
+                " name"
+            )
             report.warning(place, message)
 
 

@@ -150,7 +150,7 @@ class Targets:
         # node that inherits the setting.
         keys = [key for key in ("check", "recipient") if key in model.model_fields_set]
         if keys:
-            message = "the check rcpt needs a recipient: an address that the nodes accept mail for"
+            message = "the rcpt check needs a recipient: an address that the nodes accept mail for"
             place = self.report.at(*path, keys[0])
             self.report.error(place, message, needs=["health", path[0]])
         return settings
@@ -168,8 +168,8 @@ class Targets:
             self.report.error(self.report.at(*path, keys[0]), message, needs=["health", path[0]])
         elif settings.recipient.partition("@")[0].lower() in ("postmaster", "abuse"):
             message = (
-                f"a person reads {settings.recipient}, and gets every sample that a node accepts:"
-                " use an address whose mail the nodes filter and discard"
+                f"{settings.recipient} is read by a person, who would get every test spam or virus"
+                " that a node accepts: use an address whose mail the nodes filter and discard"
             )
             self.report.warning(self.report.at(*path, keys[-1]), message)
 

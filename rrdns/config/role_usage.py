@@ -35,7 +35,7 @@ def check_usage(
             left_out.setdefault((abridged(missing, _SHOWN), roles), []).append(to_text(host.name))
     for (missing_text, roles), names_of_hosts in left_out.items():
         unable = abridged(names_of_hosts, _SHOWN)
-        message = f"no address for the role {roles}: {unable} cannot return such a node"
+        message = f"no address for the role {roles}, so {unable} cannot use these nodes"
         report.warning(report.at("nodes"), f"{missing_text}: {message}")
 
 

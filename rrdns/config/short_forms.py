@@ -58,7 +58,10 @@ def host_forms(value: Any, read: Read) -> Any:
 
 def _new_name(item: Any, hosts: dict[str, Any]) -> str:
     if isinstance(item, dict):
-        raise ValueError("must be a name: to set keys of a host, write all of hosts as a mapping")
+        raise ValueError(
+            "must be a name: to give a host its own settings, write hosts as a mapping instead of"
+            " a list"
+        )
     name = scalars.text(item)
     if name in hosts:
         raise ValueError(f"{name} is listed twice: remove one")

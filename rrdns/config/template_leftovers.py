@@ -21,7 +21,7 @@ _VARIABLE = re.compile(
 )
 _HOME = re.compile(r"\A~(?=[\w-]*/|\Z)")
 _CAUSES = (
-    (_UNSET, "is what a template writes for an unset variable: set it, or leave the key out"),
+    (_UNSET, "looks like an unset template variable: set it, or leave the key out"),
     (_VARIABLE, "is taken literally, because rrdns expands no variables: write the value"),
     (_HOME, "is taken literally, not as a home directory: write the full path"),
 )

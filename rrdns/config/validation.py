@@ -164,7 +164,7 @@ def _role_hint(role: str, value: Any) -> str:
     if role in NodeModel.model_fields or not (meant or is_word):
         return ""
     hint = f"; did you mean {meant[0]}?" if meant else ", such as primary: 192.0.2.11"
-    return f" (every key but weight, tier, pool and health is a role{hint})"
+    return f" (any key other than weight, tier, pool and health is read as a role{hint})"
 
 
 def _unknown_key(keys: list[str], written: str) -> str:

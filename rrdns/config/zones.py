@@ -151,7 +151,10 @@ class ZoneMaker:
                 continue
             name = written.lower()
             if addresses and not is_below(name, apex):
-                message = "is outside this zone, so its addresses cannot be set here: write []"
+                message = (
+                    "is outside this zone, so its addresses cannot be set here: use an empty"
+                    " list, []"
+                )
                 self.report.error(place, message)
                 continue
             for rrtype, version in ((A, 4), (AAAA, 6)):

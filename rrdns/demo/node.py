@@ -26,7 +26,7 @@ REPLIES = {
     "NOOP": "250 OK\r\n",
     "RSET": "250 OK\r\n",
     "MAIL": "250 OK\r\n",
-    "RCPT": "550 this is a demo: no mail is taken\r\n",
+    "RCPT": "550 this is a demo: no mail is accepted\r\n",
     "DATA": "554 no valid recipients\r\n",
     "QUIT": "221 {name} closes\r\n",
 }

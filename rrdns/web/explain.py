@@ -31,7 +31,9 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
     The key `text` holds the same explanation as lines for a terminal.
     """
     if not name or not rrtype:
-        raise ValueError("name and type are needed: /api/v1/explain?name=mx1.example.com&type=A")
+        raise ValueError(
+            "name and type are required, as in /api/v1/explain?name=mx1.example.com&type=A"
+        )
     found = explain(view.snapshot, absolute(name), type_number(rrtype))
     if found.host is None:
         return {**found.as_dict(), "text": found.lines()}
@@ -76,7 +78,9 @@ def _live(use: Use, node: dict[str, Any], unix_now: float) -> str:
     if use.target.settings.check is Check.NONE and not node["checks"]:
         words.append("never checked")
     else:
-        words.append(f"probes say {probed['state']} for {age_text(unix_now - probed['since'])}")
+        words.append(
+            f"health checks say {probed['state']} for {age_text(unix_now - probed['since'])}"
+        )
     if last := node["last"]:
         words.append(f"the last one {age_text(unix_now - last['at'])} ago: {result_text(last)}")
     if node["tested"]:

@@ -35,7 +35,7 @@ def flow_text(entries: Sequence[Document]) -> str:
     if all(map(_is_drained, working)):
         return "Mail flows, but only through drained nodes: no other node is left"
     if all(each.get("full") for each in working):
-        return "Mail flows slowly: every node that responds is full"
+        return "Mail flows slowly: every node that responds is overloaded"
     # Healthy backup nodes (of a higher tier) also count as up, although they are not in rotation.
     reserve = [each for each in entries if _works(each) and _is_reserve(each)]
     nodes = f"{_count([*working, *reserve])} of {total} node{'' if total == 1 else 's'} up"
@@ -81,11 +81,11 @@ def _without_working_nodes(entries: Sequence[Document], returned: Sequence[Docum
     if any(_failed_only_by(each, "unfiltered") for each in returned):
         return "Mail is accepted, but not filtered: no node refuses the test messages"
     if any(_state(each) == "unknown" for each in returned):
-        return "Nobody can tell whether mail flows: no address in the answers has passed a check"
+        return "Cannot tell whether mail flows: no address in the answers has passed a check"
     if returned and all(map(_is_connect_timeout, returned)):
         # Do not claim that the nodes are down: a firewall that drops port 25 from this server
         # causes the same timeouts, and is at least as common.
-        return "Nobody can tell whether mail flows: no node answers the checks from this server"
+        return "Cannot tell whether mail flows: no node answers the checks from this server"
     if any(map(_works, entries)):
         return "Mail does not flow: every node in the answers is down, and the others are drained"
     return (
@@ -115,4 +115,4 @@ def _with_depth(nodes: str, working: Sequence[Document]) -> str:
             return f"Mail flows: {nodes}, tested up to {name}; filtering is not tested"
         if step in common:
             return f"{nodes}, tested up to {name}; whether they accept mail is not tested"
-    return f"{nodes}; no SMTP check confirms that"
+    return f"{nodes}, but not verified by an SMTP check"

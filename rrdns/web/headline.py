@@ -59,10 +59,10 @@ def headline(document: Document, now: float) -> Headline:
     if document["hosts"] and all(host.get("withheld") for host in document["hosts"]):
         flow = "Mail does not flow: the MX host names are not being served"
     elif not known:
-        flow = "No node is checked here"
+        flow = "This server has no nodes to check"
     elif is_blind or refusal:
         none = f"none of its {len(known)} nodes" if len(known) > 1 else "no node"
-        flow = f"Nobody can tell whether mail flows: this server can check {none}"
+        flow = f"Cannot tell whether mail flows: this server can check {none}"
     else:
         flow = flow_text(nodes)
         if not is_alarming(flow):
@@ -144,7 +144,7 @@ def _hosts_in_trouble(hosts: Sequence[Document]) -> Iterator[Concern]:
         text = f"{_names(failing)}: failing open, because too few addresses are healthy"
         yield Concern(Level.CRITICAL, text)
     if degraded:
-        text = f"{_names(degraded)}: no healthy address of its own: senders go to the next MX"
+        text = f"{_names(degraded)}: no healthy address of its own, so senders go to the next MX"
         yield Concern(Level.CRITICAL, text)
 
 

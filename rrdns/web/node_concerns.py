@@ -87,7 +87,8 @@ def full(nodes: Iterable[Document]) -> Iterator[Concern]:
     """Yield the nodes that reply 421 but stay in rotation, because the other nodes are busy too."""
     if names := list(dict.fromkeys(one["node"] for one in nodes if one.get("full"))):
         text = (
-            f"the nodes are under load; full (421) but kept in rotation: {abridged(names, SHOWN)}"
+            "overloaded (421), but kept in rotation because the other nodes are busy too:"
+            f" {abridged(names, SHOWN)}"
         )
         yield Concern(Level.WARNING, text)
 
@@ -101,10 +102,13 @@ def flapping(nodes: Iterable[Document], now: float) -> Iterator[Concern]:
     for name, entry in islice(entries.items(), SHOWN):
         text = f"{name} is flapping"
         if entry["held_out"]:
-            text += f", and {hold_text(entry['held_out'], now)}; `rrdns node up {name}` ends that"
+            text += (
+                f", and {hold_text(entry['held_out'], now)}; `rrdns node up {name}` puts it back"
+                " now"
+            )
         yield Concern(Level.WARNING, text)
     if len(entries) > SHOWN:
-        yield Concern(Level.WARNING, f"{len(entries)} nodes are flapping in all")
+        yield Concern(Level.WARNING, f"{len(entries)} nodes in total are flapping")
 
 
 def _since(of: Filter) -> float:

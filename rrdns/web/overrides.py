@@ -32,7 +32,9 @@ def read_override(pattern: str, body: bytes) -> OverrideRequest:
         raise ValueError(f"state must be down, up or auto, not {json.dumps(state)}")
     seconds = None if found.get("for") is None else read_seconds(found["for"])
     if seconds is not None and _STATES[state] is None:
-        raise ValueError("for is valid only with down and up: auto clears an override immediately")
+        raise ValueError(
+            "'for' is valid only with the states down and up: auto clears an override immediately"
+        )
     return OverrideRequest(pattern, _STATES[state], seconds, _reason(reason))
 
 
@@ -40,11 +42,11 @@ def read_seconds(value: Any, read: Reader = _read_duration) -> float:
     """Parse the duration under the key "for" of a request body; raises ValueError."""
     number = isinstance(value, int | float) and not isinstance(value, bool)
     if not isinstance(value, str) and not number:
-        raise ValueError(f"for must be a duration such as 2h, not {json.dumps(value)}")
+        raise ValueError(f"'for' must be a duration such as 2h, not {json.dumps(value)}")
     try:
         seconds: float = read(Scalar(f"{value}", "str"))
     except ValueError as error:
-        raise ValueError(f"for {error}") from None
+        raise ValueError(f"'for' {error}") from None
     return seconds
 
 

@@ -73,7 +73,7 @@ def tcp_endpoint(sock: socket.socket) -> Endpoint:
 
 def _tcp_error(endpoint: Endpoint, error: OSError) -> StartError:
     why = {
-        errno.EADDRINUSE: "another program listens there",
+        errno.EADDRINUSE: "another program is listening there",
         errno.EADDRNOTAVAIL: "this machine has no such address",
         errno.EAFNOSUPPORT: "this machine has no such address family",
     }.get(error.errno or 0, error.strerror or str(error))

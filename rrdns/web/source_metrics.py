@@ -31,16 +31,17 @@ def _whole_zones(scrape: Scrape) -> Rows:
 
 
 SOURCE_FAMILIES = (
-    Family("rrdns_source_domains", "gauge", "Domains in the list of a source.",
+    Family("rrdns_source_domains", "gauge", "Number of domains in a source's list.",
            ("source",), _source_domains),
     Family("rrdns_source_age_seconds", "gauge",
            "Time since a source's domain list was last known to be up to date.",
            ("source",), _source_age),
     Family("rrdns_source_held_back", "gauge",
-           "1 while a list that lost many domains awaits an operator's confirmation.",
+           "1 while a domain list that lost many domains awaits an operator's confirmation.",
            ("source",), _source_held_back),
-    Family("rrdns_source_failures_total", "counter", "Lists that could not be fetched, by reason.",
+    Family("rrdns_source_failures_total", "counter",
+           "Failed attempts to fetch a domain list, by reason.",
            ("source", "reason"), _source_failures),
-    Family("rrdns_whole_zones", "gauge", "Whole zones from zone files and primaries, by state.",
+    Family("rrdns_whole_zones", "gauge", "Hosted zones from zone files and primaries, by state.",
            ("source", "state"), _whole_zones),
 )  # fmt: skip

@@ -119,7 +119,10 @@ class Cluster(NamedTuple):
         if self.name_taken:
             yield f"another server is also called {self.name}: set cluster.name on one of them"
         if others := [name for name, each in self.members.items() if each[2] != self.quorum]:
-            yield f"the quorum is {self.quorum} here, but not at {', '.join(sorted(others))}"
+            yield (
+                f"the quorum is {self.quorum} on this server, but is set differently on"
+                f" {', '.join(sorted(others))}"
+            )
         for name, since in self.left.items():
             yield (
                 f"{name} is missing since {utc(since)}: it is down, or cannot reach etcd and uses"

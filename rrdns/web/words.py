@@ -36,7 +36,7 @@ def left_text(seconds: float) -> str:
 def hold_text(held_out: Mapping[str, Any], now: float) -> str:
     """Describe when flap damping ends for an address; `held_out` is from its status entry."""
     if (until := held_out["until"]) is None:
-        return "held out until the other name servers see it stable"
+        return "held out until the other name servers consider it stable"
     clock = time.strftime("%H:%M:%S UTC", time.gmtime(until))
     return f"held out until {clock} ({left_text(until - now)}) if no check fails"
 

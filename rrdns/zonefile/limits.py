@@ -55,7 +55,7 @@ class IncludedFiles:
         Raises ValueError if the file is unreadable, nested too deeply, or part of a cycle.
         """
         if len(open_files) > MAX_INCLUDE_DEPTH:
-            raise ValueError(f"$INCLUDE goes deeper than {MAX_INCLUDE_DEPTH} files")
+            raise ValueError(f"$INCLUDE is nested deeper than {MAX_INCLUDE_DEPTH} files")
         key = name.strip('"'), open_files[-1]
         if key not in self._texts and key not in self._errors:
             try:

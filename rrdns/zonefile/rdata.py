@@ -36,7 +36,7 @@ def parse_rdata(rrtype: int, text: str, origin: Name) -> bytes:
     every type. Raises ValueError with a message for an operator.
     """
     if rrtype in META_TYPES:
-        raise ValueError(f"{type_text(rrtype)} is not a type that a zone can hold")
+        raise ValueError(f"{type_text(rrtype)} is not a record type that a zone can contain")
     try:
         wire = read_rdata(rrtype, text, origin)
     except Exception as error:

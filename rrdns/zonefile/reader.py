@@ -285,7 +285,7 @@ class _Reader:
             hint = "" if self.sets else ", and a comment begins with a ;"
             raise ValueError(f"{error}{hint}") from None
         if rrtype in META_TYPES:
-            self._problem(f"{type_text(rrtype)} is not a type that a zone can hold")
+            self._problem(f"{type_text(rrtype)} is not a record type that a zone can contain")
             return
         if rrtype == SOA:
             self._origin = self._origin.at_soa(owner)
@@ -302,7 +302,7 @@ class _Reader:
 
     def _leave_out(self, owner: Name, kind: str, what: str) -> None:
         shown = to_text(owner)
-        self._problem(f"{kind} at {shown} is {what}: give the name A and AAAA records")
+        self._problem(f"{kind} at {shown} is {what}: replace it with A and AAAA records")
         self.specials.append((owner, self.problems[-1]))
 
     def _add(self, owner: Name, rrtype: int, ttl: int, rdata: bytes) -> None:
@@ -359,7 +359,9 @@ class _Reader:
             for line in generate(rest):
                 self._entry(line)
         elif word != "$DATE":  # BIND writes $DATE in cache dumps; ignore it
-            raise ValueError("no such directive: there are $TTL, $ORIGIN, $INCLUDE and $GENERATE")
+            raise ValueError(
+                "unknown directive: the valid ones are $TTL, $ORIGIN, $INCLUDE and $GENERATE"
+            )
 
     def _read_included(self, included: IncludedFiles, name: str, rest: str) -> None:
         file, text = included.load(name, self._open_files)
@@ -449,7 +451,9 @@ class Ttls:
             self.default = int.from_bytes(rdata[-4:], "big")
         found = self._last if self.default is None else self.default
         if found is None:
-            raise ValueError("no TTL is stated up to here: begin the file with $TTL 3600")
+            raise ValueError(
+                "this record has no TTL, and no default is set: begin the file with $TTL 3600"
+            )
         return found
 
 

@@ -92,7 +92,9 @@ class Reader:
         if path in self._ahead:
             return self._ahead.pop(path)
         if self._is_unresponsive(path):
-            return None, SourceFile(path, failure="other files beside it gave nothing")
+            return None, SourceFile(
+                path, failure="skipped, because other reads in its directory timed out"
+            )
         try:
             file_stamp, small = self._patience.run(_SECONDS, _read_small, path)
             if small is not None:
@@ -104,7 +106,7 @@ class Reader:
         except TimeoutError:
             # The read timed out, for example on a FIFO without a writer or a dead file server.
             self._hung[os.path.dirname(path)] += 1  # noqa: PTH120
-            return None, SourceFile(path, failure=f"it gave nothing for {_SECONDS:g} s")
+            return None, SourceFile(path, failure=f"reading timed out after {_SECONDS:g} s")
 
     def _is_unresponsive(self, path: str) -> bool:
         """Return whether to skip a file because too many reads in its directory timed out.

@@ -147,7 +147,10 @@ class Watcher:
                 # For example: no inotify watches left, a directory removed, a non-UTF-8 file name.
                 why, now = _reason(error), time.monotonic()
                 if why != logged or now >= log_again_at:
-                    text = "event=watch_failed: %s; the files are looked at again soon"
+                    text = (
+                        "event=watch_failed: %s; watching the configuration files will be retried"
+                        " soon"
+                    )
                     _log.warning(text, why)
                     logged, log_again_at = why, now + _LOG_AGAIN_SECONDS
                 await asyncio.sleep(max(started + _RETRY_SECONDS, self._rested_at) - now)
@@ -206,7 +209,8 @@ class Watcher:
         done, _ = await asyncio.wait({result}, timeout=_HANGS_SECONDS)
         if not done:
             _log.warning(
-                "event=watch_failed: a disk hangs; its files are looked at when it is back"
+                "event=watch_failed: a disk is not responding; its files will be checked for"
+                " changes when it recovers"
             )
         return await result
 

@@ -25,7 +25,9 @@ Builder: TypeAlias = DomainMapBuilder | Revision
 _ORIGINS = ("names", "file", "zone_files", "primaries")
 # The source name for domains that are listed in the configuration file itself.
 CONFIGURATION = "configuration"
-_UTF_16 = "this file is UTF-16 text: if its bad lines look right in your editor, save it as UTF-8"
+_UTF_16 = (
+    "this file is UTF-16 text: if the rejected lines look correct in your editor, save it as UTF-8"
+)
 
 
 class ReadDomains(NamedTuple):
@@ -135,7 +137,9 @@ class DomainSet:
             report.error(report.at("domains", index, "profile"), message, needs=["profiles"])
         keys = (*_ORIGINS, *entry.kinds())
         if not any(getattr(entry, key) for key in keys):
-            message = f"this item has no domain: give it {', '.join(keys[:-1])} or {keys[-1]}"
+            message = (
+                f"this item has no source of domains: set {', '.join(keys[:-1])} or {keys[-1]}"
+            )
             report.error(item, message, needs=["domains"])
         # With `primaries`, the names are zones to transfer, not filtered domains.
         if entry.names and not entry.primaries:
@@ -202,7 +206,7 @@ class DomainSet:
                 for piece in each.read():
                     self._add(each, piece)
             except ValueError as error:
-                self.report.error(each.item, f"too much: {error}")
+                self.report.error(each.item, f"limit exceeded: {error}")
         domains = everything.build()
         lists = {source: builder.build() for source, builder in self._by_source.items()}
         return ReadDomains(domains, lists or dict.fromkeys(sources, domains))
@@ -211,7 +215,7 @@ class DomainSet:
         firsts = self._first_places()
         for each in self._lists:
             if not each.names and not each.bad.total:
-                message = "there is no domain in this file: an export that failed leaves it so"
+                message = "there is no domain in this file: did an export fail?"
                 self.report.warning(each.locate(1), message)
             self._warn_of_websites(each)
             kind = what_else(each.data) if each.bad.total else None
@@ -233,7 +237,7 @@ class DomainSet:
                     problems.append(_problem(each.locate(line), message, severity))
                 if lines.total > MAX_TOLD:
                     message = (
-                        f"{lines.total} {kind} lines in all, of which the first {MAX_TOLD} are told"
+                        f"{lines.total} {kind} lines in all; only the first {MAX_TOLD} are shown"
                     )
                     problems.append(_problem(each.locate(lines.last), message, severity))
 
@@ -287,10 +291,10 @@ class DomainSet:
     def _twice(self, name: Name, firsts: Mapping[Name, Place], severity: Severity) -> str:
         shown, first = _shown(name), firsts[name]
         if severity is Severity.WARNING:
-            return f"{shown} stands already at {first}: remove one"
+            return f"{shown} is already listed at {first}: remove one"
         other = self._all.get(name)
         profile = "" if other is None else other.name
-        return f"{shown} has already the profile {profile} at {first}: keep one of the two"
+        return f"{shown} already has the profile {profile} at {first}: keep one of the two"
 
     def _first_places(self) -> dict[Name, Place]:
         """Return the file position at which each duplicated domain first appears."""

@@ -42,17 +42,17 @@ _NULL = "(null)"
 _NULLS = frozenset({_NULL, "null", "none", "nil", "undefined", "\\n"})
 _HEADING = re.compile(r"(?:domain|host|zone)?[ _-]?names?|(?:domain|host|zone)s?", re.IGNORECASE)
 # Patterns of common mistakes in a line, each with its error message.
-_ALONE = "write the domain alone"
+_ALONE = "write only the domain"
 _NO_NAMES = {
-    re.compile("://"): f"is a web address: {_ALONE}",
+    re.compile("://"): f"is a URL: {_ALONE}",
     re.compile("@"): f"is a mail address: {_ALONE}",
-    re.compile(r"^\*?\.."): f"stands for the names below a domain: {_ALONE}",
-    re.compile("[,;|]"): "has more than a name: write a domain a line",
+    re.compile(r"^\*?\.."): f"is a wildcard for subdomains: {_ALONE}",
+    re.compile("[,;|]"): "contains more than a domain name: write one domain per line",
     re.compile(
         r"^[\da-fA-F]*:[\da-fA-F]*:[\da-fA-F:.]*$|^[\d.]+/\d+$"
-    ): "is an address: write a domain name",
-    re.compile("^#"): "is what a spreadsheet has where a formula found nothing",
-    re.compile("[:/=]"): f"has more than a name: {_ALONE}",
+    ): "is an IP address: write a domain name",
+    re.compile("^#"): "is an error value from a spreadsheet formula, not a domain",
+    re.compile("[:/=]"): f"contains more than a domain name: {_ALONE}",
 }
 _BOM = b"\xef\xbb\xbf"
 _PLAIN = re.compile(
@@ -225,7 +225,9 @@ def _of_line(line: bytes) -> Name:
 
 def _domain(line: bytes) -> Name:
     if len(line) > _MAX_LINE_BYTES:
-        raise ValueError(f"this line has more than {_MAX_LINE_BYTES} octets: write a domain a line")
+        raise ValueError(
+            f"this line has more than {_MAX_LINE_BYTES} bytes: write one domain per line"
+        )
     try:
         shown = line.decode()
     except UnicodeDecodeError:
@@ -236,15 +238,18 @@ def _domain(line: bytes) -> Name:
     if shown.lower() in _NULLS:
         raise ValueError("a row has null instead of a name")
     if _HEADING.fullmatch(shown):
-        raise ValueError(f"{shown!r} is the heading of a column: write the names alone")
+        raise ValueError(f"{shown!r} is a column heading: remove it")
     if "\\" in shown:
         raise ValueError(
-            f"{short!r} has a backslash: write a domain a line, with real line ends and no escapes"
+            f"{short!r} has a backslash: write one domain per line, with real line ends and no"
+            " escapes"
         )
     if shown.startswith(_QUOTES) or shown.endswith(_QUOTES):
-        raise ValueError(f"{printable(shown)} is in quotes: write the name alone")
+        raise ValueError(f"{printable(shown)} is in quotes: remove the quotes")
     if any(char.isspace() for char in shown):
-        raise ValueError(f"{short!r} is not a domain name: one domain a line, without spaces")
+        raise ValueError(
+            f"{short!r} is not a domain name: write one domain per line, without spaces"
+        )
     for mark, what in _NO_NAMES.items():
         if mark.search(shown):
             raise ValueError(f"{short!r} {what}")
@@ -256,7 +261,7 @@ def _domain(line: bytes) -> Name:
     if len(parts) < 2:
         raise ValueError(f"{short!r} is a single label: a domain has at least two")
     if parts[-1].isdigit():
-        raise ValueError(f"{short!r} looks like an address: write a domain name")
+        raise ValueError(f"{short!r} looks like an IP address: write a domain name")
     return name
 
 

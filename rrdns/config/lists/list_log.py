@@ -67,7 +67,7 @@ def check_syntax(text: bytes) -> None:
     if bad := _BAD_LINE.search(text):
         raise ValueError(f"a line is damaged: {bad[0][:40]!r}")
     if b"\n" + _END_OF_THE_WHOLE not in text and not text.startswith(_END_OF_THE_WHOLE):
-        raise ValueError("it is truncated: the line * is missing")
+        raise ValueError("it is truncated: its end marker (*) is missing")
     if not text.startswith((_SOURCE, b"+", _END_OF_THE_WHOLE)):
         raise ValueError("its first domains have no profile")
 

@@ -64,9 +64,9 @@ def _read_into(
             pieces = parse_domain_file(text)
             count = sum(len(piece.names) + len(piece.errors) for piece in pieces)
             shown = printable(name or default)
-            reason = f"there is no profile {shown}: the second column has it for {count} names"
+            reason = f"there is no profile {shown} (named in the second column for {count} domains)"
             if parse_texts([shown]).names:
-                reason = f"{shown} stands in the second column: have the domains in the first one"
+                reason = f"{shown} is in the second column: put the domains in the first column"
             odd.note([reason], count)
             continue
         for piece in parse_domain_file(text):
@@ -80,7 +80,8 @@ def _read_into(
                 others = ((names[index], builder.get(names[index])) for index in duplicates)
                 odd.note(
                     [
-                        f"{_shown(each)} has the profile {other.name}, too, which comes first"
+                        f"{_shown(each)} is also listed with the profile {other.name}, which takes"
+                        " precedence"
                         for each, other in others
                         if other is not None and other.name != profile.name
                     ]
@@ -91,7 +92,9 @@ def _read_into(
 def note_contested(odd: Odd, lists: Lists, source: str, domains: DomainMap) -> None:
     """Record in `odd` the `domains` to which an earlier source assigns a different profile."""
     for name, other in contested(lists, source, domains):
-        odd.note([f"{_shown(name)} has the profile {other.profile.name}, by {other.source}"])
+        odd.note(
+            [f"{_shown(name)} already has the profile {other.profile.name} from {other.source}"]
+        )
 
 
 def _shown(name: Name) -> str:
@@ -140,9 +143,11 @@ def read_change(
             if before is None:
                 why = f"it comes from {other.source}: remove it there"
             else:
-                warnings.append(f"{written[index]} stays: it comes from {other.source}, too")
+                warnings.append(
+                    f"{written[index]} is still served, because {other.source} also lists it"
+                )
         elif other is not None and other.profile.name != _name_of(profile):
-            why = f"it has the profile {other.profile.name} already, by {other.source}"
+            why = f"it already has the profile {other.profile.name} from {other.source}"
         if why is not None:
             refused.append((written[index], why))
         elif _name_of(before) == _name_of(profile):

@@ -13,7 +13,7 @@ from rrdns.model.zones import Contents, Zone
 # The SOA's RNAME is "hostmaster." plus the domain, and must fit into 255 bytes (RFC 1035, section
 # 2.3.4).
 MAX_DOMAIN_OCTETS = 244
-_IS_A_ZONE = "is a zone of its own here"
+_IS_A_ZONE = "is already configured as a zone"
 
 
 def taken_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:

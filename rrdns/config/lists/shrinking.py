@@ -39,8 +39,8 @@ class Held:
     def problem(self, file: str) -> Problem:
         """Return the error that tells the operator that `file` was held back, and why."""
         message = (
-            f"held back: {self.why}, and the last good list stays in force; mend the file, or take"
-            " it as it is: rrdns reload --accept"
+            f"held back: {self.why}, so the last good list stays active; fix the file, or apply it"
+            " anyway with: rrdns reload --accept"
         )
         return Problem(file, 1, 1, "", message)
 
@@ -102,11 +102,11 @@ def lost(before: Config, after: Config) -> list[Problem]:
     if before.zones and (not after.zones or _is_much(gone, len(before.zones), most)):
         losses.append(f"zones: {gone} of {len(before.zones)} zones are gone")
     if any(before.whole_zones()) and not any(after.whole_zones()):
-        losses.append("zone_files: all whole zones are gone")
+        losses.append("zone_files: all hosted zones are gone")
     lists = DomainMap.of(before.domains), DomainMap.of(after.domains)
     if why := why_held_back(*lists, most, after.zones):
         losses.append(f"domains: {why}")
-    hint = "if that is meant, say so: rrdns reload --accept"
+    hint = "if that is intended, run: rrdns reload --accept"
     return [Problem(after.path, 1, 1, "", f"{each}; {hint}") for each in losses]
 
 

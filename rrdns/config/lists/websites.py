@@ -20,4 +20,4 @@ def about_websites(names: Sequence[Name]) -> str:
     """Return the warning for www.DOMAIN names that are listed without their DOMAIN."""
     first, domain = (to_text(name).removesuffix(".") for name in (names[0], names[0][len(_WWW) :]))
     more = f" ({len(names)} such names in all)" if len(names) > 1 else ""
-    return f"{first} is a website, and mail goes to {domain}, which is not listed{more}"
+    return f"{first} looks like a website; its mail domain {domain} is not listed{more}"

@@ -8,13 +8,13 @@ _BEGINNINGS = (
     (b"BZh", "compressed with bzip2: unpack it first"),
     (b"\xfd7zXZ", "compressed with xz: unpack it first"),
     (b"\x28\xb5\x2f\xfd", "compressed with zstd: unpack it first"),
-    (b"PK\x03\x04", "a workbook or another archive: save the column of the domains as text"),
-    (b"\xd0\xcf\x11\xe0", "a workbook: save the column of the domains as text"),
-    (b"7z\xbc\xaf", "a packed archive: unpack it first"),
-    (b"Rar!", "a packed archive: unpack it first"),
-    (b"{\\rtf", "a document: save the domains as text"),
+    (b"PK\x03\x04", "a spreadsheet or ZIP archive: save the column with the domains as text"),
+    (b"\xd0\xcf\x11\xe0", "a spreadsheet: save the column with the domains as text"),
+    (b"7z\xbc\xaf", "a compressed archive: unpack it first"),
+    (b"Rar!", "a compressed archive: unpack it first"),
+    (b"{\\rtf", "an RTF document: save the domains as text"),
     (b"%PDF", "a PDF document: save the domains as text"),
-    (b"SQLite format 3\0", "an SQLite database: read it with sql"),
+    (b"SQLite format 3\0", "an SQLite database: read it with an `sql` source"),
 )
 _ARCHIVE_AT, _ARCHIVE = 257, b"ustar"
 _JSON = re.compile(rb"\s*(?:\[\s*[\[{\"]|\{\s*[\"}])")
@@ -35,7 +35,7 @@ _SEPARATORS = {
 }
 # The separators that indicate a table; colons and spaces occur in any text.
 _OF_TABLES = frozenset({b";", b"\t", b",", b"|"})
-_COLUMN = "a list has a domain a line; to read a column of a table, use command with awk"
+_COLUMN = "a list needs one domain per line; to extract a column, use a `command` source with awk"
 _QUOTES = b"\"'"
 _AROUND = b" \t.:" + _QUOTES
 _NAME = re.compile(rb"(?:[\w\x80-\xff-]+\.)+[a-zA-Z\x80-\xff][\w\x80-\xff-]+\.?")
@@ -61,30 +61,36 @@ def what_else(data: bytes) -> str | None:
         return "this is an archive: unpack it first"
     head = data[:_LOOK_OCTETS]
     if b"\0" in head:
-        return "this is no text: save the domains as text, a domain a line"
+        return "this is not a text file: save the domains as text, one per line"
     if is_json(head):
-        return "this is JSON, and a list has a domain a line: use command with jq"
+        return (
+            "this is JSON, but a list needs one domain per line: convert it with jq in a"
+            " `command` source"
+        )
     if is_markup(head):
-        return "this is HTML or XML, such as a login page, and a list has a domain a line"
+        return "this is HTML or XML, such as a login page, but a list needs one domain per line"
     if _FORM.fullmatch(head) and (b"&" in head or b"[]=" in head):
-        return "these are fields of a form, and a list has a domain a line: ask for JSON instead"
+        return (
+            "this is URL-encoded form data, but a list needs one domain per line: request JSON"
+            " instead"
+        )
     lines = [line.partition(b"#")[0].strip() for line in re.split(rb"[\r\n]+", head)]
     lines = [line for line in lines if line]
     # Only the start of the file was examined, so its last line may be incomplete.
     lines = lines[:-1] if len(data) > _LOOK_OCTETS and len(lines) > 1 else lines
     if any(_RULE.fullmatch(line) for line in lines):
         return (
-            "this is a table that a program drew for people: have it print the names alone, as"
-            " psql -At and mysql -BN do"
+            "this is a formatted table with borders: export only the names, as psql -At and mysql"
+            " -BN do"
         )
     if 2 * sum(line[:1] in _QUOTES for line in lines) > len(lines) and not any(
         separator in line for line in lines for separator in _SEPARATORS
     ):
-        return "all names are in quotes: write them alone"
+        return "all names are in quotes: remove the quotes"
     if len(lines) == 1:
         names = _NAME.findall(lines[0])
         if len(names) > 1 and 2 * len(b"".join(names)) > len(lines[0]):
-            return "all names are on one line: write a domain a line"
+            return "all names are on one line: write one domain per line"
     common = [each for each in _SEPARATORS if 2 * sum(each in line for line in lines) > len(lines)]
     advice = next(filter(None, (_table(lines, separator) for separator in common)), None)
     if advice is None and len(lines) > 1 and common and common[0] in _OF_TABLES:
@@ -103,7 +109,10 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
     if 2 * columns[column] < len(rows) or is_prose:
         return None
     if 2 * sum(len(row) > 1 and all(map(_is_name, row)) for row in cells) > len(rows):
-        return f"there are several names on a line, with {word} between them: write a domain a line"
+        return (
+            f"there are several names on a line, with {word} between them: write one domain per"
+            " line"
+        )
     mark = {b"\t": r"\t", b" ": ""}.get(separator, separator.decode())
     number = column + 1
     for quote in "\"'":
@@ -113,8 +122,9 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
     option = f"{around}-F{mark}{around}, " if mark else ""
     head = "" if any(map(_is_name, cells[0])) else "NR > 1 "
     return (
-        f"this is a table with {word} between its columns, and column {column + 1} has names:"
-        f" read it with command: {{run: [awk, {option}'{head}{{print ${number}}}', FILE]}}"
+        f"this is a table with {word} between its columns, and column {column + 1} has the"
+        f" domains: read it with command: {{run: [awk, {option}'{head}{{print ${number}}}',"
+        f" FILE]}}"
     )
 
 

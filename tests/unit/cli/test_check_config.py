@@ -92,7 +92,7 @@ def test_the_files_of_the_audit_are_checked(rrdns: Rrdns, config_path: Path) -> 
     (config_path.parent / "audit-exceptions.txt").write_text("a.test nothing\n")
     told = [line.partition("warning: ")[2] for line in rrdns("check-config").stderr.splitlines()]
     assert [line[:26] for line in told] == [
-        "'nothing' is no code; ther",
+        "'nothing' is not a finding",
         "write one domain per line,",
         "there is no profile 'gold'",
     ]

@@ -76,7 +76,7 @@ def test_a_missing_permission_names_the_group(
     error = PermissionError(13, "Permission denied")
     server = client.Server("rrdns.yaml", "/nowhere/control.sock", group)
     line = client.why_unreachable(server, error)
-    assert line.startswith("no permission to use /nowhere/control.sock: become a member of ")
+    assert line.startswith("no permission to use /nowhere/control.sock: run this as a member of ")
     assert (group or "its group") in line
 
 
@@ -93,7 +93,10 @@ def test_a_running_server_is_found_beside_a_broken_file(
     assert result.exit_code == 0
     first, second = result.stderr.splitlines()
     assert first.endswith("indent with spaces, not with tabs")
-    assert second == "warning: querying the server, which keeps its previous configuration"
+    assert (
+        second
+        == "warning: querying the running server, which still uses its previous configuration"
+    )
     # `reload` prints no warning about the file, because the server's reply reports the error.
     refused = rrdns("reload")
     assert (refused.exit_code, refused.stderr.splitlines()[0]) == (1, "a tab")

@@ -38,7 +38,7 @@ def test_add_wants_names(rrdns: Rrdns, stub: ControlStub, tmp_path: Path) -> Non
     assert "name at least one domain" in rrdns("domain", "add").stderr
     (tmp_path / "none").write_text("# none\n")
     done = rrdns("domain", "add", "--file", str(tmp_path / "none"))
-    assert (done.exit_code, "there is no domain in /" in done.stderr) == (2, True)
+    assert (done.exit_code, "/none contains no domains" in done.stderr) == (2, True)
     done = rrdns("domain", "add", "--file", str(tmp_path / "nowhere"))
     assert (done.exit_code, "cannot read" in done.stderr) == (2, True)
 

@@ -37,10 +37,10 @@ def test_the_same_records_are_no_difference() -> None:
 @pytest.mark.parametrize(
     ("records", "expected"),
     [
-        ("", "www.example.com. A: this configuration has it, the file does not"),
+        ("", "www.example.com. A: in the generated configuration, but not in the zone file"),
         (
             "www A 192.0.2.1\nx A 192.0.2.1\n",
-            "x.example.com. A: the file has it, this configuration does not",
+            "x.example.com. A: in the zone file, but missing from the generated configuration",
         ),
         ("www A 192.0.2.2\n", "www.example.com. A: 192.0.2.2 in the file, 192.0.2.1 here"),
         ("www 60 A 192.0.2.1\n", "www.example.com. A: the TTL is 60 in the file, 300 here"),

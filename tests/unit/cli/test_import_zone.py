@@ -76,7 +76,7 @@ def test_what_a_server_would_not_answer_is_left_out_alone(rrdns: Rrdns, zone_fil
     assert "www.example.com. TXT is left out: the name has a CNAME" in result.stderr
     assert "example.com. SOA is left out: a zone has one SOA" in result.stderr
     # Cloudflare exports an automatic TTL as 1, which the import changes to 300.
-    assert "a TTL of 1 means automatic at the provider: changed to 300" in result.stderr
+    assert "a TTL of 1 means 'automatic' at the provider: changed to 300" in result.stderr
     assert "- {type: A, ttl: 300, values: [192.0.2.9]}" in result.stdout
 
 
@@ -143,9 +143,9 @@ def test_several_zones_become_one_configuration(
     assert (result.exit_code, result.stderr) == (0, "")
     assert result.stdout.count("nodes:") == 1
     twice = rrdns("import-zone", str(zone_file), str(zone_file))
-    assert (twice.exit_code, "are both example.com." in twice.stderr) == (1, True)
+    assert (twice.exit_code, "both contain the zone example.com." in twice.stderr) == (1, True)
     named = rrdns("import-zone", str(zone_file), str(other), "--zone", "example.com")
-    assert (named.exit_code, "--zone names the zone of one file" in named.stderr) == (2, True)
+    assert (named.exit_code, "--zone works with only one file" in named.stderr) == (2, True)
 
 
 def test_a_missing_dot_and_records_of_other_zones_are_told(rrdns: Rrdns, zone_file: Path) -> None:
@@ -217,7 +217,7 @@ def test_types_that_only_some_servers_have_are_left_out_and_told(
     zone_file.write_text(f"{ZONE}@ 300 IN ALIAS shop.other.test.\n{windows}")
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 1
-    told = "is not a DNS type: give the name A and AAAA records"
+    told = "is not a DNS type: replace it with A and AAAA records"
     assert result.stderr.splitlines() == [
         f"left out: {zone_file}:10:1: ALIAS at example.com. {told}",
         f"left out: {zone_file}:11:1: WINS at example.com. {told}",

@@ -24,8 +24,8 @@ def test_all_is_well() -> None:
     view = make_view(only, states=states)
     assert check(lambda: status(view)) == (
         0,
-        "RRDNS OK - 1 of 1 node up; no SMTP check confirms that"
-        " | filters=1;1:;1:;0;1 addresses=1;;;0;1 domains=1;;;0",
+        "RRDNS OK - 1 of 1 node up, but not verified by an SMTP check | filters=1;1:;1:;0;1"
+        " addresses=1;;;0;1 domains=1;;;0",
     )
 
 
@@ -43,7 +43,7 @@ def test_a_filter_is_down() -> None:
         (
             lambda: {"nodes": []},
             3,
-            "RRDNS UNKNOWN - the status cannot be understood: KeyError('hosts')",
+            "RRDNS UNKNOWN - cannot parse the server's status: KeyError('hosts')",
         ),
     ],
 )

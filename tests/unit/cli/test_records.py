@@ -40,12 +40,17 @@ def test_without_a_domain_the_first_profile_stands_for_a_customer(rrdns: Rrdns) 
 def test_an_unknown_domain_gets_the_first_profile_and_says_so(rrdns: Rrdns) -> None:
     result = rrdns("records", "new.test")
     assert result.stdout.startswith("new.test.\t3600\tIN\tMX\t10 mx1")
-    assert result.stderr == "new.test. is not configured: records of profile 'default'\n"
+    assert (
+        result.stderr == "new.test. is not configured: showing the records of profile 'default'\n"
+    )
 
 
 def test_a_website_is_told(rrdns: Rrdns) -> None:
     told = rrdns("records", "www.customer.test").stderr.splitlines()[0]
-    assert told == "warning: www.customer.test is a website, and mail goes to customer.test"
+    assert (
+        told == "warning: www.customer.test looks like a website; the mail domain is probably"
+        " customer.test"
+    )
 
 
 def test_domains_of_a_database_and_of_the_audit_have_their_profile(rrdns, stub, config_path):

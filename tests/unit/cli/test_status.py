@@ -30,7 +30,9 @@ def stub(stub: ControlStub) -> ControlStub:
 def test_status_prints_tables_without_colours(rrdns: Rrdns, stub: ControlStub) -> None:
     result = rrdns("status")
     assert (result.exit_code, result.stderr) == (0, "")
-    assert result.stdout.startswith("No node is checked here (all is well)\nready, generation 1,")
+    assert result.stdout.startswith(
+        "This server has no nodes to check (all is well)\nready, generation 1,"
+    )
     assert "\x1b" not in result.stdout
 
 
@@ -92,7 +94,7 @@ def test_reload_tells_that_it_was_done(rrdns: Rrdns, stub: ControlStub) -> None:
         *(f"  {line}" for line in changes),
     ]
     stub.replies["POST", "/api/v1/reload"] = (200, {"ok": True, "changes": []})
-    assert rrdns("reload").stdout.splitlines()[1:] == ["  nothing is different"]
+    assert rrdns("reload").stdout.splitlines()[1:] == ["  no changes"]
 
 
 def test_reload_prints_the_errors_of_a_refusal(rrdns: Rrdns, stub: ControlStub) -> None:

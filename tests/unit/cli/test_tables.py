@@ -168,10 +168,9 @@ def test_not_ready_and_a_refused_reload_stand_first() -> None:
         config={"sha256": "00", "loaded": NOW - 90000, "last_error": "rrdns.yaml:3:1: no"},
     )
     assert text.startswith(
-        "No node is checked here (act now)\n"
-        "  not ready yet: no queries are being answered\n"
-        "not ready, generation 7, 1 domain, configuration loaded 1d ago\n"
-        "last reload refused: rrdns.yaml:3:1: no\n"
+        "This server has no nodes to check (act now)\n"
+        "  not ready yet: no queries are being answered\nnot ready, generation 7, 1 domain,"
+        " configuration loaded 1d ago\nlast reload refused: rrdns.yaml:3:1: no\n"
     )
 
 

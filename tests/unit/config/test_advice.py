@@ -32,8 +32,8 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             f"{{server1: {{primary: 192.0.2.11, secondry: 192.0.2.12}}, {BOTH}}}",
             HOSTS,
             [
-                "nodes: server1: no address for the role secondary: mx2.example.com. cannot return"
-                " such a node",
+                "nodes: server1: no address for the role secondary, so mx2.example.com. cannot"
+                " use these nodes",
                 "nodes.server1.secondry: no host uses the role secondry: did you mean secondary?",
             ],
         ),
@@ -68,8 +68,8 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
             " d: {one: 192.0.2.5}, e: {one: 192.0.2.6}}",
             "{mx1: {role: one}, mx2: {role: two}}",
             [
-                "nodes: b, c, d and 1 more: no address for the role two: mx2.example.com. cannot"
-                " return such a node"
+                "nodes: b, c, d and 1 more: no address for the role two, so mx2.example.com."
+                " cannot use these nodes"
             ],
         ),
         ("{a: {one: 192.0.2.11}}", "{mx1: {addresses: 192.0.2.12}}", []),
@@ -101,15 +101,16 @@ def test_milliseconds_without_a_unit_are_told(tmp_path: Path, value: str, said: 
 
 def test_addresses_left_from_an_example_are_told_among_real_ones(tmp_path: Path) -> None:
     nodes = "{a: {primary: 11.0.0.1, secondary: 11.0.0.2}}"
-    words = "reserved for documentation (RFC 5737, RFC 3849)"
+    words = "(reserved for documentation by RFC 5737 and RFC 3849)"
     assert _advice(tmp_path, nodes) == [
-        f"zones.example.com.nameservers.ns1: left over from an example: 198.51.100.53: {words}"
+        "zones.example.com.nameservers.ns1: probably left over from an example:"
+        f" 198.51.100.53 {words}"
     ]
     assert _advice(tmp_path, nodes, server="11.0.0.3") == []
     many = '{a: {primary: [192.0.2.1, 192.0.2.2, "2001:db8::1"], secondary: [11.0.0.1, 127.0.0.1]}}'
     assert _advice(tmp_path, many) == [
-        "nodes.a.primary[0]: left over from an example: 192.0.2.1, 192.0.2.2, 2001:db8::1 and"
-        f" 1 more: {words}"
+        "nodes.a.primary[0]: probably left over from an example: 192.0.2.1, 192.0.2.2,"
+        f" 2001:db8::1 and 1 more {words}"
     ]
 
 

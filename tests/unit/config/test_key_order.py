@@ -35,7 +35,10 @@ def delegated(hosts):
         (zone("main backup"), "set profiles.default.mx"),
         (delegated("[main.example.com, backup.example.com]") + SECONDARY, None),
         (delegated(f"{{b.example.com: {ROLE}, a.example.com: {ROLE}}}"), "delegated.hosts a list"),
-        (zone() + profiles(standard="mx1", premium="mx2"), "use premium: call one default"),
+        (
+            zone() + profiles(standard="mx1", premium="mx2"),
+            "use premium: name one profile 'default'",
+        ),
         (zone() + profiles(standard="mx1", premium="mx1"), None),
         (zone() + profiles(standard="mx1", default="mx2"), None),
         (zone(servers="b.example.net a.example.net"), None),
@@ -46,5 +49,5 @@ def delegated(hosts):
 def test_defaults_that_depend_on_the_order_of_keys(tmp_path, text, remedy):
     path = tmp_path / "rrdns.yaml"
     path.write_text("nodes: {one: 192.0.2.11}\n" + text)
-    warnings = [str(each) for each in load(path).advice if "sorted" in each.message]
+    warnings = [str(each) for each in load(path).advice if "sorts the YAML" in each.message]
     assert [remedy in each for each in warnings] == ([True] if remedy else [])

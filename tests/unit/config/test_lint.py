@@ -144,8 +144,8 @@ def test_an_exchange_that_gets_no_mail(exchange: str, expected: str) -> None:
 
 def test_an_exchange_named_like_a_node() -> None:
     assert findings(MX + TWO_SERVERS, nodes=("MX1", "other")) == [
-        "warning: mx1.example.com. is named like the node mx1:"
-        " an MX host should stand for all nodes"
+        "warning: mx1.example.com. is named like the node mx1: an MX host name should cover all"
+        " nodes, not just one"
     ]
 
 

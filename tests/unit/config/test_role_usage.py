@@ -80,6 +80,6 @@ def test_nodes_without_an_address_for_a_role() -> None:
     nodes = [node("one", "primary"), *others, *beyond]
     hosts = "{a: {role: primary}, b: {role: primary}}"
     assert findings(nodes, hosts, a="one/primary", b="one/primary") == [
-        "warning: two, three, four and 1 more: no address for the role primary:"
-        " a.test., b.test. cannot return such a node"
+        "warning: two, three, four and 1 more: no address for the role primary, so a.test.,"
+        " b.test. cannot use these nodes"
     ]

@@ -88,7 +88,7 @@ def test_errors(tmp_path, health, message):
 
 def test_samples_for_the_postmaster_are_a_warning(tmp_path):
     health = "transaction: {recipient: postmaster@a.test, samples: gtube}"
-    assert any("a person reads" in each.message for each in loaded(tmp_path, health).problems)
+    assert any("is read by a person" in each.message for each in loaded(tmp_path, health).problems)
 
 
 def test_the_settings_survive_the_api(tmp_path):

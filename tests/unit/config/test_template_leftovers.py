@@ -10,19 +10,23 @@ from rrdns.model.errors import Severity
 @pytest.mark.parametrize(
     ("text", "path", "start"),
     [
-        ("server: {state_directory: None}", "server.state_directory", "None is what a template"),
-        ("server: {state_directory: /var/None/a}", "server.state_directory", "None is what"),
-        ("server: {control: <no value>/a.sock}", "server.control", "<no value> is what"),
+        (
+            "server: {state_directory: None}",
+            "server.state_directory",
+            "None looks like an unset template",
+        ),
+        ("server: {state_directory: /var/None/a}", "server.state_directory", "None looks like"),
+        ("server: {control: <no value>/a.sock}", "server.control", "<no value> looks like"),
         ("server: {control: ~/a.sock}", "server.control", "~ is taken literally"),
         ("server: {control: '${RUN}/a.sock'}", "server.control", "${RUN} is taken literally"),
         ("server: {control: $RUN/a.sock}", "server.control", "$RUN is taken literally"),
         ("server: {identity: '{{ name }}'}", "server.identity", "{{ name }} is taken literally"),
-        ("alerts: {mail: [root, None@example.com]}", "alerts.mail[1]", "None is what"),
+        ("alerts: {mail: [root, None@example.com]}", "alerts.mail[1]", "None looks like"),
         ("alerts: {command: [~/page, now]}", "alerts.command[0]", "~ is taken literally"),
-        ("alerts: {url: 'https://a.example/secret/None'}", "alerts.url", "None is what"),
+        ("alerts: {url: 'https://a.example/secret/None'}", "alerts.url", "None looks like"),
         ("server:\n  state_directory:\n", "server.state_directory", "has no value"),
         ("server: {http: , watch: true}", "server.http", "has no value"),
-        ("nodes: {None: {primary: 192.0.2.1}}", "nodes.None", "None is what"),
+        ("nodes: {None: {primary: 192.0.2.1}}", "nodes.None", "None looks like"),
     ],
 )
 def test_a_leftover_is_a_warning(text, path, start):

@@ -33,7 +33,7 @@ def test_a_finding_has_its_place_and_says_what_to_do(text: str, path: str, messa
 
 def test_a_setting_in_the_place_of_a_role() -> None:
     (problem,) = check("rrdns.yaml", "nodes:\n  one: {wieght: 3}\n").problems
-    assert problem.message.endswith("health is a role; did you mean weight?)")
+    assert problem.message.endswith("health is read as a role; did you mean weight?)")
 
 
 def test_parts_without_an_error_are_kept() -> None:

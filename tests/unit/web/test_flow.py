@@ -31,7 +31,7 @@ def drained(number, **changes):
          "Mail flows: 1 of 1 node up, filtering tested with GTUBE and EICAR"),
         ([node(1), node(2, tested=EHLO)],
          "2 of 2 nodes up, tested up to EHLO; whether they accept mail is not tested"),
-        ([node(1, tested=[])], "1 of 1 node up; no SMTP check confirms that"),
+        ([node(1, tested=[])], "1 of 1 node up, but not verified by an SMTP check"),
         ([drained(1), drained(2)],
          "Mail flows, but only through drained nodes: no other node is left"),
         ([node(1, "down", "agent_drain")],
@@ -41,11 +41,11 @@ def drained(number, **changes):
         ([node(1, "down", "busy") | {"state": "up", "override": OVERRIDE}],
          "Mail does not flow: the only node is down"),
         ([node(1, "down", "busy"), node(1, "unknown", "local", address="2001:db8::1")],
-         "Nobody can tell whether mail flows: no address in the answers has passed a check"),
+         "Cannot tell whether mail flows: no address in the answers has passed a check"),
         ([node(1, "down", "unfiltered")],
          "Mail is accepted, but not filtered: no node refuses the test messages"),
         ([node(1, "down", "busy", full=True)],
-         "Mail flows slowly: every node that responds is full"),
+         "Mail flows slowly: every node that responds is overloaded"),
     ],
 )  # fmt: skip
 def test_the_flow_of_mail(entries, text):

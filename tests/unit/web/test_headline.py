@@ -42,7 +42,7 @@ def order(reason: str = "") -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("nodes", "flow", "concerns"),
     [
-        ([], "No node is checked here", []),
+        ([], "This server has no nodes to check", []),
         ([node(1)], "Mail flows: 1 of 1 node up", []),
         ([node(1), node(2)], "Mail flows: 2 of 2 nodes up", []),
         (
@@ -88,7 +88,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1, "down", last=SILENT)],
-            "Nobody can tell whether mail flows: no node answers the checks from this server",
+            "Cannot tell whether mail flows: no node answers the checks from this server",
             [
                 (CRITICAL, "filter1 is down since 15:50 UTC (10m): timeout while connecting"),
                 (
@@ -154,7 +154,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(1, "unknown", last=BLOCKED), node(2, last=BLOCKED)],
-            "Nobody can tell whether mail flows: this server can check none of its 2 nodes",
+            "Cannot tell whether mail flows: this server can check none of its 2 nodes",
             [
                 (
                     CRITICAL,
@@ -165,7 +165,7 @@ def order(reason: str = "") -> dict[str, Any]:
         ),
         (
             [node(n, "down", last=REFUSED) for n in (1, 2)],
-            "Nobody can tell whether mail flows: this server can check none of its 2 nodes",
+            "Cannot tell whether mail flows: this server can check none of its 2 nodes",
             [
                 (
                     CRITICAL,
@@ -195,13 +195,13 @@ def test_full_and_flapping_nodes_are_named():
     found = headline({"nodes": nodes, "hosts": [], **WELL}, NOW)
     assert found.flow == "Mail flows: 3 of 5 nodes up"
     assert [each.text for each in found.concerns] == [
-        "the nodes are under load; full (421) but kept in rotation: filter1",
-        "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails;"
-        " `rrdns node up filter2` ends that",
-        "filter3 is flapping, and held out until the other name servers see it stable;"
-        " `rrdns node up filter3` ends that",
+        "overloaded (421), but kept in rotation because the other nodes are busy too: filter1",
+        "filter2 is flapping, and held out until 16:01:30 UTC (1m30s) if no check fails; `rrdns"
+        " node up filter2` puts it back now",
+        "filter3 is flapping, and held out until the other name servers consider it stable;"
+        " `rrdns node up filter3` puts it back now",
         "filter4 is flapping",
-        "4 nodes are flapping in all",
+        "4 nodes in total are flapping",
     ]
 
 
@@ -215,7 +215,7 @@ def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
         **WELL,
     }
     found = headline(document, NOW)
-    assert found.flow == "Nobody can tell whether mail flows: this server can check no node"
+    assert found.flow == "Cannot tell whether mail flows: this server can check no node"
     assert [each.text for each in found.concerns] == [
         "not ready yet: no queries are being answered",
         why,
@@ -264,7 +264,7 @@ def test_hosts_without_healthy_addresses() -> None:
     found = headline({"nodes": [node(1)], "hosts": hosts, **WELL}, NOW)
     assert [each.text for each in found.concerns] == [
         "mx1.example.com (ipv4, ipv6): failing open, because too few addresses are healthy",
-        "mx2.example.com (ipv4): no healthy address of its own: senders go to the next MX",
+        "mx2.example.com (ipv4): no healthy address of its own, so senders go to the next MX",
     ]
 
 

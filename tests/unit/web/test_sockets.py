@@ -48,8 +48,8 @@ def test_a_busy_port_is_one_clear_line() -> None:
     with pytest.raises(StartError) as caught:
         bind_tcp(taken)
     assert str(caught.value) == (
-        f"cannot serve HTTP on {taken}: another program listens there;"
-        " set server.http to another address and port, or to null to disable HTTP"
+        f"cannot serve HTTP on {taken}: another program is listening there; set server.http to"
+        " another address and port, or to null to disable HTTP"
     )
     bound.close()
 

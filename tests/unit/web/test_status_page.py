@@ -122,7 +122,7 @@ def test_trouble_has_a_banner() -> None:
     calm = read(make_view(one, states=states)).text
     for word in ("healthy", "forced", "refused"):
         assert word not in calm
-    assert "1 of 1 node up; no SMTP check confirms that. all is well" in calm
+    assert "1 of 1 node up, but not verified by an SMTP check. all is well" in calm
     down = {"192.0.2.11": Health.DOWN}
     open_to_all = read(make_view(one, out=down, failopen=True)).text
     assert "mx1.example.com (ipv4): failing open, because too few" in open_to_all
@@ -192,8 +192,8 @@ def test_of_very_many_nodes_those_in_trouble_are_shown() -> None:
     assert f"{last.address}:25 down" in reader.text
     assert "20 more: see /api/v1/status" in reader.text
     assert reader.text.startswith(
-        "(warning) rrdns rrdns 519 of 520 nodes up; no SMTP check confirms that."
-        " warning server519 is down since 15:59 UTC (1m)"
+        "(warning) rrdns rrdns 519 of 520 nodes up, but not verified by an SMTP check. warning"
+        " server519 is down since 15:59 UTC (1m)"
     )
 
 

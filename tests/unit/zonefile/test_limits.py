@@ -46,7 +46,7 @@ def test_includes_nest_ten_deep():
     files = {f"f{n}": f"$INCLUDE f{n + 1}\n" for n in range(1, 11)}
     assert errors(read("$INCLUDE f2\n", **files, f11="")) == []
     assert errors(read("$INCLUDE f1\n", **files, f11="")) == [
-        "f10:1:1: $INCLUDE goes deeper than 10 files: $INCLUDE f11"
+        "f10:1:1: $INCLUDE is nested deeper than 10 files: $INCLUDE f11"
     ]
 
 

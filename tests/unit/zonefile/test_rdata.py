@@ -48,11 +48,11 @@ def test_rdata(rrtype: str, text: str, wire: bytes) -> None:
         ("TYPE65280", "4 0A000001", "invalid TYPE65280 record data: "),
         ("TYPE65280", "\\# 5 0A000001", "invalid TYPE65280 record data: "),
         ("A", "\\# 5 C000020101", "invalid A record data: "),
-        ("OPT", "", "OPT is not a type that a zone can hold"),
-        ("ANY", "x", "ANY is not a type that a zone can hold"),
-        ("AXFR", "x", "AXFR is not a type that a zone can hold"),
-        ("TYPE0", "\\# 0", "TYPE0 is not a type that a zone can hold"),
-        ("TYPE129", "\\# 0", "TYPE129 is not a type that a zone can hold"),
+        ("OPT", "", "OPT is not a record type that a zone can contain"),
+        ("ANY", "x", "ANY is not a record type that a zone can contain"),
+        ("AXFR", "x", "AXFR is not a record type that a zone can contain"),
+        ("TYPE0", "\\# 0", "TYPE0 is not a record type that a zone can contain"),
+        ("TYPE129", "\\# 0", "TYPE129 is not a record type that a zone can contain"),
     ],
 )
 def test_what_is_no_rdata(rrtype: str, text: str, message: str) -> None:

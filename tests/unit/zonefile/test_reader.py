@@ -75,7 +75,7 @@ OUTSIDE = "www.other. is outside the zone zone.test."
     [
         ("www.other. A 192.0.2.1", [(1, OUTSIDE)]),
         ("$ORIGIN other.\nwww A 192.0.2.1", [(2, OUTSIDE)]),
-        ("a OPT \\# 0", [(1, "OPT is not a type that a zone can hold")]),
+        ("a OPT \\# 0", [(1, "OPT is not a record type that a zone can contain")]),
         ("a 2147483648 A 192.0.2.1",
          [(1, "the TTL 2147483648 is over 2147483647 (RFC 2181, section 8),"
               " so it is treated as 0")]),
@@ -90,7 +90,8 @@ OUTSIDE = "www.other. is outside the zone zone.test."
         ("$TTL soon", [(1, "$TTL needs a number of seconds, or a time such as 1h: $TTL soon")]),
         ("$ORIGIN", [(1, "the line is incomplete: $ORIGIN")]),
         ("$BIND x",
-         [(1, "no such directive: there are $TTL, $ORIGIN, $INCLUDE and $GENERATE: $BIND x")]),
+         [(1, "unknown directive: the valid ones are $TTL, $ORIGIN, $INCLUDE and $GENERATE:"
+              " $BIND x")]),
         ("a CH TXT x", [(1, "the class CH is not served: only IN is: a CH TXT x")]),
         ("bad A 192.0.2.256", [(1, "this is not an IPv4 address: bad A 192.0.2.256")]),
         (f"a A {'b' * 80}", [(1, f"this is not an IPv4 address: a A {'b' * 56}...")]),
@@ -211,7 +212,9 @@ def test_ttls_are_those_of_the_file(text: str, records: list[str]) -> None:
 
 def test_a_record_before_any_ttl_is_told() -> None:
     (problem,) = whole("a. A 192.0.2.1").problems
-    assert problem.message.startswith("no TTL is stated up to here: begin the file with $TTL 3600")
+    assert problem.message.startswith(
+        "this record has no TTL, and no default is set: begin the file with $TTL 3600"
+    )
 
 
 @pytest.mark.parametrize(
@@ -297,7 +300,7 @@ def test_what_is_of_no_dns_type_is_told_apart() -> None:
     assert to_text(owner) == "a.test."
     assert special in found.problems
     assert special.message.startswith("ALIAS at ")
-    assert special.message.endswith("is not a DNS type: give the name A and AAAA records")
+    assert special.message.endswith("is not a DNS type: replace it with A and AAAA records")
     assert [type_text(each.rrset.rrtype) for each in found.rrsets] == ["SOA", "A"]
     # Route 53 exports an ALIAS record with the class AWS.
     found = whole(f"a.test. {SOA}\n@ 300 AWS ALIAS A d1.cdn.test. Z2FDTNDATAQYW2 false\n")
@@ -306,7 +309,7 @@ def test_what_is_of_no_dns_type_is_told_apart() -> None:
     found = whole(f"$ORIGIN a.test.\n@ {SOA}\n@\t600\t IN \tA\tParked\nwww A 192.0.2.1\n")
     ((owner, special),) = found.specials
     assert special.message.startswith(
-        "A at a.test. is a GoDaddy placeholder, not an address: give "
+        "A at a.test. is a GoDaddy placeholder, not an address: replace "
     )
     assert [type_text(each.rrset.rrtype) for each in found.rrsets] == ["SOA", "A"]
 
@@ -367,7 +370,7 @@ def test_a_time_has_units(text: str, found: int | None) -> None:
 
 def test_a_record_has_the_default_else_the_last_ttl() -> None:
     ttls = Ttls()
-    with pytest.raises(ValueError, match="no TTL is stated up to here"):
+    with pytest.raises(ValueError, match="this record has no TTL, and no default is set"):
         ttls.of(None, A, b"")
     assert [ttls.of(60, TYPE_NUMBERS["SOA"], SOA_RDATA), ttls.of(None, A, b"")] == [60, 60]
     ttls.default = 70

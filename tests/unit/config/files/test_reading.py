@@ -108,7 +108,7 @@ def test_what_hangs_is_given_up(directory: Path, monkeypatch: pytest.MonkeyPatch
     os.mkfifo(pipe)
     reader = Reader()
     reader.read_ahead([pipe])
-    assert reader.read(pipe)[1].failure == "it gave nothing for 0.05 s"
+    assert reader.read(pipe)[1].failure == "reading timed out after 0.05 s"
     monkeypatch.setattr(reading, "stamp", lambda _: Path(pipe).read_bytes())
     monkeypatch.setattr(reading, "find", lambda _: Path(pipe).read_bytes())
     assert reader.stamps([pipe]) == [None]
@@ -126,8 +126,8 @@ def test_a_directory_whose_files_hang_is_given_up(
         os.mkfifo(pipe)
     reader = Reader()
     failures = [reader.read(pipe)[1].failure for pipe in pipes]
-    given_up = "other files beside it gave nothing"
-    assert failures == ["it gave nothing for 0.05 s"] * 5 + [given_up] * 2
+    given_up = "skipped, because other reads in its directory timed out"
+    assert failures == ["reading timed out after 0.05 s"] * 5 + [given_up] * 2
     # Batch reading also skips the files of a directory in which too many reads timed out.
     reader.read_ahead([str(directory / "a.zone")])
     assert reader.read(str(directory / "a.zone"))[1].failure == given_up

@@ -211,7 +211,9 @@ async def test_whatever_ends_a_watch_is_told_once_and_files_are_followed(
             stage.main.write_text(text)
             assert (await stage.next())[0] == text
     lines = [line for line in caplog.messages if "event=watch_failed" in line]
-    assert lines == [f"event=watch_failed: {told}; the files are looked at again soon"]
+    assert lines == [
+        f"event=watch_failed: {told}; watching the configuration files will be retried soon"
+    ]
 
 
 async def test_a_reload_that_fails_does_not_end_the_watch(

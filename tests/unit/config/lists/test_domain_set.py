@@ -19,7 +19,7 @@ from rrdns.model.names import from_text, to_text
 from rrdns.model.zones import Profile
 
 PROFILES = {name: Profile(name, contents("", "test.")) for name in ("default", "parked")}
-OWN = {from_text("own.test."): "is a zone of its own here"}
+OWN = {from_text("own.test."): "is already configured as a zone"}
 
 
 class _Result:
@@ -96,7 +96,7 @@ def test_an_item_that_gives_no_domain() -> None:
         "error: there is no profile other: the profiles are default, parked"
     ]
     (told,) = _Result("- {profile: default}\n").said
-    assert told.startswith("error: this item has no domain: give it names, file, ")
+    assert told.startswith("error: this item has no source of domains: set names, file, ")
     assert _Result("- {file: gone}\n", gone=None).said == ["error: cannot read gone: No such file"]
     (told,) = _Result("- {file: list}\n", list="\n").said
     assert told.startswith("warning: there is no domain in this file")
@@ -107,15 +107,15 @@ def test_a_name_that_stands_twice_keeps_its_first_profile() -> None:
     result = _Result(items, list="b.test\na.test\nown.test\n")
     assert result.domains == {"a.test.": "default", "b.test.": "parked"}
     assert result.said == [
-        "warning: a.test stands already at domains[0].names[0] (line 2): remove one"
+        "warning: a.test is already listed at domains[0].names[0] (line 2): remove one"
     ]
     assert result.bad_lines == [
         (
             2,
-            "a.test has already the profile default at domains[0].names[0] (line 2):"
-            " keep one of the two",
+            "a.test already has the profile default at domains[0].names[0] (line 2): keep one of"
+            " the two",
         ),
-        (3, "own.test is a zone of its own here: remove it"),
+        (3, "own.test is already configured as a zone: remove it"),
     ]
 
 
@@ -124,7 +124,7 @@ def test_of_many_bad_lines_the_first_are_told_and_the_number_of_all() -> None:
     assert len(result.bad_lines) == MAX_TOLD + 1
     assert result.bad_lines[-1] == (
         MAX_TOLD + 1,
-        f"{MAX_TOLD + 1} bad lines in all, of which the first {MAX_TOLD} are told",
+        f"{MAX_TOLD + 1} bad lines in all; only the first {MAX_TOLD} are shown",
     )
 
 
@@ -140,8 +140,8 @@ def test_a_server_leaves_out_a_name_that_a_zone_has_wherever_it_stands(tmp_path:
 
 def test_websites_without_their_domain_are_told_once() -> None:
     said = _Result("- {file: list}", list="www.a.test\nb.test\nwww.b.test\nwww.c.test\n").said
-    (told,) = [line for line in said if "is a website" in line]
-    assert "www.a.test is a website, and mail goes to a.test" in told
+    (told,) = [line for line in said if "looks like a website" in line]
+    assert "www.a.test looks like a website; its mail domain a.test" in told
     assert "(2 such names in all)" in told
     assert _Result("- {file: list}", list="b.test\nwww.b.test\n").said == []
 
@@ -151,4 +151,4 @@ def test_a_list_of_another_kind_is_told_once() -> None:
     assert result.domains == {}
     ((line, message),) = result.bad_lines
     assert line == 1
-    assert "this is JSON, and a list has a domain a line" in message
+    assert "this is JSON, but a list needs one domain per line" in message

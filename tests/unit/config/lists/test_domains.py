@@ -250,7 +250,7 @@ def test_a_domain_under_two_profiles_names_both(tmp_path: Path) -> None:
         load(path)
     (problem,) = caught.value.problems
     assert problem.path == "domains[1].names[0]"
-    assert "has already the profile default" in problem.message
+    assert "already has the profile default" in problem.message
     assert f"{tmp_path / 'domains.txt'}:2" in problem.message
 
 
@@ -272,7 +272,7 @@ def test_more_profiles_or_names_than_there_are_numbers_for(
     (problem,) = caught.value.problems
     assert (problem.path, problem.message) == (
         "domains[1]",
-        "too much: more than 1 profiles have domains",
+        "limit exceeded: more than 1 profiles have domains",
     )
 
 
@@ -313,7 +313,7 @@ def test_a_line_of_any_length_is_one_fault() -> None:
         assert [to_text(name) for name in found.names] == ["a.test.", "b.test."]
         ((line, message),) = found.errors
         assert line == 2
-        assert "write a domain a line" in message
+        assert "write one domain per line" in message
         assert len(message) < 200
     assert len(_parsed(b"a.test\n" + b"x" * 100_000).errors) == 1
     ((_, message),) = _parsed(b"a.test\n'b.test'x'\n").errors

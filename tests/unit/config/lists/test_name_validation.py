@@ -12,7 +12,7 @@ from rrdns.model.zones import Profile
 DEFAULT, PARKED = (Profile(name, contents("", "test.")) for name in ("default", "parked"))
 PROFILES = {"default": DEFAULT, "parked": PARKED}
 ONE, TWO, ZONE = (from_text(f"{name}.test.") for name in ("one", "two", "zone"))
-TAKEN = {ZONE: "is a zone of its own here"}
+TAKEN = {ZONE: "is already configured as a zone"}
 
 
 def test_good_names_count_and_odd_ones_are_told() -> None:
@@ -22,8 +22,8 @@ def test_good_names_count_and_odd_ones_are_told() -> None:
     assert odd.count == 3
     assert odd.first[0].startswith("line 2: ")
     assert odd.first[1:] == [
-        "zone.test is a zone of its own here: remove it",
-        "one.test has the profile default, too, which comes first",
+        "zone.test is already configured as a zone: remove it",
+        "one.test is also listed with the profile default, which takes precedence",
     ]
 
 
@@ -36,7 +36,7 @@ def test_another_sources_domains_with_another_profile_are_told() -> None:
     }
     odd = Odd()
     note_contested(odd, lists, "panel", DomainMap.of({ONE: PARKED, TWO: DEFAULT, ZONE: PARKED}))
-    assert odd.first == ["one.test has the profile default, by configuration"]
+    assert odd.first == ["one.test already has the profile default from configuration"]
 
 
 def test_a_list_shares_the_memory_of_the_one_before() -> None:
@@ -51,20 +51,20 @@ def test_a_list_shares_the_memory_of_the_one_before() -> None:
 def test_domains_of_a_profile_that_is_not_there() -> None:
     domains, odd = read_texts({"gone": b"one.test\ntwo.test\n"}, PROFILES, "default", {})
     assert (len(domains), odd.count) == (0, 2)
-    assert odd.first == ["there is no profile gone: the second column has it for 2 names"]
+    assert odd.first == ["there is no profile gone (named in the second column for 2 domains)"]
     _, odd = read_texts({"one.test": b"1\n"}, PROFILES, "default", {})
-    assert odd.first == ["one.test stands in the second column: have the domains in the first one"]
+    assert odd.first == ["one.test is in the second column: put the domains in the first column"]
 
 
 @pytest.mark.parametrize(
     ("line", "why"),
     [
-        ("#N/A", "a formula found nothing"),
-        ("#BEZUG! ", "a formula found nothing"),
+        ("#N/A", "a spreadsheet formula"),
+        ("#BEZUG! ", "a spreadsheet formula"),
         ("NULL", "null instead of a name"),
         ("\\N", "null instead of a name"),
-        ("Domain name", "the heading of a column"),
-        ("domains", "the heading of a column"),
+        ("Domain name", "a column heading"),
+        ("domains", "a column heading"),
         ('"\x1b[31ma.test"', '"?[31ma.test" is in quotes'),
     ],
 )
@@ -97,7 +97,7 @@ def test_the_website_of_a_domain_that_is_not_there_is_told() -> None:
     lists = {"api": DomainMap.of({ONE: DEFAULT})}
     names = ["www.one.test", "www.two.test", "www.three.test", "three.test"]
     (said,) = read_change(names, DEFAULT, "api", lists, {}, {}).warnings
-    assert said == "www.two.test is a website, and mail goes to two.test, which is not listed"
+    assert said == "www.two.test looks like a website; its mail domain two.test is not listed"
 
 
 def test_a_change_removes_what_is_there() -> None:
@@ -111,7 +111,7 @@ def test_what_is_removed_here_and_stands_elsewhere_is_told() -> None:
     lists = {"domains.txt": DomainMap.of({ONE: PARKED}), "api": DomainMap.of({ONE: PARKED})}
     done = read_change(["one.test"], None, "api", lists, {}, {})
     assert (done.changed, done.refused) == ({ONE: None}, [])
-    assert done.warnings == ["one.test stays: it comes from domains.txt, too"]
+    assert done.warnings == ["one.test is still served, because domains.txt also lists it"]
 
 
 def test_what_another_source_says_stands() -> None:
@@ -119,7 +119,7 @@ def test_what_another_source_says_stands() -> None:
     (refused,) = read_change(["one.test"], DEFAULT, "api", lists, {}, {}).refused
     assert refused == (
         "one.test",
-        "it has the profile parked already, by domains.txt",
+        "it already has the profile parked from domains.txt",
     )
     (refused,) = read_change(["one.test"], None, "api", lists, {}, {}).refused
     assert refused == ("one.test", "it comes from domains.txt: remove it there")

@@ -23,7 +23,7 @@ def test_names_between_a_zone_and_its_hosts_would_hide_the_hosts() -> None:
     reason = "would hide the host mx.a.example.com. of the zone example.com."
     hiding = {from_text(MX): reason, from_text("a.example.com."): reason}
     assert hiding_names(ZONES) == hiding
-    assert taken_names(ZONES) == hiding | {APEX: "is a zone of its own here"}
+    assert taken_names(ZONES) == hiding | {APEX: "is already configured as a zone"}
 
 
 def test_no_domain_takes_a_record_of_our_own_away() -> None:
@@ -37,7 +37,7 @@ moved NS ns.elsewhere.test.
     taken = taken_names({APEX: contents(text, "example.com.")})
     # A name that is delegated to the zone's own name servers is not reserved: the delegation exists
     # so that it can be a filtered domain.
-    assert taken == {APEX: "is a zone of its own here"} | {
+    assert taken == {APEX: "is already configured as a zone"} | {
         from_text(f"{name}.example.com."): "would hide records of the zone example.com."
         for name in ("ns1", "*.w", "w", "_dmarc.shop", "shop", "moved")
     }
@@ -45,7 +45,7 @@ moved NS ns.elsewhere.test.
 
 def test_zones_in_force_take_their_names_whether_packed_or_not() -> None:
     zones = ZoneMap({APEX: Zone(APEX, ZONES[APEX])}).changed({SHOP: Zone(SHOP, PLAIN, WHOLE)})
-    assert taken_by(zones) == taken_names(ZONES) | {SHOP: "is a zone of its own here"}
+    assert taken_by(zones) == taken_names(ZONES) | {SHOP: "is already configured as a zone"}
 
 
 def test_a_zone_for_the_root_takes_no_domain() -> None:

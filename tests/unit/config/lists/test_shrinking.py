@@ -87,7 +87,7 @@ def test_zones_and_domains_that_vanish_from_a_configuration(tmp_path: Path) -> N
     with_whole = replace(full, zones={**zones, one.apex: one}, profiles={"default": PROFILE})
     assert lost(with_whole, with_whole) == []
     assert [each.message.partition(";")[0] for each in lost(with_whole, full)] == [
-        "zone_files: all whole zones are gone"
+        "zone_files: all hosted zones are gone"
     ]
     assert Counts.of(with_whole) == Counts(zones=31, whole_zones=1, domains=30)
     none = replace(full, zones={}, domains={})

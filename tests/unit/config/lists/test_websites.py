@@ -8,6 +8,6 @@ def test_a_website_without_its_domain_is_told() -> None:
     listed = [from_text(name) for name in ("www.a.test", "www.b.test", "b.test", "www.test", "x.y")]
     found = websites(listed, dict.fromkeys(listed, 1).get)
     assert found == listed[:1]
-    said = "www.a.test is a website, and mail goes to a.test, which is not listed"
+    said = "www.a.test looks like a website; its mail domain a.test is not listed"
     assert about_websites(found) == said
     assert about_websites(found * 3) == f"{said} (3 such names in all)"
