@@ -74,7 +74,7 @@ def test_what_a_server_would_not_answer_is_left_out_alone(rrdns: Rrdns, zone_fil
     result = rrdns("import-zone", str(zone_file))
     assert result.exit_code == 0
     assert "www.example.com. TXT is left out: the name has a CNAME" in result.stderr
-    assert "example.com. SOA is left out: a zone has one SOA" in result.stderr
+    assert "example.com. SOA is left out: a zone can have only one SOA" in result.stderr
     # Cloudflare exports an automatic TTL as 1, which the import changes to 300.
     assert "a TTL of 1 means 'automatic' at the provider: changed to 300" in result.stderr
     assert "- {type: A, ttl: 300, values: [192.0.2.9]}" in result.stdout
