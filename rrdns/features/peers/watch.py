@@ -71,6 +71,8 @@ class OtherWatch:
         self._patience = patience
         self.opened = tuple(opened)
         self._failures = 0
+        # Set together with `state`, so that a difference cannot count as confirmed but unreported.
+        self._has_unconfirmed = bool(self.opened)
 
     @property
     def is_well(self) -> bool:
@@ -82,7 +84,7 @@ class OtherWatch:
         """Whether the last round is conclusive: no failure or difference awaits confirmation."""
         if self._failures:
             return self._failures >= _SILENT_LOOKS
-        return len(self._settled()) == len(self.opened)
+        return not self._has_unconfirmed
 
     async def look(self, random_samples: Sequence[float], gone: Iterable[Question] = ()) -> None:
         """Compare all zones and hosts, and the domains picked by `random_samples` (0 to 1).
@@ -122,7 +124,8 @@ class OtherWatch:
                 before = [each for each in self.opened if each.question == question]
                 opened += _followed(before, unlike[-1])
         self.opened = tuple(opened)
-        settled = self._settled()
+        settled = [each for each in opened if now - each.since >= self._patience(each)]
+        self._has_unconfirmed = len(settled) < len(opened)
         asked = {each.question for each in settled}
         reported = list(_without_redundant(each for each in unlike if each.question in asked))
         asked = {each.question for each in reported}
@@ -131,10 +134,6 @@ class OtherWatch:
             tuple(map(_difference, reported)),
             sorted({about for each in settled if each.question in asked for about in each.about}),
         )
-
-    def _settled(self) -> list[Open]:
-        now = time.monotonic()
-        return [each for each in self.opened if now - each.since >= self._patience(each)]
 
     def _set_state(
         self,

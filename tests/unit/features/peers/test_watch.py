@@ -35,6 +35,8 @@ async def test_a_difference_counts_after_its_time_and_ends(tmp_path: Path) -> No
         assert watch.state is not None
         assert (watch.state.state, watch.is_sure, watch.is_well) == (OtherState.SAME, False, False)
         patience = 0.0
+        # The waiting time has ended, but `state` still says SAME: `rrdns compare` must query again.
+        assert not watch.is_sure
         asked = other.asked
         await watch.look_again()
         # A recheck sends two queries: one for reachability, and one for the known difference.
