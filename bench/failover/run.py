@@ -90,15 +90,15 @@ def section(found: Mapping[str, Mapping[Kind, Seen]], patience: float) -> Sectio
         "",
         f'"Not within {patience:g} s" means that the benchmark stopped waiting, and then had no'
         " recovery to time. With its defaults, gdnsd needs ten failed checks, or about 100 s. The"
-        " gdnsd and PowerDNS checks in this table only connect, so they never detect a 421"
-        " greeting or a hung node.",
+        " gdnsd and PowerDNS checks in this table only connect, so they miss a 421 greeting,"
+        " and a hung node as long as its listen queue has room.",
     ]
     figures = {
-        f"{direction}/{kind.value}/{name}": max(times)
+        f"{direction}/{kind.value}/{name}": max(_with_infinity(values))
         for name, own in found.items()
         for kind, seen in own.items()
         for direction, values in (("out", seen.out), ("back", seen.back))
-        if (times := [one for one in values if one is not None])
+        if values
     }
     headlines = [_headline(found, kind, patience) for kind in kinds]
     return Section("failover", TITLE, lines, figures, headlines=headlines)
@@ -121,9 +121,13 @@ def _headline(found: Mapping[str, Mapping[Kind, Seen]], kind: Kind, patience: fl
     return Headline(f"Failover of a {WORDS[kind]}", cells, note)
 
 
+def _with_infinity(values: Sequence[float | None]) -> list[float]:
+    """Count a trial that timed out as infinitely long, so that it cannot meet a goal."""
+    return [math.inf if one is None else one for one in values]
+
+
 def _median(values: Sequence[float | None], patience: float) -> str:
-    """Format the median; a trial that the benchmark gave up on counts as the longest."""
-    middle = median(math.inf if one is None else one for one in values)
+    middle = median(_with_infinity(values))
     return f"not within {patience:g} s" if math.isinf(middle) else f"{middle:.1f} s"
 
 

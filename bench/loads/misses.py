@@ -11,7 +11,7 @@ from bench.loads.dnsperf import Answered
 from bench.loads.flood import Flood, Flooding
 from bench.measure.control import ask
 from bench.measure.running import Round, Running
-from bench.report.tables import display
+from bench.report.tables import display, markdown_table
 
 _START_SECONDS = 0.5  # time for the flood's Python process to start
 _OVERLAP_SECONDS = 1.0  # the flood starts before the ordinary queries and ends after them
@@ -69,11 +69,11 @@ def flood_table(rounds: Mapping[str, Mapping[str, Sequence[Flooded]]]) -> list[s
     A flood query that was neither answered nor counted as dropped was either ignored by the server
     or lost in a socket buffer.
     """
-    lines = [
-        "| server | flood | ordinary answers/s | ordinary lost | mean latency, ms | cores used"
-        " | flood sent/s | flood answered/s | dropped by rrdns/s |",
-        "|---|---|--:|--:|--:|--:|--:|--:|--:|",
+    heads = [
+        *("server", "flood", "ordinary answers/s", "ordinary lost", "mean latency, ms"),
+        *("cores used", "flood sent/s", "flood answered/s", "dropped by rrdns/s"),
     ]
+    rows = []
     for name, by_kind in rounds.items():
         for kind, own in by_kind.items():
             good = [one.good.answered for one in own]
@@ -92,8 +92,10 @@ def flood_table(rounds: Mapping[str, Mapping[str, Sequence[Flooded]]]) -> list[s
                     ]
                 ),
             ]
-            lines.append(f"| {' | '.join(cells)} |")
-    return lines
+            rows.append(cells)
+    if all(row[-1] == "-" for row in rows):
+        heads, rows = heads[:-1], [row[:-1] for row in rows]
+    return markdown_table(heads, rows, 2)
 
 
 def kept(by_kind: Mapping[str, Sequence[Flooded]]) -> float:

@@ -1,6 +1,7 @@
 """The performance goals of rrdns, and the rule that decides whether a run meets them."""
 
 import enum
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
@@ -24,6 +25,8 @@ class Goal:
 
     def shown(self, value: float) -> str:
         """Format a value with its unit; add decimals if it would round to the limit."""
+        if math.isinf(value):
+            return "timed out"
         digits = self.digits
         while value != self.limit and round(value, digits) == self.limit and digits < 4:
             digits += 1

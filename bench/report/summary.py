@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from bench.report.tables import Headline, Section, display, markdown_table
+from bench.report.tables import Headline, Section, display, markdown_table, ratio_digits
 
 _COLUMNS = ("rrdns", "gdnsd", "PowerDNS", "NSD")
 # Section keys, in the order of their rows. Rows of other sections come last.
@@ -50,9 +50,9 @@ def _cpu_rows(section: Section) -> list[Headline]:
         return []
     cells = {"rrdns": f"{section.bars['rrdns']:.1f} µs"}
     for server in ("gdnsd", "powerdns", "nsd"):
-        name = f"rrdns/{server}"
-        if name in section.figures:
-            cells[display(server)] = f"ratio {section.figures[name]:.2f}"
+        ratio = section.figures.get(f"rrdns/{server}")
+        if ratio is not None:
+            cells[display(server)] = f"ratio {ratio:.{ratio_digits(ratio)}f}"
     return [Headline(f"CPU per {_CPU_LOADS[section.key]}", cells, _CPU_NOTE)]
 
 

@@ -69,6 +69,11 @@ def with_spread(samples: Sequence[float], digits: int = 2) -> str:
     return f"{middle} ({found[0]:,.{digits}f} to {found[1]:,.{digits}f})" if found else middle
 
 
+def ratio_digits(ratio: float) -> int:
+    """Return the decimals to print for a ratio, so that a small one does not appear as zero."""
+    return 3 if ratio < 0.1 else 2
+
+
 def relative(samples: Sequence[float], baseline: Sequence[float]) -> list[float]:
     """Divide each sample by the median of the baseline, for rounds that cannot be paired."""
     middle = median(baseline)
@@ -121,13 +126,17 @@ def table(rounds: Mapping[str, Sequence[Round]], subjects: Sequence[str]) -> lis
             f"{median(one.cpu_seconds / one.answered.seconds for one in own):.0%}",
             with_spread([one.cpu_us_per_query for one in own]),
             *(
-                "-" if subject == name else with_spread(cpu_ratios(rounds[subject], own))
+                "-" if subject == name else _ratio_cell(cpu_ratios(rounds[subject], own))
                 for subject in present
             ),
         ]
         for name, own in rounds.items()
     ]
     return markdown_table(heads, rows)
+
+
+def _ratio_cell(ratios: Sequence[float]) -> str:
+    return with_spread(ratios, ratio_digits(median(ratios)))
 
 
 def compared(

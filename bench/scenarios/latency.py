@@ -53,7 +53,8 @@ def at_half_of_the_maximum(options: Options) -> list[Section]:
     lines = [
         "Each server gets half of its own maximum rate, and then a common rate: half of the maximum"
         " of rrdns or NSD, whichever is lower. The load generator limits the maximum of the fastest"
-        f" servers. Medians of {len(rounds['own'][_SUBJECT])} rounds.",
+        " servers. Lost queries are not part of the percentiles."
+        f" Medians of {len(rounds['own'][_SUBJECT])} rounds.",
         "",
         *markdown_table(heads, rows, 2),
     ]

@@ -26,7 +26,8 @@ def mix(options: Options) -> list[Section]:
     stream = Stream(options.seconds, options.clients)
     method = (
         "Five queries in rotation: the A records of four MX hosts, and a customer's MX records."
-        f" The client sends them in batches and keeps {stream.window} in flight."
+        f" The client sends them in batches and keeps {stream.window} in flight. Core usage can"
+        " exceed 100% for a slow server, because it answers the last queries after the round ends."
     )
     rounds = _by_client(options, QUERIES, stream, _with_echo(options))
     return [compared("mix", "UDP at full load", rounds, SUBJECTS, method)]

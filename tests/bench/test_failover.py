@@ -1,6 +1,7 @@
 """The failover benchmark: its trials, the servers' configurations, and its tables."""
 
 import json
+import math
 import time
 from pathlib import Path
 from typing import Any
@@ -12,6 +13,7 @@ from bench.failover.contestants import CONTESTANTS, Contestant
 from bench.failover.events import Kind, addresses
 from bench.failover.run import read, section, shown
 from bench.failover.watching import Asker, Plan, Seen, watch
+from bench.report.goals import Verdict, outcomes
 from rrdns.config.files.loader import load
 from rrdns.model.index import targets_of
 
@@ -128,7 +130,15 @@ def test_the_table_has_two_lines_a_failure_and_a_column_a_server() -> None:
         "back/death/rrdns": 3.0,
         "out/stop/rrdns": 20.0,
         "back/stop/rrdns": 1.0,
+        "out/death/gdnsd": math.inf,
+        "out/stop/gdnsd": math.inf,
     }
+
+
+def test_one_trial_that_times_out_misses_the_goal() -> None:
+    (outcome,) = outcomes([section({"rrdns": {Kind.DEATH: Seen([1.0, None])}}, 40.0)])
+    assert outcome.verdict is Verdict.MISSED
+    assert outcome.goal.shown(outcome.value) == "timed out"
 
 
 def test_the_summary_gives_default_and_tuned_times_and_mentions_the_ttl() -> None:
