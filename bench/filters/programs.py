@@ -71,7 +71,8 @@ def _for_all_name_servers(path: str) -> str:
 def postfix(directory: Path, listeners: str, settings: Mapping[str, str]) -> list[str]:
     """Configure Postfix; `listeners` are lines of master.cf, and `settings` override main.cf.
 
-    By default, all mail that the manual's settings do not discard goes to `mail/mailbox`.
+    By default, all mail that the manual's settings do not discard goes to `mail/mailbox`. The
+    command needs one more option to keep its output: -s, or -i as the first process of a namespace.
     """
     master = _postfix_daemons() / "master"
     for name in ("etc", "spool/pid", "data", "mail"):
@@ -112,7 +113,7 @@ def postfix(directory: Path, listeners: str, settings: Mapping[str, str]) -> lis
     main_cf = "".join(f"{key} = {value}\n" for key, value in main.items())
     write_backdated(directory / "etc/main.cf", main_cf)
     write_backdated(directory / "etc/master.cf", listeners + _SERVICES)
-    return [str(master), "-c", str(directory / "etc"), "-s"]
+    return [str(master), "-c", str(directory / "etc")]
 
 
 def write_backdated(path: Path, text: str) -> None:

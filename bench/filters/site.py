@@ -133,7 +133,7 @@ class Site:
         customer = directory / "customer"
         listener = f"{CUSTOMER_SERVER}:25 inet n - n - - smtpd\n"
         command = programs.postfix(customer, listener, {"virtual_mailbox_maps": "static:inbox/"})
-        self._daemons["customer"] = Daemon(command, customer, 25, CUSTOMER_SERVER)
+        self._daemons["customer"] = Daemon([*command, "-s"], customer, 25, CUSTOMER_SERVER)
         self.inbox = customer / "mail/inbox/new"
 
     def free_port(self) -> int:
@@ -208,7 +208,7 @@ class Site:
             "notify_classes": "",
         }
         listeners = f"{address}:25 inet n - n - {listener}\n{services}"
-        command = programs.postfix(directory, listeners, relaying | settings)
+        command = [*programs.postfix(directory, listeners, relaying | settings), "-s"]
         resolver = Resolver(f"127.0.53.{number}")
         resolv_conf = directory / "resolv.conf"
         resolv_conf.write_text(f"nameserver {resolver.address}\n")

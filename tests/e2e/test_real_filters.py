@@ -21,10 +21,11 @@ from support.machines.netns import Namespace, namespace
 from support.machines.processes import background
 from support.machines.programs import require_program
 from support.servers.serving import configuration, rrdns, serving
-from support.smtp.filter_nodes import CUSTOMER_DOMAIN, Daemon, from_manual, postfix, rspamd
+from support.smtp.filter_nodes import Daemon, postfix, rspamd
 from support.waiting import wait_until
 from support.wire.asking import Dig
 
+from bench.filters.programs import CUSTOMER_DOMAIN, from_manual
 from tools.fences import ROOT
 
 NAME_SERVER = "198.51.100.53"
