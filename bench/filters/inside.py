@@ -45,6 +45,8 @@ def measure(directory: Path, plan: Plan) -> dict[str, Result]:
             results[name] = Result(excluded=f"{error} is not installed")
         else:
             events.append(event)
+    if not nodes:
+        return results
     site.start()
 
     with ThreadPoolExecutor(len(nodes) + 1) as pool:

@@ -98,7 +98,13 @@ def _rspamd(
 
 
 def _spam_rule(pattern: str) -> Callable[[Daemon], object]:
-    return lambda milter: (milter.directory / "phrases").write_text(f"/{pattern}/\n")
+    def replace_rule(milter: Daemon) -> None:
+        # Atomically, so that rspamd never reads a half-written map.
+        new = milter.directory / "phrases.new"
+        new.write_text(f"/{pattern}/\n")
+        new.replace(milter.directory / "phrases")
+
+    return replace_rule
 
 
 def _rspamd_scanner(name: str, event: Callable[[Daemon], object]) -> Build:
@@ -293,6 +299,12 @@ _WORKING: Mapping[str, tuple[str, Build]] = {
     "connection-limit": (
         "10 connections a minute per client, name servers not exempt",
         _postfix(smtpd_client_connection_rate_limit="10", **_NO_LIMIT_EXEMPTION),
+    ),
+    "message-limit": (
+        "5 messages an hour per client, name servers not exempt",
+        _postfix(
+            smtpd_client_message_rate_limit="5", anvil_rate_time_unit="1h", **_NO_LIMIT_EXEMPTION
+        ),
     ),
 }
 SETUPS: Mapping[str, Setup] = {
