@@ -26,7 +26,7 @@ from bench.servers.rrdns import variant
 from bench.servers.world import Server
 
 _WATCHED, _OTHERS, _HOSTILE = "127.3.0.1", ("127.3.0.2", "127.3.0.3"), "127.3.0.4"
-# With two timeouts and two intervals, a hung node is removed within five seconds.
+# With these settings, a hung node is removed within five seconds.
 _HEALTH = (
     "interval: 500ms, fast_interval: 500ms, connect_timeout: 2s, banner_timeout: 2s, damping: false"
 )
