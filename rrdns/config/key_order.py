@@ -62,7 +62,7 @@ def _check_primaries(report: Report, root: RootModel) -> None:
         if zone.soa.mname is not None or key in report.written.delegated_hosts:
             continue
         servers = list(zone.nameservers)
-        if servers[0] != min(servers):
+        if servers and servers[0] != min(servers):
             message = (
                 f"{servers[0]} is the primary name server only because it comes first; if a tool"
                 f" sorts the YAML keys, it would be {min(servers)}: set soa.mname"

@@ -13,6 +13,7 @@ from rrdns.model.names import ROOT, Name, to_text
 _SCHEME = re.compile(r"^(?:[a-z]+:)?//+", re.IGNORECASE)
 _INCLUDE = re.compile(r"^(?:.*\s)?[+?~-]?include:", re.IGNORECASE)
 _TEXT = re.compile(r'"((?:[^"\\]|\\.)*)"')
+_DAMAGED_KEY = re.compile(r"\A(?! *v=DKIM1)|; *p=[A-Za-z0-9+/= ]*+[^;]")
 _MORE = re.compile(r"[/:,;\s]")
 _ADDRESS = re.compile(r"[0-9]+(?:\.[0-9]+){3}")
 # A dummy value with enough fields for any record type, to test whether a type contains names.
@@ -36,7 +37,7 @@ def check_handwriting(report: Report) -> None:
     """Warn about names and values that are valid, but probably not what was meant."""
     tree = report.document.tree
     for section in ("zones", "profiles"):
-        for name, zone in tree.get(section, {}).items():
+        for name, zone in (tree.get(section) or {}).items():
             apex = absolute(name) if section == "zones" else None
             records = zone.get("records") if isinstance(zone, dict) else None
             for key, models in (records or {}).items():
@@ -80,6 +81,7 @@ def _check_record(report: Report, path: Path, model: Tree) -> None:
     values = list(scalars({key: model.get(key) for key in ("value", "values")}, path))
     if mnemonic in ("TXT", "SPF"):
         _check_spf(report, values)
+        _check_dkim(report, values)
     for where, scalar in values:
         if isinstance(where[-1], int) or len(where) == len(path) + 1:
             for word in names_in(mnemonic, scalar.text):
@@ -103,6 +105,18 @@ def _check_spf(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
         if mistake:
             report.warning(report.at(*where), f"receivers refuse this SPF record: {mistake}")
         is_second = True
+
+
+def _check_dkim(report: Report, values: Iterable[tuple[Path, Scalar]]) -> None:
+    """Note each DKIM key that was pasted with extra text (RFC 6376, section 3.6.1)."""
+    for where, scalar in values:
+        record = "".join(_TEXT.findall(presentation("TXT", scalar, None)))
+        if "v=DKIM1" in record and _DAMAGED_KEY.search(record):
+            message = (
+                "receivers cannot read this DKIM key: it must begin with v=DKIM1, and have only"
+                " Base64 after p=; remove stray quotes, parentheses and other text"
+            )
+            report.info(report.at(*where), message)
 
 
 def _check_name(report: Report, path: Path, word: str, name: str | None = None) -> None:

@@ -39,7 +39,12 @@ _PASTED = re.compile(
     rf"(?P<strings>(?:{_STRING.pattern}\s*+)++)(?:\)\s*+(?:;.*+)?)?",
     re.DOTALL,
 )
-_SEAM = re.compile(r'"\s*"')
+# A DKIM key is recognizable by its first tag, so any text may surround its strings: the comment of
+# `amavisd showkeys`, the words of host and nslookup, or the brackets and commas of a JSON list.
+_PASTED_KEY = re.compile(
+    rf'[^"]*+(?="v=DKIM1)(?P<strings>(?:{_STRING.pattern}[\s,]*+)++)[^"]*+', re.DOTALL
+)
+_SEAM = re.compile(r'\\?"\s*\\?"')
 _CHUNK_OCTETS = 255
 _PREFERENCE = whole_number(0, 0xFFFF)
 
@@ -260,7 +265,10 @@ def _of_text(written: str) -> str:
     written = written.removesuffix("\n")
     if _MACHINE_READ.match(written):
         written = written.translate(_TYPED).strip()
-    if pasted := _PASTED.fullmatch(written):
+    if written.startswith('\\"v=DKIM1'):
+        # The key was copied from inside a JSON string, as the AWS CLI prints it.
+        written = written.replace('\\"', '"')
+    if pasted := _PASTED.fullmatch(written) or _PASTED_KEY.fullmatch(written):
         written = "".join(_STRING.findall(pasted["strings"]))
     elif len(written) > 1 and written.startswith('"') and written.endswith('"'):
         # As in octoDNS, quotes within the chunks need no backslash.
@@ -268,6 +276,8 @@ def _of_text(written: str) -> str:
     if _MACHINE_READ.match(written):
         # Terraform and some control panels omit the outermost quotes: one" "two.
         written = _SEAM.sub("", written.translate(_TYPED))
+        # Some servers export a semicolon in decimal form, and Route 53 in octal form.
+        written = written.replace("\\059", ";").replace("\\073", ";")
     octets = written.replace("\\;", ";").encode()
     return " ".join(
         quoted(octets[start : start + _CHUNK_OCTETS])

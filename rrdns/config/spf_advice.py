@@ -43,7 +43,9 @@ def _check(report: Report, section: Path, apex: Name, records: "_Records") -> No
 
 def _path_of(report: Report, section: Path, record: str) -> Path:
     """Return the YAML path of a record, or the path of `file` if it comes from a zone file."""
-    tree = report.document.tree.get(section[0], {}).get(section[1], {})
+    tree = report.document.tree
+    for step in report.written(section):
+        tree = tree.get(step) if isinstance(tree, dict) else None
     paths = (path for path, scalar in scalars(tree, section) if scalar.text.strip('"') == record)
     return next(paths, (*section, "file"))
 
@@ -60,7 +62,8 @@ class _Records:
 
     def locate(self, name: Name) -> tuple[Contents | None, bytes]:
         """Return our zone that contains a name (or None), and the name relative to that zone."""
-        for offset in suffix_offsets(name):
+        # The name of an SPF term is empty if it has macros, which only a receiver can expand.
+        for offset in suffix_offsets(name) if name else ():
             apex = name[offset:]
             contents = self._profile if apex == _ANY_DOMAIN else self._zones.get(apex)
             if contents is None and (profile := self._config.domains.get(apex)):

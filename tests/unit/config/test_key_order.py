@@ -31,6 +31,7 @@ def delegated(hosts):
     ("text", "remedy"),
     [
         (zone() + SECONDARY, None),
+        (zone().replace("{ns1.example.net.: [], ns2.example.net.: []}", "") + SECONDARY, None),
         (zone(" ".join(f"mx{number}" for number in range(1, 12))), None),
         (zone("main backup"), "set profiles.default.mx"),
         (delegated("[main.example.com, backup.example.com]") + SECONDARY, None),

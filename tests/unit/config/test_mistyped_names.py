@@ -102,3 +102,26 @@ def test_a_name_has_one_spf_record():
     assert told(f"zones: {{a.test: {{records: {{x: {{type: TXT, values: {values}}}}}}}}}") == [
         "receivers refuse this SPF record: the name already has an SPF record"
     ]
+
+
+def test_null_sections_are_skipped():
+    assert told("zones:\nprofiles:\n") == []
+
+
+@pytest.mark.parametrize(
+    ("value", "is_damaged"),
+    [
+        ("v=DKIM1; k=rsa; p=AB+/ CD==", False),
+        ("v=DKIM1; p=ABCD; t=y", False),
+        ("v=DKIM1; p=", False),
+        ("(v=DKIM1; p=ABCD)", True),
+        ('"v=DKIM1; p=ABCD', True),
+        ('v=DKIM1; p=ABCD" )', True),
+        ("v=DKIM1; p=-----BEGIN PUBLIC KEY----- ABCD", True),
+    ],
+)
+def test_a_dkim_key_with_stray_text_is_noted(value, is_damaged):
+    messages = told(f"zones: {{a.test: {{records: {{key: {{type: TXT, value: '{value}'}}}}}}}}")
+    assert [each.split(":")[0] for each in messages] == [
+        "receivers cannot read this DKIM key"
+    ] * is_damaged

@@ -37,6 +37,8 @@ _spf TXT "v=spf1 ip4:192.0.2.0/24 include:_spf.example.com -all"
         ("@", "ip4:192.0.2.11 mx", "mx"),
         ("@", "mx/28", "mx/28"),
         ("@", "mx/24", None),
+        ("@", "a:%{d} mx:%{d} include:%{i}._spf.example.com", None),
+        ("@", "include:%{ir}.%{v}.%{d}.spf.provider.test mx", "mx"),
         ("@", "mx ip4:192.0.2.0/24", None),
         ("@", "mx include:_spf.example.com", None),
         ("@", "mx a:out.example.com", None),
@@ -58,3 +60,17 @@ def test_a_long_chain_of_aliases_ends(tmp_path):
     (tmp_path / "more.zone").write_text(f'{RECORDS}{chain}@ TXT "v=spf1 a:c0.example.com"\n')
     (tmp_path / "rrdns.yaml").write_text(CONFIGURATION)
     assert not [each for each in load(tmp_path / "rrdns.yaml").advice if "SPF" in str(each)]
+
+
+def test_a_delegated_host_is_checked_while_zones_is_null(tmp_path):
+    (tmp_path / "rrdns.yaml").write_text(
+        "nodes: {one: 192.0.2.11, two: 192.0.2.21}\n"
+        "zones:\n"
+        "delegated:\n"
+        "  nameservers: [ns1.example.com]\n"
+        "  hosts: {mx1.example.com: {records: {'': {type: TXT, value: v=spf1 a -all}}}}\n"
+    )
+    advice = load(tmp_path / "rrdns.yaml").advice
+    assert [each.path for each in advice if "SPF" in each.message] == [
+        'delegated.hosts.mx1.example.com.records."".value'
+    ]
