@@ -8,7 +8,7 @@ everything that `$INCLUDE` and `$GENERATE` add.
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import islice
 from posixpath import normpath
 from typing import Final
@@ -30,9 +30,9 @@ MAX_BAD_LINES: Final = 10_000
 _EXPANDING = re.compile(r"\$(?:INCLUDE|GENERATE)", re.IGNORECASE)
 # The start of a line with an owner name and a second word.
 _OWNER_LINE = re.compile(r"\n[\w@*]\S*[ \t]")
-# Matches the start of a line that begins with an owner name. Outside parentheses each such line is
-# a separate entry, so counting matches is a cheap way to count entries.
-_ENTRY_LINE = re.compile(r"\n[\w@*]")
+# The start of a line that is neither empty nor a comment. Outside parentheses each such line is a
+# separate entry, so counting matches is a cheap way to count entries.
+_ENTRY_LINE = re.compile(r"\n[ \t]*+[^\s;]")
 
 Include = Callable[[str, str], tuple[str, bytes]]
 """Loads an `$INCLUDE`: (name, including file) -> (file name for messages, content).
@@ -92,6 +92,34 @@ class _LimitError(Exception):
         self.problem = Problem(file, line, 1, "", message)
 
 
+def _outline(text: str, file: str) -> tuple[int, list[tuple[int, str]]]:
+    """Return a file's number of records, and the line and text of each $INCLUDE and $GENERATE.
+
+    Raises _LimitError if this file alone has too many records.
+    """
+    too_many = f"{MAX_RECORDS:,} records"
+    # Splitting a text into entries is slow, so first count the lines with an owner name, which most
+    # records have.
+    if surplus := next(islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None):
+        raise _LimitError(file, text.count("\n", 0, surplus.end()) + 1, too_many)
+    # The text after the last parenthesis and the last directive has one record on each line.
+    end = text.find("\n", max(text.rfind(")"), text.rfind("$"), 0))
+    end = len(text) if end < 0 else end
+    records, directives = 0, []
+    for entry in entries(text[: end + 1]):
+        directive = without_zone(entry.text) if entry.text[0] == "[" else entry.text
+        if _EXPANDING.match(directive):
+            directives.append((entry.line, directive))
+        records += directive[0] != "$"
+        if records > MAX_RECORDS:
+            raise _LimitError(file, entry.line, too_many)
+    for match in _ENTRY_LINE.finditer(text, end):
+        records += 1
+        if records > MAX_RECORDS:
+            raise _LimitError(file, text.count("\n", 0, match.end()) + 1, too_many)
+    return records, directives
+
+
 @dataclass(slots=True)
 class _Totals:
     """Counts a zone's contents. Syntax errors are skipped, because the reader reports them."""
@@ -102,31 +130,24 @@ class _Totals:
     records: int = 0
     generated: int = 0
     includes: int = 0
+    # A file may be included thousands of times, but is split into entries only once.
+    _outlines: dict[str, tuple[int, list[tuple[int, str]]]] = field(default_factory=dict)
 
     def add_file(self, text: str, open_files: Sequence[str]) -> None:
         file = open_files[-1]
         self.characters += len(text)
         self.lines += text.count("\n") or text.count("\r")
         self._check(file, 1)
-        # Quick check of the record limit: count the lines that begin with an owner name. Most
-        # records have one, and this is much faster than splitting the text into entries.
-        ungrouped = _ENTRY_LINE.finditer(text, text.rfind(")") + 1)
-        surplus = next(islice(ungrouped, MAX_RECORDS, None), None) or next(
-            islice(_OWNER_LINE.finditer(text), MAX_RECORDS, None), None
-        )
-        if surplus:
-            line = text.count("\n", 0, surplus.end()) + 1
-            raise _LimitError(file, line, f"{MAX_RECORDS:,} records")
-        for entry in entries(text):
-            directive = without_zone(entry.text) if entry.text[0] == "[" else entry.text
-            if directive[0] == "$" and self.included and _EXPANDING.match(directive):
+        if text not in self._outlines:
+            self._outlines[text] = _outline(text, file)
+        records, directives = self._outlines[text]
+        self.records += records
+        self._check(file, 1)
+        if self.included is not None:
+            for line, directive in directives:
                 with suppress(ValueError):
-                    self._expand(directive, self.included, open_files, entry.line)
-                self._check(file, entry.line)
-            else:
-                self.records += directive[0] != "$"
-                if self.records > MAX_RECORDS:
-                    self._check(file, entry.line)
+                    self._expand(directive, self.included, open_files, line)
+                self._check(file, line)
 
     def _expand(
         self, directive: str, included: IncludedFiles, open_files: Sequence[str], line: int

@@ -103,6 +103,9 @@ def entries(text: str) -> Iterator[Entry]:
                 if line.strip():
                     yield Entry(number, line)
                 continue
+        elif len(gathered) > MAX_ENTRY_CHARACTERS and "(" not in line and ")" not in line:
+            # The record is already too long, so only its end matters.
+            continue
         is_comment = not depth and line.startswith(OTHER_COMMENTS)
         found, depth, problem = _ungrouped(line, depth)
         if is_comment and (depth or problem):

@@ -51,6 +51,8 @@ from rrdns.zonefile.rdata import in_words, name_from_text, read_rdata
 
 # If a zone exceeds a size limit, only this many entries are read: enough to find the zone's name.
 _ENTRIES_OVER_LIMIT: Final = 1000
+# The search for these entries also ends, because the file may be millions of empty lines.
+_CHARACTERS_OVER_LIMIT: Final = 1 << 20
 # A generous limit on the words between owner and type: TTL, class and vendor annotations.
 _MAX_WORDS_BEFORE_TYPE: Final = 16
 _MAX_SHOWN: Final = 60
@@ -137,7 +139,8 @@ def read_zone(
     if problem := exceeded_limit(text, file, included):
         reader.problems.append(problem)
         reader.expands = False
-        reader.read(islice(entries(text), _ENTRIES_OVER_LIMIT))
+        end = text.find("\n", _CHARACTERS_OVER_LIMIT)
+        reader.read(islice(entries(text if end < 0 else text[:end]), _ENTRIES_OVER_LIMIT))
     else:
         reader.read(entries(text))
         if include is not None and reader.apex is not None:

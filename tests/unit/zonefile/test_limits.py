@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.model.names import from_text, to_text
-from rrdns.zonefile import limits
+from rrdns.zonefile import limits, reader
 from rrdns.zonefile.lines import entries
 from rrdns.zonefile.reader import read_zone, seconds
 
@@ -21,6 +21,13 @@ def read(text, **files):
 
 def errors(zone):
     return [str(problem) for problem in zone.problems]
+
+
+def record_splitting(monkeypatch, module):
+    """Return a list of the texts that `module` splits into entries from now on."""
+    texts = []
+    monkeypatch.setattr(module, "entries", lambda text: texts.append(text) or entries(text))
+    return texts
 
 
 def owners(zone):
@@ -152,5 +159,26 @@ def test_each_alias_comment_has_its_line():
 def test_lines_of_one_word_are_counted_without_splitting_entries(monkeypatch):
     monkeypatch.setattr(limits, "MAX_RECORDS", 3)
     assert errors(read("a TXT (\n" + "word\n" * 9 + ")\n")) == []
-    monkeypatch.delattr(limits, "entries")
+    split = record_splitting(monkeypatch, limits)
     assert errors(read("word\n" * 9))[0].endswith(":6:1: the zone exceeds the limit of 3 records")
+    assert "word" not in "".join(split)
+
+
+def test_a_file_that_is_included_many_times_is_split_once(monkeypatch):
+    split = record_splitting(monkeypatch, limits)
+    zone = read("$INCLUDE a\n" * 2000, a='a TXT ("text")\n' * 1000)
+    assert errors(zone) == ["a:1:1: the zone exceeds the limit of 1,000,000 records"]
+    assert len(split) == 2
+
+
+def test_records_without_an_owner_count_before_a_parenthesis_too(monkeypatch):
+    monkeypatch.setattr(limits, "MAX_RECORDS", 3)
+    assert errors(read(" TXT (a)\n" * 3)) == [
+        "shop.zone:6:1: the zone exceeds the limit of 3 records"
+    ]
+
+
+def test_only_the_start_of_an_oversized_file_is_read(monkeypatch):
+    split = record_splitting(monkeypatch, reader)
+    assert read("; comment\n" * 5_000_000).apex == from_text("shop.test.")
+    assert max(map(len, split)) < 2 << 20
