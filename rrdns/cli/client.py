@@ -4,6 +4,7 @@ import errno
 import grp
 import json
 import re
+import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
@@ -279,7 +280,7 @@ def why_unreachable(server: Server, error: OSError) -> str:
     if error.errno == errno.ENOENT and server.socket in control_sockets():
         return f"the server is running, but {server.socket} was deleted: restart the server"
     if error.errno in _NO_SERVER_ERRNOS:
-        start = f"rrdns serve -c {server.config_path}"
+        start = f"rrdns serve -c {shlex.quote(str(server.config_path))}"
         if runs_the_server():
             start = "systemctl start rrdns (journalctl -u rrdns shows why it stopped)"
         return f"{_NO_SERVER} {server.socket}; start it with: {start}"

@@ -14,6 +14,7 @@ from rrdns.config.hostnames import prefix
 from rrdns.config.scalars import checked_address
 from rrdns.model.names import Name, is_below, prefix_to_text, suffix_offsets, to_text
 from rrdns.model.rrtypes import AAAA, NS, SOA, TYPE_NUMBERS, A, type_text
+from rrdns.model.texts import escaped
 from rrdns.model.zones import RRset
 
 Types = Mapping[int, RRset]
@@ -60,7 +61,7 @@ def configuration(
     homes = {host: next(zone for zone in zones if zone.may_be_host(host)) for host in hosts}
     groups = {host: _addresses(home.rrsets[host]) for host, home in homes.items()}
     roles, nodes = _nodes(groups) if groups else ({}, {})
-    lines = [f"# From {', '.join(zone.source for zone in zones)}."]
+    lines = [f"# From {', '.join(escaped(zone.source) for zone in zones)}."]
     if nodes:
         lines += [
             "# The hosts' addresses were grouped into nodes by their order: verify that each",

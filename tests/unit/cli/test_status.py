@@ -131,6 +131,13 @@ def test_no_server_is_told_in_one_line_with_how_to_start_it(
     )
 
 
+def test_the_start_command_can_be_pasted(rrdns, config_path, monkeypatch):
+    monkeypatch.setattr(client, "runs_the_server", lambda: False)
+    copy = config_path.with_name("mail dns.yaml")
+    copy.write_text(config_path.read_text())
+    assert rrdns("status", "-c", str(copy)).stderr.endswith(f"rrdns serve -c '{copy}'\n")
+
+
 def test_a_socket_left_behind_is_no_server(rrdns: Rrdns, config_path: Path) -> None:
     with socket.socket(socket.AF_UNIX) as left:
         left.bind(str(config_path.parent / "control.sock"))

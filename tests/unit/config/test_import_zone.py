@@ -300,3 +300,8 @@ def test_ipv6_addresses_keep_their_own_ttl(tmp_path: Path) -> None:
     text = "@ MX 10 mx1\nmx1 60 A 192.0.2.1\nmx1 300 AAAA 2001:db8::1\n"
     (host,) = imported(text, tmp_path).hosts()
     assert (host.ttl_of(A), host.ttl_of(AAAA)) == (60, 300)
+
+
+def test_a_file_name_cannot_end_the_comment():
+    zone = ImportedZone(APEX, zone_of(HEAD), "a\x1b\nnodes: b")
+    assert configuration([zone], [], rdata_text).splitlines()[0] == r"# From a\x1b\nnodes: b."
