@@ -174,6 +174,10 @@ class _Client:
         self._receive(data)
         head = await self._event()
         assert isinstance(head, h11.Request)  # noqa: S101 - h11 raises for all else
+        # h11 applies its limit only to an incomplete head, so the last read can exceed it.
+        size = len(head.target) + sum(len(name + b": \r\n" + value) for name, value in head.headers)
+        if size > _MAX_HEAD_OCTETS:
+            raise h11.RemoteProtocolError(f"the headers exceed {_MAX_HEAD_OCTETS >> 10} KiB")
         headers = [(name.decode(), value.decode(errors="replace")) for name, value in head.headers]
         self._has_two_lengths = {"content-length", "transfer-encoding"} <= dict(headers).keys()
         return Request(head.method.decode(), head.target.decode(), headers, self._body())

@@ -264,3 +264,9 @@ async def test_unclear_framing_closes_the_connection(rest) -> None:
 
 async def test_an_error_quotes_the_request_without_python_syntax() -> None:
     assert b"illegal request line: 'GET'" in await exchange(b"GET\r\n\r\n")
+
+
+@pytest.mark.parametrize(("size", "status"), [(32_000, 200), (33_000, 400)])
+async def test_the_head_is_limited_even_if_it_arrives_at_once(size, status):
+    found = await replies(REQUEST[:-2] + b"Cookie: " + b"a" * size + b"\r\n\r\n")
+    assert statuses(found) == [status]
