@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from rrdns.config.yaml_hints import advice, join_surrogates, odd_key, odd_value
+from rrdns.config.yaml_hints import UNRENDERED, advice, join_surrogates, odd_key, odd_value
 from rrdns.model.errors import Problem
 
 # Fall back to the pure-Python loader if PyYAML was built without libyaml.
@@ -31,7 +31,7 @@ _UNPRINTABLE = re.compile("[\0-\x08\v\f\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\
 _COMMENT = re.compile("#.*")
 # A list item or a key in block style. A line after a comma or a bracket continues flow style.
 _BLOCK_ITEM = re.compile(r"\n *+- ")
-_BLOCK_KEY = re.compile(r'\n(?<![,{[]\n) *+(?:- )?[\w."-]++:(?=\s)')
+_BLOCK_KEY = re.compile(r'\n(?<![,{[]\n) *+(?:- )?[\w."\'*-]++:(?=\s)')
 _TAG = "tag:yaml.org,2002:"
 _SCALARS = frozenset({"str", "int", "float", "bool", "null", "timestamp", "value"})
 
@@ -93,6 +93,13 @@ class Document:
                 _, node = self._child(node, step)
         key, _ = self._child(node, path[-1])
         return _mark(key) if key is not None else self.locate(path)[:2]
+
+    def is_blank(self, path: Path) -> bool:
+        """Return whether a key is present with nothing after its colon, not even `null`."""
+        node = self._root
+        for step in path:
+            _, node = self._child(node, step)
+        return node is not None and node.start_mark.index == node.end_mark.index
 
     def _child(
         self, node: yaml.Node | None, step: str | int
@@ -178,7 +185,7 @@ class _Extent:
 
 def _estimated_values(text: str) -> int:
     """Estimate the number of keys and values from the punctuation, without parsing the text."""
-    text = _COMMENT.sub("", text)
+    text = _COMMENT.sub("", text.replace("\r\n", "\n"))
     # A colon precedes each value. In flow style, a comma or a bracket precedes each key or item.
     values = text.count(": ") + text.count(":\n") + text.count('":') - text.count('": ')
     in_flow_style = sum(map(text.count, ",[{")) - text.count("[]") - text.count("{}")
@@ -252,6 +259,11 @@ def _syntax_problem(file: str, text: str, error: yaml.MarkedYAMLError) -> Proble
     return Problem(file, line + 1, column + 1, "", message)
 
 
+def _is_placeholder(node: yaml.MappingNode) -> bool:
+    """Return whether a mapping is a template's ``{{ name }}``: its only key is a mapping."""
+    return bool(node.flow_style) and [type(key) for key, _ in node.value] == [yaml.MappingNode]
+
+
 class _Converter:
     """Turns composed nodes into a tree and reports YAML that a configuration may not use."""
 
@@ -264,6 +276,8 @@ class _Converter:
         if isinstance(node, yaml.SequenceNode) and node.tag == _TAG + "seq":
             return [self.convert(item, (*path, n)) for n, item in enumerate(node.value)]
         if isinstance(node, yaml.MappingNode) and node.tag == _TAG + "map":
+            if _is_placeholder(node):
+                return self._broken(node, path, f"{{{{ }}}} {UNRENDERED}")
             return dict(self._pairs(node, path))
         kind = node.tag.removeprefix(_TAG)
         if isinstance(node, yaml.ScalarNode) and kind in _SCALARS:

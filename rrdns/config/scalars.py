@@ -134,10 +134,15 @@ def choice(*words: str) -> Reader:
     return read
 
 
+def looks_boolean(value: Tree) -> bool:
+    """Return whether a value is true or false, with or without quotes."""
+    return isinstance(value, Scalar) and value.text.lower() in _TRUE + _FALSE
+
+
 @accepts(BOOLEAN)
 def boolean(value: Tree) -> bool:
     """Read true or false."""
-    if isinstance(value, Scalar) and value.kind == "str" and value.text.lower() in _TRUE + _FALSE:
+    if looks_boolean(value) and value.kind == "str":
         raise ValueError(f"must be true or false: take {value.text} out of its quotes")
     if not isinstance(value, Scalar) or value.kind != "bool":
         raise _wanted("true or false", value)

@@ -84,7 +84,7 @@ def switchable(value: Any, read: Read) -> Any:
         # Raise an error so that `Model` treats a null value as an omitted key. Returning None would
         # disable the check.
         raise ValueError("is empty")
-    if isinstance(value, Scalar) and value.kind == "bool":
+    if scalars.looks_boolean(value):
         return read({}) if scalars.boolean(value) else None
     return read(value)
 
@@ -93,7 +93,7 @@ def switchable(value: Any, read: Read) -> Any:
 def command_forms(value: Any, read: Read) -> Any:
     """Read `command`: a list of arguments or a mapping. False disables it and returns None."""
     if isinstance(value, Scalar):
-        if value.kind == "bool" and not scalars.boolean(value):
+        if scalars.looks_boolean(value) and not scalars.boolean(value):
             return None
         raise ValueError('must be a list, because no shell runs it: [PROGRAM, -H, "{address}"]')
     if not isinstance(value, list):

@@ -20,10 +20,29 @@ _VARIABLE = re.compile(
     r"|\{\{ *[A-Za-z_][\w.]* *\}\}|\{\{ +\.[\w.]+ +\}\}|\A\{\{\.[\w.]+\}\}|<%=? *@?\w+ *%>"
 )
 _HOME = re.compile(r"\A~(?=[\w-]*/|\Z)")
+_IS_UNSET = "looks like an unset template variable: set it, or leave the key out"
+_IS_LITERAL = "is taken literally, because rrdns expands no variables: write the value"
 _CAUSES = (
-    (_UNSET, "looks like an unset template variable: set it, or leave the key out"),
-    (_VARIABLE, "is taken literally, because rrdns expands no variables: write the value"),
+    (_UNSET, _IS_UNSET),
+    (_VARIABLE, _IS_LITERAL),
     (_HOME, "is taken literally, not as a home directory: write the full path"),
+)
+# These paths need not exist, so nothing else would reveal a mistake. They are also searched for
+# forms that could be intended in other values, such as TXT records and URLs.
+_UNCHECKED_PATHS = frozenset(
+    {
+        ("server", "state_directory"),
+        ("server", "control"),
+        ("dnssec", "keys"),
+        ("audit", "exceptions"),
+    }
+)
+_PATH_CAUSES = (
+    (re.compile(r"\A(?:null|nil)(?![^/])|__omit_place_holder__|\[object Object\]"), _IS_UNSET),
+    (
+        re.compile(r"[$%]\{.*\}|\$\(.*\)|\{\{.*\}\}|<%.*%>|(?<![^/])\$[A-Za-z_]\w*|\A%[A-Za-z]\b"),
+        _IS_LITERAL,
+    ),
 )
 # The keys that hold command arguments. Variables in these and in SQL queries are not reported,
 # because another program interprets them.
@@ -36,7 +55,7 @@ def template_leftovers(document: Document) -> Iterator[Problem]:
     The warning quotes only the matched text, because the rest of the value may be a secret.
     """
     for path, text in _texts(document.tree, ()):
-        for pattern, cause in _CAUSES[:1] if _is_passed_on(path) else _CAUSES:
+        for pattern, cause in _causes(path):
             if match := pattern.search(text):
                 line, column, _ = document.locate(path)
                 message = f"{match[0]} {cause}"
@@ -46,18 +65,19 @@ def template_leftovers(document: Document) -> Iterator[Problem]:
                 break
 
 
-def blank_switches(document: Document, source: str) -> Iterator[Problem]:
+def blank_switches(document: Document) -> Iterator[Problem]:
     """Warn if an empty value disables a default; Helm renders unset variables as empty values."""
-    server = document.tree.get("server")
-    for key in ("http", "state_directory"):
-        if isinstance(server, dict) and server.get(key, "") is None:
-            line, column, _ = document.locate(("server", key))
-            written = "".join(source.splitlines()[line - 1 : line])[column - 1 :]
-            if not written.lower().startswith(("null", "~", "&")):
-                message = "has no value, which turns it off: write null if that is intended"
-                yield Problem(
-                    document.file, line, column, f"server.{key}", message, Severity.WARNING
-                )
+    for path in (("server", "http"), ("server", "state_directory")):
+        if document.is_blank(path):
+            line, column, _ = document.locate(path)
+            message = "has no value, which turns it off: write null if that is intended"
+            yield Problem(document.file, line, column, path_text(path), message, Severity.WARNING)
+
+
+def _causes(path: Path) -> tuple[tuple[re.Pattern[str], str], ...]:
+    if _is_passed_on(path):
+        return _CAUSES[:1]
+    return (*_CAUSES, *_PATH_CAUSES) if path in _UNCHECKED_PATHS else _CAUSES
 
 
 def _is_passed_on(path: Path) -> bool:

@@ -66,7 +66,7 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Chec
                 tree = _without(tree, path[:-1])
         is_reported = True
     problems += template_leftovers(document)
-    problems += blank_switches(document, text)
+    problems += blank_switches(document)
     return Checked(document, root, problems, frozenset(unsure))
 
 

@@ -18,6 +18,8 @@ _UNSEEN = re.compile("[\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060\ufeff]")
 _ODD_BLANK = re.compile("[\u00a0\u2000-\u200a\u202f\u205f\u3000]")
 _LEADING_ZEROS = re.compile(r"(?<![0-9a-fA-F])0+(?=[0-9])")
 _SURROGATE_PAIR = re.compile(r"\\\\|(\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2}))")
+_TEMPLATE = re.compile(r"\s*(?:\{%|<%|\{\{)|.*: +\{\{")
+UNRENDERED = "is template syntax, which rrdns does not expand: render the template first"
 _PLAIN_DASH = "begin each item of a list with '- ', a plain dash and a space"
 _STRAIGHT = 'these are typographic quotes: write straight ones (")'
 # Pairs of a substring of libyaml's error message and the advice for its most common cause.
@@ -51,6 +53,8 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
     if conflict is not None:
         number = text.count("\n", 0, conflict.start()) + 1
         return f": line {number} is a merge conflict marker: resolve the conflict"
+    if _TEMPLATE.match(source):
+        return f": this {UNRENDERED}"
     if "mapping values" in problem and ":" not in "".join([*near[:-1], source[:column]]):
         return f": line {line} is not KEY: VALUE, so remove it, or end the key in a colon"
     if source.startswith("```"):

@@ -20,6 +20,11 @@ from rrdns.model.errors import Severity
         ("server: {control: ~/a.sock}", "server.control", "~ is taken literally"),
         ("server: {control: '${RUN}/a.sock'}", "server.control", "${RUN} is taken literally"),
         ("server: {control: $RUN/a.sock}", "server.control", "$RUN is taken literally"),
+        ("server: {control: '${RUN:-/run}/a'}", "server.control", "${RUN:-/run} is taken"),
+        ("server: {control: $run/a.sock}", "server.control", "$run is taken literally"),
+        ("server: {control: '%t/a.sock'}", "server.control", "%t is taken literally"),
+        ("dnssec: {keys: '{{ a | b }}'}", "dnssec.keys", "{{ a | b }} is taken literally"),
+        ("server: {state_directory: 'null'}", "server.state_directory", "null looks like"),
         ("server: {identity: '{{ name }}'}", "server.identity", "{{ name }} is taken literally"),
         ("alerts: {mail: [root, None@example.com]}", "alerts.mail[1]", "None looks like"),
         ("alerts: {command: [~/page, now]}", "alerts.command[0]", "~ is taken literally"),
@@ -50,3 +55,30 @@ def test_a_leftover_is_a_warning(text, path, start):
 )
 def test_an_intended_value_is_none(text):
     assert check("rrdns.yaml", text, Item).problems == []
+
+
+def test_an_explicit_null_after_an_escaped_emoji_is_not_blank():
+    text = r'{"server": {"identity": "\ud83d\ude00", "http": null}}'
+    assert check("rrdns.json", text).problems == []
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "health:\n  port: {{ port }}\n",
+        "{% if checks %}\n",
+        "server:\n  control: {{ run }}/a.sock\n",
+    ],
+)
+def test_an_unrendered_template_is_named_as_the_cause(text):
+    (problem,) = check("rrdns.yaml", text).problems
+    assert problem.message.endswith("render the template first")
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["health: {transaction: 'false'}", "health: {command: 'false'}", "monitor_delegation: 'false'"],
+)
+def test_a_quoted_switch_is_named_as_the_cause(text):
+    (problem,) = check("rrdns.yaml", text).problems
+    assert problem.message == "must be true or false: take false out of its quotes"
