@@ -147,7 +147,7 @@ def _tell_version(ctx: click.Context, _option: click.Parameter, wanted: bool) ->
     is_eager=True,
     expose_value=False,
     callback=_tell_version,
-    help="Show the version and the executor: native (C extension) or python.",
+    help="Show the version and whether the C extension is in use (executor: native or python).",
 )
 def cli() -> None:
     """Authoritative DNS server for mail-filter clusters.

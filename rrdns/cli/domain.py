@@ -52,7 +52,7 @@ def add(
     """
     wanted = [*names, *(() if listed is None else _names(listed))]
     if not wanted:
-        missing = "name at least one domain, or a --file"
+        missing = "give at least one domain name, or use --file"
         raise click.UsageError(missing if listed is None else f"{listed} contains no domains")
     server = client.find_server(path)
     total: dict[str, Any] = {"added": 0, "present": 0, "refused": [], "warnings": []}
@@ -86,7 +86,7 @@ def _names(listed: str) -> list[str]:
     return [line for line in lines if line]
 
 
-@domain.command("remove", short_help="Remove domains added by command or API.")
+@domain.command("remove", short_help="Remove domains that were added by CLI or API.")
 @click.argument("names", nargs=-1, required=True, metavar="NAME...")
 @click.option("--profile", metavar="PROFILE", help="Only remove domains with this profile.")
 @json_option

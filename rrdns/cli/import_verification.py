@@ -67,9 +67,12 @@ def _difference(rrtype: int, here: _Answer | None, there: _Answer | None) -> str
             " | ".join(rdata_text(rrtype, rdata) for rdata in each.rdatas.values())
             for each in (here, there)
         )
-        return f"{theirs} in the file, {ours} here"
+        return f"{theirs} in the zone file, but {ours} in the generated configuration"
     if here.ttl_seconds != there.ttl_seconds:
-        return f"the TTL is {there.ttl_seconds} in the file, {here.ttl_seconds} here"
+        return (
+            f"the TTL is {there.ttl_seconds} in the zone file, but {here.ttl_seconds} in the"
+            " generated configuration"
+        )
     return ""
 
 

@@ -82,8 +82,8 @@ def import_zone(
         )
     if unchecked := [to_text(name) for name in unchecked_hosts(zones, chosen)]:
         _note(
-            "these hosts keep static addresses, without health checks; if they are filtering nodes,"
-            f" name them with --host: {_abridged_names(unchecked)}"
+            "these hosts keep static addresses, without health checks:"
+            f" {_abridged_names(unchecked)}; if they are filtering nodes, name them with --host"
         )
     mismatches = [f"left out: {each}" for _, specials in read for each in specials]
     mismatches += differences(text, zones)
@@ -153,7 +153,10 @@ def _zone(
     if any(
         rrset.ttl_seconds == _AUTOMATIC for types in fitting.values() for rrset in types.values()
     ):
-        _note(f"{file}: a TTL of 1 means 'automatic' at the provider: changed to {_USUAL_SECONDS}")
+        _note(
+            f"{file}: a TTL of 1 means 'automatic' at the DNS provider, so it was changed to"
+            f" {_USUAL_SECONDS}"
+        )
     own = rrsets.get(apex, {})
     if SOA not in own:
         raise RrdnsError(_without_soa(apex, parsed.apex, file))
@@ -163,8 +166,8 @@ def _zone(
         own[NS] = RRset(NS, own[SOA].ttl_seconds, (server,))
         shown = to_text(server)
         _note(
-            f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; replace it with"
-            " your name servers"
+            f"{file} has no NS at {to_text(apex)}: using {shown} from its SOA; replace that name"
+            " with your name servers"
         )
     return ImportedZone(apex, rrsets, str(file)), specials
 

@@ -103,7 +103,7 @@ def node(
     for name in names:
         parts = name.split("/")
         if len(parts) > 2 or not all(parts) or not {".", ".."}.isdisjoint(parts):
-            raise RrdnsError(f"{name!r} is neither a node nor NODE/ROLE: write server1/primary")
+            raise RrdnsError(f"{name!r} is neither a node nor NODE/ROLE, such as server1/primary")
     result = _Result(as_json)
     for name in names:
         try:
@@ -202,7 +202,7 @@ def _wait_for_ttl(duration: str | None, result: _Result) -> None:
             f"the drain ends before the TTL of {ttl} has passed: use a longer --for"
         )
         return
-    result.say(f"waiting for the TTL of {ttl}")
+    result.say(f"waiting for the TTL of {ttl} to pass")
     time.sleep(result.ttl_seconds + _CACHE_MARGIN_SECONDS)
 
 
@@ -214,7 +214,9 @@ def _wait_until_back(
     for name in names:
         report = node_drain.wait_until_back(server, name, since, since + seconds)
         result.add_servers(
-            name, report, f"has not returned the node to rotation after {duration_text(seconds)}"
+            name,
+            report,
+            f"has not confirmed that the node is back in rotation after {duration_text(seconds)}",
         )
         if report["ok"]:
             result.say(f"{name}: healthy on all servers")

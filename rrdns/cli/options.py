@@ -30,7 +30,7 @@ def config_option(**settings: Any) -> Callable[[Function], Function]:
 
     A `-c` after the command replaces one before it, because it is parsed later.
     """
-    text = "Configuration file; before or after the command."
+    text = "Configuration file. May be given before or after the command."
     return click.option(
         "-c",
         "--config",

@@ -63,7 +63,7 @@ def probe(path: str, node: str, as_json: bool) -> None:
     else:
         for subject, checks in results:
             if not checks:
-                click.echo(f"{subject}: not probed, because check is set to none")
+                click.echo(f"{subject}: not probed, because its health settings have `check: none`")
             for probed in checks:
                 _show(subject, probed)
     if failed:

@@ -30,7 +30,7 @@ DEFAULT_TTL_SECONDS = 3600
     type=click.Choice(["zone", "plain", "json"]),
     default="zone",
     show_default=True,
-    help="zone: zone file lines; plain: a table for DNS control panels; json: for scripts.",
+    help="Output format: zone (zone file lines), plain (a table for DNS control panels) or json.",
 )
 @click.option(
     "--mta-sts", "is_policy", is_flag=True, help="Print the records for the MTA-STS policy instead."
@@ -72,7 +72,7 @@ def records(
     if is_policy:
         policy = None if profile is None else config.mta_sts.get(profile.name)
         if policy is None:
-            raise RrdnsError(f"{to_text(name)} has no MTA-STS policy: add mta_sts to its profile")
+            raise RrdnsError(f"{to_text(name)} has no MTA-STS policy: add `mta_sts` to its profile")
         aliases = [
             (to_text(each + name), "CNAME", to_text(to)) for each, to in policy.leads.items()
         ]

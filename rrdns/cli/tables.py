@@ -143,7 +143,8 @@ def _sources(document: Document) -> Iterable[Text]:
         if why := source["trouble"]:
             yield Text(f"{name}: {why}", "red")
         if count := source["odd"]:
-            yield Text(f"{name}: {count} names are left out: {source['first_odd']}", "yellow")
+            left_out = "1 name is left out" if count == 1 else f"{count} names are left out"
+            yield Text(f"{name}: {left_out}: {source['first_odd']}", "yellow")
 
 
 class _AdaptiveTable:

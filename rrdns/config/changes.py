@@ -193,7 +193,7 @@ def _domains(old: Config, new: Config, has_lost_its_key: Callable[[Name], bool])
         yield f"domains: {', '.join(words)}"
     if bogus.count:
         yield (
-            f"domains: {bogus.count} no longer signed with the same key"
+            f"domains: the signing key changed for {bogus.count} of them"
             f" ({abridged(bogus.first, _SHOWN, bogus.count)}): DNSSEC validation fails while the"
             " parent has the old DS"
         )

@@ -13,7 +13,7 @@ def with_delegated_zones(report: Report, root: RootModel) -> RootModel:
     zones = dict(root.zones)
     for name, host in root.delegated.hosts.items():
         if name in zones:
-            message = f"{name} is also defined under zones: keep one of the two"
+            message = f"{name} is also defined under `zones`: keep one of the two"
         elif "." not in name.removesuffix("."):
             message = f"{name!r} is not a full host name, such as mx1.example.com"
         else:

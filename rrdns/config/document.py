@@ -161,7 +161,7 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
         return document, [_syntax_problem(file, text, error)]
     if root is None:
         return document, [
-            Problem(file, 1, 1, "", "the file is empty: it needs at least a nodes section")
+            Problem(file, 1, 1, "", "the file is empty: it needs at least a `nodes` section")
         ]
     if not isinstance(root, yaml.MappingNode):
         message = "the file must be a mapping (server:, nodes:, zones: ...)"
@@ -236,7 +236,7 @@ def _exceeded_limit(file: str, text: str) -> Problem | None:
             message = f"nested deeper than {MAX_DEPTH} levels: no setting is that deep"
         elif aliased > MAX_ALIASED:
             message = (
-                f"YAML aliases expand to more than the limit of {MAX_ALIASED:,} keys and values"
+                f"the YAML aliases expand to more than the limit of {MAX_ALIASED:,} keys and values"
             )
         elif written > MAX_VALUES:
             message = too_many

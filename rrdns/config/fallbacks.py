@@ -39,7 +39,10 @@ class Fallbacks:
                 self.report.error(place, "a host cannot be its own fallback: name another host")
                 continue
             if fallback is None:
-                message = f"no host is named {to_text(host.fallback or b'')}: name one of the hosts"
+                message = (
+                    f"no host is named {to_text(host.fallback or b'')}: the fallback must be a"
+                    " configured host"
+                )
                 self.report.error(place, message, needs=["zones"])
                 continue
             cycle = _cycle(host, hosts)

@@ -29,7 +29,7 @@ def some(empty: Any, what: str = "name server") -> Callable[[Any, Read], Any]:
             return empty
         items = handler(value)
         if not items:
-            raise ValueError(f"is empty: at least one {what} is needed")
+            raise ValueError(f"the list is empty: at least one {what} is needed")
         return items
 
     return validate

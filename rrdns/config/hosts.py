@@ -63,8 +63,8 @@ class HostMaker:
             for named, ttl_seconds in (("ttl", model.ttl), ("ipv6_ttl", model.ipv6_ttl)):
                 if ttl_seconds is not None and ttl_seconds > MAX_HOST_TTL_SECONDS:
                     message = (
-                        f"over {MAX_HOST_TTL_SECONDS} s: resolvers keep returning a failed node"
-                        " for that long"
+                        f"this TTL is over {MAX_HOST_TTL_SECONDS} s: resolvers keep returning a"
+                        " failed node for that long"
                     )
                     self.report.warning(self.report.at(*path, key, named), message)
             members = self._members((*path, key), name, model)
@@ -72,8 +72,8 @@ class HostMaker:
             blind = next(filter(_requires_in_vain, members), None)
             if tlsa and blind is not None:
                 message = (
-                    f"'dane: require' needs 'check: starttls', but {blind.target.address} has the"
-                    f" check {blind.target.settings.check}, which sees no certificate"
+                    f"`dane: require` needs `check: starttls`, but {blind.target.address} has"
+                    f" `check: {blind.target.settings.check}`, which sees no certificate"
                 )
                 self.report.warning(self.report.at(*path, key, "tlsa"), message)
             hosts[prefix(name, apex)] = Host(
@@ -94,20 +94,21 @@ class HostMaker:
         place = self.report.at_key(*path)
         if (model.role is None) == (model.addresses is None):
             problem = (
-                "has neither role nor addresses"
+                "this host has neither `role` nor `addresses`"
                 if model.role is None
-                else "has both role and addresses"
+                else "this host has both `role` and `addresses`"
             )
             message = f"{problem}: set exactly one of the two"
             self.report.error(place, message, needs=["zones"] if model.role is None else [])
             return ()
         if model.addresses is not None:
             if model.pool is not None:
-                message = "pool requires role: a host that lists its own addresses has no pool"
+                message = "`pool` requires `role`: a host that lists its own addresses has no pool"
                 self.report.error(self.report.at_key(*path, "pool"), message)
             if model.tiers is not None:
                 message = (
-                    "tiers requires role: it has no effect on a host that lists its own addresses"
+                    "`tiers` requires `role`: it has no effect on a host that lists its own"
+                    " addresses"
                 )
                 self.report.warning(self.report.at_key(*path, "tiers"), message)
             shown_name = to_text(name).removesuffix(".")
@@ -116,7 +117,8 @@ class HostMaker:
         else:
             if model.health is not None:
                 message = (
-                    "a host with a role uses the health checks of its nodes: set health on a node"
+                    "a host with a role uses the health checks of its nodes: set `health` on the"
+                    " nodes instead"
                 )
                 self.report.error(self.report.at_key(*path, "health"), message)
             members = self._of_roles(path, model.role or [], model)
@@ -139,7 +141,8 @@ class HostMaker:
         if not nodes:
             lowest = min(node.tier for node in pooled)
             message = (
-                f"no node has tier {model.tiers} or lower: the lowest tier in this pool is {lowest}"
+                f"`tiers: {model.tiers}` excludes every node: the lowest tier in this pool is"
+                f" {lowest}"
             )
             self.report.error(self.report.at(*path, "tiers"), message, needs=["nodes"])
             return ()
@@ -173,8 +176,7 @@ class HostMaker:
             other = first.setdefault(member.target.address, member)
             if other is not member:
                 message = (
-                    f"would return {member.target.address} twice:"
-                    f" it is an address of {other.node}/{other.role}"
-                    f" and of {member.node}/{member.role}"
+                    f"this host would return {member.target.address} twice: it is an address of"
+                    f" {other.node}/{other.role} and of {member.node}/{member.role}"
                 )
                 self.report.error(place, message)

@@ -106,7 +106,9 @@ def lint(
         _lint_delegations(report, made)
     for made in profiles:
         if A in made.contents.rrsets.get(b"", {}):
-            message = "an A record at the apex: senders deliver to it only where there is no MX"
+            message = (
+                "senders deliver mail to this A record at the apex only if the domain has no MX"
+            )
             report.info(made.places[b"", A], message)
 
 
@@ -152,7 +154,7 @@ def _lint_mx(
             message = f"{shown} is a CNAME: an MX must name a host (RFC 2181, section 10.3)"
             add_problem(place, message)
         elif outcome == NOTHING:
-            message = f"{shown} has no address in this server's zones: add it under hosts"
+            message = f"{shown} has no address in this server's zones: add it under `hosts`"
             add_problem(place, message, needs=_ALL)
         if parts[0] in node_names:
             message = (
@@ -174,7 +176,9 @@ def _lint_nameservers(report: Report, world: World, made: Made, *, complete: boo
         return
     place = made.places[b"", NS]
     if complete and len(rrset.rdatas) == 1:
-        report.warning(place, "one name server: while it is down, these names do not resolve")
+        report.warning(
+            place, "there is only one name server: while it is down, these names do not resolve"
+        )
     for name in rrset.rdatas:
         if world.look(name.lower()) == NOTHING:
             message = f"NS without glue: {to_text(name)} has no address in this server's zones"
@@ -187,7 +191,10 @@ def _lint_delegations(report: Report, made: Made) -> None:
     for owner in contents.cuts:
         for host in contents.hosts.values():
             if is_below(host.name, owner + apex):
-                message = f"this delegation would hide the host {to_text(host.name)}: remove one"
+                message = (
+                    f"this delegation would hide the host {to_text(host.name)}: remove the"
+                    " delegation or the host"
+                )
                 report.error(made.places[owner, NS], message)
         if owner.startswith(WILDCARD):
             message = (

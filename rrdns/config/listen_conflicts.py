@@ -18,7 +18,7 @@ def check_overlaps(report: Report, listen: Sequence[Endpoint], http: Endpoint | 
             report.error(place, f"{endpoint} and {other} cover the same address: keep one of them")
     over_http = next((each for each in listen if http is not None and _overlap(http, each)), None)
     if over_http is not None:
-        message = f"{http} conflicts with DNS over TCP at {over_http}: give it another port"
+        message = f"{http} conflicts with DNS over TCP at {over_http}: use another port for HTTP"
         report.error(report.at("server", "http"), message)
 
 
@@ -45,13 +45,13 @@ def check_families(
             port = listen[0].port
             message = (
                 f"{anywhere or listen[0]} accepts IPv6 only, and most resolvers query over IPv4:"
-                f' add "0.0.0.0:{port}", or a specific address of that family'
+                f' add "0.0.0.0:{port}", or a specific IPv4 address'
             )
             report.warning(report.at("server", "listen"), message)
     elif families == {False} and server_families and all(True in each for each in server_families):
         message = (
             "all name servers have IPv6 addresses, and this server listens on IPv4 only: add"
-            f' "[::]:{listen[0].port}", or a specific address of that family'
+            f' "[::]:{listen[0].port}", or a specific IPv6 address'
         )
         report.warning(report.at("server", "listen"), message)
 

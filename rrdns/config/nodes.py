@@ -88,7 +88,9 @@ class Targets:
         """Return the nodes in the file's order."""
         if not models:
             place = self.report.at("nodes")
-            self.report.error(place, "nodes is empty: at least one node is needed", needs=["nodes"])
+            self.report.error(
+                place, "`nodes` is empty: at least one node is needed", needs=["nodes"]
+            )
         return tuple(self._node(name, model) for name, model in models.items())
 
     def _node(self, name: str, model: NodeModel) -> Node:
@@ -150,7 +152,10 @@ class Targets:
         # node that inherits the setting.
         keys = [key for key in ("check", "recipient") if key in model.model_fields_set]
         if keys:
-            message = "the rcpt check needs a recipient: an address that the nodes accept mail for"
+            message = (
+                "`check: rcpt` needs `recipient`: set it to an address that the nodes accept mail"
+                " for"
+            )
             place = self.report.at(*path, keys[0])
             self.report.error(place, message, needs=["health", path[0]])
         return settings
@@ -164,7 +169,10 @@ class Targets:
         if not settings.samples or not keys:
             return
         if settings.recipient is None:
-            message = "samples need a recipient: an address whose mail the nodes filter and discard"
+            message = (
+                "`samples` needs `recipient`: set it to an address whose mail the nodes filter and"
+                " discard"
+            )
             self.report.error(self.report.at(*path, keys[0]), message, needs=["health", path[0]])
         elif settings.recipient.partition("@")[0].lower() in ("postmaster", "abuse"):
             message = (

@@ -50,7 +50,7 @@ class Rrsets:
             self.report.error(place, message)
             return
         if rrset.rrtype in _SINGLE and len(rrset.rdatas) > 1:
-            message = f"a name has at most one {_SINGLE[rrset.rrtype]}: keep one value"
+            message = f"a name can have only one {_SINGLE[rrset.rrtype]}: keep one value"
             self.report.error(place, message)
         self.sets.setdefault(owner, {})[rrset.rrtype] = rrset
 
@@ -86,7 +86,9 @@ class Rrsets:
         for owner in hosts:
             above = _nearest(redirections, owner)
             if above is not None:
-                message = f"this DNAME would hide the host {_shown(owner)}: remove one"
+                message = (
+                    f"this DNAME would hide the host {_shown(owner)}: remove the DNAME or the host"
+                )
                 self.report.error(self.places[above, DNAME], message)
 
 
@@ -142,7 +144,7 @@ class RecordReader:
             self.report.error(self.report.at(*here, "type"), str(error))
             return None
         if (model.value is None) == (model.values is None):
-            message = "needs value (one) or values (a list), and not both"
+            message = "this record needs either `value` or `values` (a list), but not both"
             self.report.error(self.report.at(*here), message)
             return None
         rdatas: dict[str, bytes] = {}
@@ -189,10 +191,10 @@ def _record_type(text: str, owner: Prefix) -> int:
         raise ValueError(f"{text} is a provider-specific record, not a DNS type: use A and AAAA")
     rrtype = type_number(text)
     if rrtype == SOA:
-        raise ValueError("the SOA record is generated from the key soa: remove this record")
+        raise ValueError("the SOA record is generated from the key `soa`: remove this record")
     if rrtype == NS and not owner:
         raise ValueError(
-            "the apex NS records are generated from the key nameservers: remove this record"
+            "the apex NS records are generated from the key `nameservers`: remove this record"
         )
     if rrtype in META_TYPES:
         raise ValueError(f"{text} is a query or meta type, not a record type")

@@ -60,7 +60,7 @@ def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
     of_role = [host for host in asking if role in (host.role or ())]
     if not of_role:
         if role in ProbeModel.model_fields:
-            return f"no host uses the role {role}: health check settings belong under health"
+            return f"no host uses the role {role}: health check settings belong under `health`"
         known = [word for host in asking for word in host.role or ()]
         return f"no host uses the role {role}{_hint(role, known)}"
     of_pool = [host for host in of_role if (host.pool or "default") == node.pool]
@@ -68,7 +68,10 @@ def _why(node: Node, role: str, asking: Sequence[HostModel]) -> str:
         pools = [host.pool or "default" for host in of_role]
         return f"no host uses the pool {node.pool}{_hint(node.pool, pools)}"
     if all(host.tiers is not None and host.tiers < node.tier for host in of_pool):
-        return f"no host uses the tier {node.tier}: raise a host's tiers, or lower this tier"
+        return (
+            f"no host uses nodes of tier {node.tier}: set `tiers: {node.tier}` on a host, or give"
+            " this node a smaller `tier` number"
+        )
     return f"no host uses the role {role}: the hosts prefer another role of this node"
 
 

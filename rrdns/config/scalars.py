@@ -143,7 +143,7 @@ def looks_boolean(value: Tree) -> bool:
 def boolean(value: Tree) -> bool:
     """Read true or false."""
     if looks_boolean(value) and value.kind == "str":
-        raise ValueError(f"must be true or false: take {value.text} out of its quotes")
+        raise ValueError(f"must be true or false: remove the quotes around {value.text}")
     if not isinstance(value, Scalar) or value.kind != "bool":
         raise _wanted("true or false", value)
     return value.text.lower() in _TRUE
@@ -162,7 +162,7 @@ def whole_number(low: int, high: int) -> Reader:
                 f"must be {wanted} in plain decimal digits: YAML reads {value.text} differently"
             )
         if value.kind == "str" and _DECIMAL.fullmatch(value.text):
-            raise ValueError(f"must be {wanted}: take {value.text} out of its quotes")
+            raise ValueError(f"must be {wanted}: remove the quotes around {value.text}")
         if value.kind != "int" or not low <= int(value.text) <= high:
             raise _wanted(wanted, value)
         return int(value.text)
@@ -251,7 +251,9 @@ def min_healthy(value: Tree) -> MinHealthy:
         if value.kind == "int" and _DECIMAL.fullmatch(value.text) and 0 <= int(value.text) <= 1000:
             return MinHealthy(int(value.text))
         if value.kind == "str" and _DECIMAL.fullmatch(value.text):
-            raise ValueError(f"must be a number of addresses: take {value.text} out of its quotes")
+            raise ValueError(
+                f"must be a number of addresses: remove the quotes around {value.text}"
+            )
     raise _wanted("a number of addresses (0 to 1000) or a percentage (0% to 100%)", value)
 
 
@@ -323,7 +325,7 @@ def quorum(value: Tree) -> Quorum:
         return value.text
     if isinstance(value, Scalar) and re.fullmatch("[1-9][0-9]?", value.text):
         return int(value.text)
-    raise _wanted("any, majority, all or a number of votes from 1 to 99", value)
+    raise _wanted("`any`, `majority`, `all` or a number of votes from 1 to 99", value)
 
 
 @accepts(_STRING)
@@ -358,7 +360,7 @@ def endpoint(value: Tree) -> Endpoint:
             f"{shown(written)}: brackets belong around an IPv6 address, and only there"
         )
     if parsed.is_multicast:
-        raise ValueError(f"{written}: a multicast address cannot be listened on")
+        raise ValueError(f"{written}: the server cannot listen on a multicast address")
     if not 1 <= int(match[3]) <= 65535:
         raise ValueError(f"the port must be from 1 to 65535, not {match[3]}")
     return Endpoint(str(parsed), int(match[3]))

@@ -41,7 +41,7 @@ def host_forms(value: Any, read: Read) -> Any:
     if isinstance(value, Broken):
         return read(value)
     if not value:
-        raise ValueError("is empty: list the MX host names, such as [mx1.example.com]")
+        raise ValueError("the list is empty: write the MX host names, such as [mx1.example.com]")
     if isinstance(value, dict):
         return read({name: {} if keys is None else keys for name, keys in value.items()})
     hosts: dict[str, Any] = {}
@@ -59,8 +59,8 @@ def host_forms(value: Any, read: Read) -> Any:
 def _new_name(item: Any, hosts: dict[str, Any]) -> str:
     if isinstance(item, dict):
         raise ValueError(
-            "must be a name: to give a host its own settings, write hosts as a mapping instead of"
-            " a list"
+            "must be a name: to give a host its own settings, write `hosts` as a mapping instead"
+            " of a list"
         )
     name = scalars.text(item)
     if name in hosts:

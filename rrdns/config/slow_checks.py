@@ -44,7 +44,7 @@ def _argument(value: Any) -> str:
 def _arguments(value: Any, read: Read) -> Any:
     arguments = read(value)
     if not arguments or not arguments[0]:
-        raise ValueError("is empty: list a command and its arguments")
+        raise ValueError("the list is empty: write a command and its arguments")
     return tuple(arguments)
 
 
@@ -95,7 +95,10 @@ def command_forms(value: Any, read: Read) -> Any:
     if isinstance(value, Scalar):
         if scalars.looks_boolean(value) and not scalars.boolean(value):
             return None
-        raise ValueError('must be a list, because no shell runs it: [PROGRAM, -H, "{address}"]')
+        raise ValueError(
+            "must be a list, because the command is run without a shell: write [PROGRAM, -H,"
+            ' "{address}"]'
+        )
     if not isinstance(value, list):
         return read(value)
     try:

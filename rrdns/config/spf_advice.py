@@ -35,8 +35,8 @@ def _check(report: Report, section: Path, apex: Name, records: "_Records") -> No
         for record in records.spf_records(prefix + apex):
             if term := records.unstable_term(record, prefix + apex):
                 message = (
-                    f"{term} allows only the nodes that are in rotation: mail from the others"
-                    " fails SPF; write their addresses with ip4: and ip6:"
+                    f"{term} allows only the nodes that are in rotation, so mail from the others"
+                    " fails SPF: list the nodes' addresses with ip4: and ip6:"
                 )
                 report.warning(report.at(*_path_of(report, section, record)), message)
 

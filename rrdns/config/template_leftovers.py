@@ -70,7 +70,9 @@ def blank_switches(document: Document) -> Iterator[Problem]:
     for path in (("server", "http"), ("server", "state_directory")):
         if document.is_blank(path):
             line, column, _ = document.locate(path)
-            message = "has no value, which turns it off: write null if that is intended"
+            message = (
+                "this key has no value, which turns the setting off: write null if that is intended"
+            )
             yield Problem(document.file, line, column, path_text(path), message, Severity.WARNING)
 
 

@@ -39,7 +39,7 @@ def _url(value: Tree, schemes: tuple[str, ...], example: str) -> str:
         raise ValueError(f"must be a URL such as {example}; it can begin with {listed}")
     if scheme == "sqlite":
         if not rest.startswith("/"):
-            raise ValueError(f"must have three slashes before the file: sqlite:///{rest}")
+            raise ValueError(f"must have three slashes before the path: write sqlite:///{rest}")
     elif " " in url:
         raise ValueError("must be a URL without spaces: write a space as %20")
     return url

@@ -164,13 +164,13 @@ def _role_hint(role: str, value: Any) -> str:
     if role in NodeModel.model_fields or not (meant or is_word):
         return ""
     hint = f"; did you mean {meant[0]}?" if meant else ", such as primary: 192.0.2.11"
-    return f" (any key other than weight, tier, pool and health is read as a role{hint})"
+    return f" (any key other than `weight`, `tier`, `pool` and `health` is read as a role{hint})"
 
 
 def _unknown_key(keys: list[str], written: str) -> str:
     key, _, value = written.partition(":")
     if value and key in keys:
-        return f"unknown key: put a space after the colon: {key}: {value}"
+        return f"unknown key: put a space after the colon, as in `{key}: {value}`"
     if hint := unseen(written):
         return f"unknown key: {hint}"
     meant = near_names(written, keys)

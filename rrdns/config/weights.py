@@ -15,8 +15,8 @@ def check_weights(report: Report, nodes: Sequence[Node], hosts: Sequence[Host]) 
     ordering = [host for host in hosts if host.policy == Policy.WEIGHTED and host.max_answers > 1]
     if ordering:
         message = (
-            f"{_names(ordering)}: the policy weighted only orders the addresses, and resolvers and"
-            " senders discard the order: use policy: proportional, or max_answers: 1"
+            f"{_names(ordering)}: `policy: weighted` changes only the order of the addresses, which"
+            " resolvers and senders ignore; set `policy: proportional` or `max_answers: 1`"
         )
         report.warning(_place_of_weights(report, nodes), message)
     steered = {
@@ -33,8 +33,8 @@ def check_weights(report: Report, nodes: Sequence[Node], hosts: Sequence[Host]) 
     ]
     if ignoring:
         message = (
-            f"{_names(ignoring)}: weights have no effect with the policy {ignoring[0].policy}:"
-            " set policy: proportional"
+            f"{_names(ignoring)}: weights have no effect with `policy: {ignoring[0].policy}`; set"
+            " `policy: proportional`"
         )
         report.warning(_place_of_weights(report, nodes), message)
 

@@ -25,10 +25,10 @@ _STRAIGHT = 'these are typographic quotes: write straight ones (")'
 # Pairs of a substring of libyaml's error message and the advice for its most common cause.
 _MISSED = (
     ("mapping values", ": put a value that contains ': ' in quotes"),
-    ("expected ':'", ": write KEY: VALUE, with a colon and a space"),
-    ("expected key", ": indent it like the lines around it, and end each key in a colon"),
+    ("expected ':'", ": write `KEY: VALUE`, with a colon and a space"),
+    ("expected key", ": indent it like the lines around it, and put a colon after each key"),
     ("expected '-'", ": begin each item of this list with '- ', all indented alike"),
-    ("document start", ": write KEY: VALUE, and indent it like the first line of the file"),
+    ("document start", ": write `KEY: VALUE`, and indent it like the first line of the file"),
     ("unknown escape", ": use single quotes for text that contains a backslash"),
     ("comment or line break", ": remove the symbol before this text"),
     ("alphabetic or numeric", ": put a value that starts with & or * in quotes"),
@@ -56,7 +56,10 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
     if _TEMPLATE.match(source):
         return f": this {UNRENDERED}"
     if "mapping values" in problem and ":" not in "".join([*near[:-1], source[:column]]):
-        return f": line {line} is not KEY: VALUE, so remove it, or end the key in a colon"
+        return (
+            f": line {line} is not of the form `KEY: VALUE`; remove it, or put a colon after the"
+            " key"
+        )
     if source.startswith("```"):
         return ": remove this line, which is a Markdown code fence"
     if source[: column + 1].endswith("\t"):

@@ -75,7 +75,10 @@ class ZoneMaker:
         rrsets = Rrsets(self.report)
         here = self.report.at(*path)
         if self.report.at(*path, "nameservers") == here:
-            message = "no nameservers: list those that the parent zone delegates to"
+            message = (
+                "`nameservers` is missing or empty: list the name servers that the parent zone"
+                " delegates to"
+            )
             self.report.warning(here, message)
         hosts = self.hosts.hosts((*path, "hosts"), apex, model.hosts)
         servers = self._zone_nameservers(path, apex, model, rrsets)
@@ -135,7 +138,8 @@ class ZoneMaker:
             rrsets.add(PREFIX + owner, RRset(TLSA, host.ttl_seconds, host.tlsa), place)
             if not model.dnssec:
                 message = (
-                    "senders ignore TLSA records in an unsigned zone: set dnssec: true on the zone"
+                    "senders ignore TLSA records in an unsigned zone: set `dnssec: true` on the"
+                    " zone"
                 )
                 self.report.warning(place, message)
 
@@ -152,8 +156,8 @@ class ZoneMaker:
             name = written.lower()
             if addresses and not is_below(name, apex):
                 message = (
-                    "is outside this zone, so its addresses cannot be set here: use an empty"
-                    " list, []"
+                    "this name server is outside the zone, so its addresses cannot be set here:"
+                    " use an empty list, []"
                 )
                 self.report.error(place, message)
                 continue
@@ -198,7 +202,9 @@ class ZoneMaker:
         if text == "none":
             return [b"\0\0" + ROOT]
         if not value or text == "":
-            message = "mx is empty: list the MX hosts, or write none for domains without mail"
+            message = (
+                "`mx` is empty: list the MX hosts, or write `mx: none` for domains without mail"
+            )
             self.report.error(self.report.at(*here), message)
             return []
         if not isinstance(value, list):
@@ -229,11 +235,12 @@ class ZoneMaker:
             owner = prefix(item.owner, apex)
             if item.rrset.rrtype == SOA:
                 self.report.error(
-                    place, "the SOA record is generated from the key soa: remove this record"
+                    place, "the SOA record is generated from the key `soa`: remove this record"
                 )
             elif item.rrset.rrtype == NS and not owner:
                 message = (
-                    "the apex NS records are generated from the key nameservers: remove this record"
+                    "the apex NS records are generated from the key `nameservers`: remove this"
+                    " record"
                 )
                 self.report.error(place, message)
             else:

@@ -88,7 +88,10 @@ class Explanation:
         """Return the explanation as lines for a terminal."""
         why = _KIND_TEXT[self.kind]
         if self.kind is Kind.SERVFAIL and self.is_partial:
-            why = f"unavailable: {self.file} has an error, or provided no zone (see domain show)"
+            why = (
+                f"unavailable: {self.file} has an error, or provided no zone (see `rrdns domain"
+                " show`)"
+            )
         lines = [f"{self.name} {self.rrtype}: {self.rcode}, {why}"]
         if self.zone is not None:
             owner = f"profile {self.profile}" if self.profile is not None else "a zone of our own"
@@ -229,7 +232,7 @@ def _host_lines(host: HostReason) -> list[str]:
     notes += (
         [f"{host.max_answers} of {answered} per response"] if host.max_answers < answered else []
     )
-    notes += ["fail open: too few are healthy"] if host.failopen else []
+    notes += ["fail open: too few addresses are healthy"] if host.failopen else []
     notes += ["degraded: none is healthy"] if host.degraded else []
     notes += ["by fallback"] if host.by_fallback else []
     lines = [f"host: {host.host} {host.family} ({', '.join(notes)})"]

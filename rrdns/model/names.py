@@ -52,7 +52,7 @@ def as_written(text: str, origin: Name | None = None) -> bytes:
     wire = b"".join(bytes([len(label)]) + label for label in labels)
     wire += ROOT if absolute or origin is None else origin
     if len(wire) > MAX_NAME_OCTETS:
-        raise ValueError(f"{shortened(text)!r} is longer than {MAX_NAME_OCTETS} octets")
+        raise ValueError(f"{shortened(text)!r} is longer than {MAX_NAME_OCTETS} bytes")
     return wire
 
 
@@ -76,7 +76,7 @@ def _split(text: str) -> tuple[list[bytes], bool]:
             label.append(ord(char))
         else:
             raise ValueError(
-                f"{shortened(text)!r} has a character that a name cannot have: {char!r}"
+                f"{shortened(text)!r} has a character that is not allowed in a name: {char!r}"
             )
     if not ended:
         labels.append(_checked(label, text))
@@ -98,7 +98,7 @@ def _checked(label: bytearray, text: str) -> bytes:
     if not label:
         raise ValueError(f"{shortened(text)!r} has an empty label")
     if len(label) > MAX_LABEL_OCTETS:
-        raise ValueError(f"{shortened(text)!r} has a label longer than {MAX_LABEL_OCTETS} octets")
+        raise ValueError(f"{shortened(text)!r} has a label longer than {MAX_LABEL_OCTETS} bytes")
     return bytes(label)
 
 

@@ -191,6 +191,9 @@ def _chain(connection: ssl.SSLObject, method: str) -> list[bytes]:
 def _words(error: ssl.SSLError) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         if error.verify_code == _OTHER_NAME:
-            return f"{error.verify_message.rstrip('.')}: only its alternative names (SAN) count"
+            return (
+                f"{error.verify_message.rstrip('.')}: only the certificate's subject alternative"
+                " names (SAN) are checked"
+            )
         return error.verify_message
     return error.reason.replace("_", " ").lower() if error.reason else str(error)

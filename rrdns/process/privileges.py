@@ -43,7 +43,7 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
         if os.getuid() == user.pw_uid:
             return
         raise StartError(
-            f"cannot become the user {name} of server.user: the server was not started as root;"
+            f"cannot switch to the user {name} (server.user): the server was not started as root;"
             f" start it as root or as {name}, or set server.user to null"
         )
     try:
@@ -56,7 +56,7 @@ def become(name: str, *, directories: Iterable[str], readable: Iterable[str]) ->
         os.setresuid(user.pw_uid, user.pw_uid, user.pw_uid)
     except OSError as error:
         raise StartError(
-            f"cannot become the user {name} of server.user: {error.strerror}"
+            f"cannot switch to the user {name} (server.user): {error.strerror}"
         ) from error
     os.environ["HOME"] = user.pw_dir
     for installed in (os.__file__, rrdns.__file__):

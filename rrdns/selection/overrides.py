@@ -272,8 +272,8 @@ def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
                 told.add(was.target.address)
                 yield (
                     f"overrides: {was.target.address} is back in DNS, since the override of"
-                    f" {place_text(held[0])} no longer matches it: "
-                    f"rrdns node down {shlex.quote(now.node)}"
+                    f" {place_text(held[0])} no longer matches it; to take it out again, run rrdns"
+                    f" node down {shlex.quote(now.node)}"
                 )
 
 
@@ -295,5 +295,5 @@ def _trouble(now: Selection, was: Selection | None) -> str:
     if now.degraded and not (was is not None and was.degraded):
         words.append("degraded: none of its own addresses is healthy")
     if now.failopen and not (was is not None and was.failopen):
-        words.append("fail open: too few are healthy, so others are returned too")
+        words.append("fail open: too few addresses are healthy, so unhealthy ones are returned too")
     return "; ".join(words)

@@ -34,7 +34,7 @@ def open_sockets(endpoints: Sequence[Endpoint], udp_sockets: int) -> list[Bound]
     if "NOTIFY_SOCKET" in os.environ and has_socket_unit():
         _log.info(
             "event=sockets_not_held: rrdns.socket is installed but does not hold these sockets, so"
-            " a restart loses queries; to change that: systemctl stop rrdns.service, then"
+            " a restart loses queries; to fix this, run systemctl stop rrdns.service, then"
             " systemctl enable --now rrdns.socket rrdns.service"
         )
     return bound

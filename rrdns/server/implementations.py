@@ -135,8 +135,9 @@ def choose(executor: str) -> Kind:
         return NativeKind()
     if executor == "native":
         raise StartError(
-            f"server.executor is native, but the C extension is not available ({reason}):"
-            " install rrdns where a C compiler and Python's headers exist, or set it to auto"
+            f"server.executor is set to `native`, but the C extension is not available ({reason}):"
+            " install rrdns where a C compiler and Python's headers exist, or set server.executor"
+            " to `auto`"
         )
     _log.info("event=executor executor=python: the C extension is not available (%s)", reason)
     return PythonKind()

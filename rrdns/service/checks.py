@@ -71,7 +71,7 @@ class NodeChecks(Component):
         yield from self.checks.troubles()
         if blind := self.checks.blind:
             since = time.time() - (time.monotonic() - blind.since)
-            yield f"no filter can be checked {since_text(since, time.time())}: {blind.why}"
+            yield f"no node can be checked {since_text(since, time.time())}: {blind.why}"
 
     def _watch(self, *, added_by_reload: bool) -> None:
         index = self._publisher.index

@@ -117,7 +117,7 @@ class Domains:
             return
         if source not in self._domain_lists.held_files:
             known = ", ".join(self._domain_lists.lists)
-            raise NoListError(f"no list of {source} is held back; the sources are {known}")
+            raise NoListError(f"no domain list from {source} is held back; the sources are {known}")
         done = await self._reloads.reload(accept=[source])
         if done.refused:
             raise NoListError("\n".join(done.errors))
@@ -152,8 +152,8 @@ class Domains:
     def _check_item(self) -> None:
         if API not in self._domain_lists.lists:
             raise NoListError(
-                "adding domains by API or CLI is not enabled: add the item {api: true} to"
-                " domains, and reload"
+                "adding domains by API or CLI is not enabled: add the item {api: true} under"
+                " `domains`, and reload"
             )
 
     async def _request(self, names: Sequence[str], profile: str | None) -> ListChange:

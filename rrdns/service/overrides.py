@@ -142,7 +142,8 @@ class OperatorOverrides(Component):
         for place in idle(self.current, config):
             _log.warning(
                 "event=override_idle %s: the configuration has no such node or role; the override"
-                " applies again if it returns; to clear it: rrdns node auto %s",
+                " applies again if that is added back; to clear the override, run rrdns node auto"
+                " %s",
                 _described(place),
                 place_text(place),
             )

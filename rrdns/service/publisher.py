@@ -193,7 +193,10 @@ class Publisher:
         if self._trouble is not None:
             yield self._trouble
         for part in sorted(self._failing):
-            yield f"DNS responses reflect health checks, but not {part}, which failed: see the log"
+            yield (
+                f"DNS responses still reflect health checks, but {part} could not be applied: see"
+                " the log"
+            )
 
     # --- building and publishing one table ------------------------------------------------------
 

@@ -157,7 +157,7 @@ class Guard:
         if copies := self._damaged_copies:
             copy, cause = next(reversed(copies.items()))
             message = (
-                f"{self.path} could not be read ({cause}), and rrdns rebuilds it: remove the old"
+                f"{self.path} could not be read ({cause}), so rrdns rebuilds it: remove the old"
                 f" file {copy} to clear this warning"
             )
             yield StateFileProblem(name, "set_aside", message)

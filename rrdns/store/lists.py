@@ -59,7 +59,9 @@ class ListFiles:
 
         An unreadable file is reported. The API's list is the only one that cannot be fetched again.
         """
-        at_stake = "the domains of the API (some may not be served)" if source == API else None
+        at_stake = (
+            "the domains added through the API (some may not be served)" if source == API else None
+        )
         return self.guard(source).load(lambda: self._read(source), at_stake=at_stake)
 
     def _read(self, source: str) -> bytes:
@@ -224,7 +226,10 @@ def _verify(source: str, first: bytes, check: _Check | None, content: bytes) -> 
         if len(content) < check.length:
             raise ValueError(f"it is truncated: {check.length - len(content)} bytes are missing")
         if _Check().extended(memoryview(content)[: check.length]) != check:
-            raise ValueError("its checksum is wrong; after an edit, delete the line #rrdns check")
+            raise ValueError(
+                "its checksum is wrong; if you edited the file, delete the line that begins with"
+                " `#rrdns check`"
+            )
     elif content.startswith(b"#rrdns "):
         raise ValueError("its second line is damaged")
     # Check the syntax of content that no checksum covers, but only for the API's list. Other lists

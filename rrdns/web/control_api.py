@@ -100,7 +100,7 @@ class _Verbs:
             body = read_object(await request.read(), ("texts", "for"))
             texts, seconds = body.get("texts"), read_seconds(body.get("for", "10m"), _read_short)
             if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
-                raise ValueError('texts must be a list of strings: {"texts": ["..."]}')
+                raise ValueError('`texts` must be a list of strings, as in {"texts": ["..."]}')
             outcome = await self._backend.set_texts(host, texts, seconds)
         except (ValueError, RrdnsError) as error:
             return error_reply(400, error)

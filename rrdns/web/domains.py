@@ -88,7 +88,7 @@ class _Domains:
     async def page(self, request: Request) -> Reply:
         after, limit = request.asked("after"), request.query.get("limit", [str(DEFAULT_LIMIT)])[0]
         if not (re.fullmatch("[0-9]{1,20}", limit) and 1 <= int(limit) <= MAX_LIMIT):
-            text = f"limit must be a whole number from 1 to {MAX_LIMIT}"
+            text = f"`limit` must be a whole number from 1 to {MAX_LIMIT}"
             return error_reply(400, text)
         try:
             start = b"" if after is None else _sort_key(_name(after))
@@ -169,14 +169,14 @@ def read_object(body: bytes, keys: Sequence[str]) -> dict[str, Any]:
 def _names(body: dict[str, Any]) -> list[str]:
     names = body.get("names")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
-        raise ValueError('names must be a list of strings: {"names": ["customer.test"]}')
+        raise ValueError('`names` must be a list of strings, as in {"names": ["customer.test"]}')
     return names
 
 
 def _profile(body: dict[str, Any]) -> str | None:
     profile = body.get("profile")
     if profile is not None and not isinstance(profile, str):
-        raise ValueError("profile must be the name of a profile")
+        raise ValueError("`profile` must be the name of a profile")
     return profile
 
 

@@ -32,7 +32,7 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
     """
     if not name or not rrtype:
         raise ValueError(
-            "name and type are required, as in /api/v1/explain?name=mx1.example.com&type=A"
+            "`name` and `type` are required, as in /api/v1/explain?name=mx1.example.com&type=A"
         )
     found = explain(view.snapshot, absolute(name), type_number(rrtype))
     if found.host is None:

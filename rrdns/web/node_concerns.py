@@ -186,7 +186,10 @@ def seen_elsewhere(document: Document) -> Iterator[Concern]:
         }
         if found:
             names, address = abridged(sorted(found), SHOWN), server["address"]
-            text = f"{names} cannot be checked here, and {address} leaves it out of its answers"
+            text = (
+                f"{names} cannot be checked from this server, and the peer {address} leaves it out"
+                " of its answers"
+            )
             yield Concern(Level.CRITICAL, text)
 
 

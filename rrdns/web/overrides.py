@@ -26,14 +26,15 @@ def read_override(pattern: str, body: bytes) -> OverrideRequest:
         raise ValueError('the body must be an object such as {"state": "down", "for": "2h"}')
     for key in found:
         if key not in _KEYS:
-            raise ValueError(f"unknown key {key!r}: the valid keys are state, for and reason")
+            raise ValueError(f"unknown key {key!r}: the valid keys are `state`, `for` and `reason`")
     state, reason = found.get("state"), found.get("reason")
     if not isinstance(state, str) or state not in _STATES:
-        raise ValueError(f"state must be down, up or auto, not {json.dumps(state)}")
+        raise ValueError(f"`state` must be down, up or auto, not {json.dumps(state)}")
     seconds = None if found.get("for") is None else read_seconds(found["for"])
     if seconds is not None and _STATES[state] is None:
         raise ValueError(
-            "'for' is valid only with the states down and up: auto clears an override immediately"
+            "`for` is valid only with the states `down` and `up`, because `auto` clears an"
+            " override immediately"
         )
     return OverrideRequest(pattern, _STATES[state], seconds, _reason(reason))
 
@@ -42,11 +43,11 @@ def read_seconds(value: Any, read: Reader = _read_duration) -> float:
     """Parse the duration under the key "for" of a request body; raises ValueError."""
     number = isinstance(value, int | float) and not isinstance(value, bool)
     if not isinstance(value, str) and not number:
-        raise ValueError(f"'for' must be a duration such as 2h, not {json.dumps(value)}")
+        raise ValueError(f"`for` must be a duration such as 2h, not {json.dumps(value)}")
     try:
         seconds: float = read(Scalar(f"{value}", "str"))
     except ValueError as error:
-        raise ValueError(f"'for' {error}") from None
+        raise ValueError(f"`for` {error}") from None
     return seconds
 
 
@@ -54,11 +55,11 @@ def _reason(value: Any) -> str:
     if value is None:
         return ""
     if not isinstance(value, str):
-        raise ValueError(f"reason must be text, not {json.dumps(value)}")
+        raise ValueError(f"`reason` must be text, not {json.dumps(value)}")
     # The reason must be one printable line, because it is shown on terminals and in the log.
     if len(value) > MAX_REASON_CHARACTERS or not value.isprintable():
         raise ValueError(
-            f"reason must be one line of printable text, of up to {MAX_REASON_CHARACTERS}"
+            f"`reason` must be one line of printable text, of up to {MAX_REASON_CHARACTERS}"
             " characters"
         )
     return value

@@ -23,7 +23,7 @@ def numbers(text: str) -> range:
         raise ValueError("$GENERATE needs a range such as 1-254, an owner, a type and its data")
     start, stop, step = int(found[1]), int(found[2]), int(found[3] or 1)
     if start > stop or step == 0:
-        raise ValueError(f"$GENERATE has the range {words[0]}, which is empty")
+        raise ValueError(f"the $GENERATE range {words[0]} is empty")
     if (stop - start) // step >= MAX_LINES:
         raise ValueError(f"$GENERATE expands to more than {MAX_LINES} lines: split its range")
     return range(start, stop + 1, step)
@@ -54,7 +54,9 @@ def _filled(place: re.Match[str], number: int) -> str:
         return "\\$"
     form = _FORM.fullmatch(place[1] or "0")
     if form is None:
-        raise ValueError(f"$GENERATE has {place[0]}, but the form is ${{OFFSET,WIDTH,BASE}}")
+        raise ValueError(
+            f"{place[0]} is not valid in $GENERATE: use the form ${{OFFSET,WIDTH,BASE}}"
+        )
     shown, width, base = number + int(form[1]), int(form[2] or 0), form[3] or "d"
     if base == "d":
         return format(shown, f"0{width}d")

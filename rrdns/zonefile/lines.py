@@ -146,7 +146,7 @@ def _ungrouped(line: str, depth: int) -> tuple[str, int, str | None]:
             break
         if part == '"':
             # As in BIND, a quoted string cannot span lines, so parsing resumes on the next one.
-            return line, 0, 'a " is not closed on its line'
+            return line, 0, "a double quote is not closed on this line"
         if part == "(":
             depth += 1
             kept.append(" ")

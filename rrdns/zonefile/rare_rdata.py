@@ -74,7 +74,7 @@ def _field(kind: str | int, text: str, name: Callable[[str], Name]) -> bytes:
         return base64.b64decode(text, validate=True)
     octets = text.strip('"').encode()
     if len(octets) > 0xFF:
-        raise ValueError("a string has at most 255 bytes")
+        raise ValueError("a string cannot be longer than 255 bytes")
     return bytes([len(octets)]) + octets
 
 
@@ -93,7 +93,7 @@ def _a6(words: list[str], name: Callable[[str], Name]) -> bytes:
     """Return the RDATA of an A6 record: prefix length, address suffix, prefix name (RFC 2874)."""
     length = int(words[0])
     if not 0 <= length <= _BITS:
-        raise ValueError(f"a prefix has at most {_BITS} bits")
+        raise ValueError(f"a prefix cannot be longer than {_BITS} bits")
     wanted = 1 + (length < _BITS) + (length > 0)
     if len(words) != wanted:
         raise ValueError(f"this prefix length must be followed by {wanted - 1} fields")

@@ -64,7 +64,7 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
             raise ValueError(f"this is not an {_ADDRESSES[rrtype]} address") from None
         raise
     if len(found) > _MAX_OCTETS:
-        raise ValueError(f"the data of a record has at most {_MAX_OCTETS} bytes")
+        raise ValueError(f"the record's data is longer than the limit of {_MAX_OCTETS} bytes")
     return found
 
 

@@ -227,7 +227,9 @@ class _Reader:
                 self._entry(rest)
         except Exception:
             return False
-        self._warn_once("uses the wrong comment marker: in zone files, comments begin with a ;")
+        self._warn_once(
+            "uses the wrong comment marker: in zone files, comments begin with a semicolon"
+        )
         return True
 
     def _problem(self, message: str, severity: Severity = Severity.ERROR) -> None:
@@ -323,8 +325,8 @@ class _Reader:
         # RRSIGs may differ in TTL: each has that of the RRset it covers (RFC 4034, section 3).
         if found.ttl_seconds != ttl and rrtype != RRSIG:
             self._problem(
-                f"the TTL {ttl} differs from {found.ttl_seconds} of the same RRset in line"
-                f" {found.line} (RFC 2181, section 5.2)",
+                f"the TTL {ttl} differs from the TTL {found.ttl_seconds} that the same RRset has in"
+                f" line {found.line} (RFC 2181, section 5.2)",
                 Severity.WARNING,
             )
             if found.block != self._block:
@@ -475,7 +477,7 @@ def remark(rrtype: int, text: str) -> str | None:
     """Return a warning if a record's data is valid but probably a mistake, else None."""
     if rrtype == TXT:
         if _CUT_TEXT.fullmatch(text):
-            return "has an unquoted TXT value, which ends at a ; and is split at each space"
+            return "has an unquoted TXT value, which ends at a semicolon and is split at each space"
         if not text.isascii() and _MACHINE_READ.match(text):
             return "has non-ASCII characters, which mail receivers cannot parse: retype it"
     elif rrtype in _OF_HOSTS and _NO_HOST.fullmatch(text):

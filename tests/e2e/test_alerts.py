@@ -167,7 +167,10 @@ def test_what_is_wrong_with_two_name_servers_is_told(tmp_path: Path) -> None:
             )
             wait_for_mail(f"{ours} cannot check any node")
             filters["filter2"].kill()
-            expected = f"filter2 cannot be checked here, and {theirs} leaves it out of its answers"
+            expected = (
+                f"filter2 cannot be checked from this server, and the peer {theirs} leaves it out"
+                " of its answers"
+            )
             wait_until(
                 lambda: expected in rrdns("-c", str(path), "status", "--check").stdout,
                 90,

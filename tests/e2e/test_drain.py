@@ -110,7 +110,7 @@ def test_each_peer_that_does_not_confirm_is_named(tmp_path: Path) -> None:
         code, report = servers.node(0, "drain", "server1")
         assert (code, report["ok"], report["changed"]) == (1, False, True)
         assert _unconfirmed(report) == {
-            servers.names[1]: "it has another secret in peers.secret_file",
+            servers.names[1]: "it has a different secret in peers.secret_file",
             servers.names[2]: "it has no peers.secret_file, runs an older release, or is not rrdns",
             servers.names[3]: "no reply over TCP",
         }

@@ -78,7 +78,7 @@ def test_without_a_descriptor_it_answers_and_can_be_asked(tmp_path: Path, port: 
         # The nodes' health is unknown, and /healthz reports that.
         with pytest.raises(HTTPError) as unwell:
             fetch(f"http://127.0.0.1:{http}/healthz")
-        assert "no filter can be checked" in unwell.value.read().decode()
+        assert "no node can be checked" in unwell.value.read().decode()
         # UDP, TCP, the control socket and HTTP must all keep working, repeatedly.
         for _ in range(2):
             assert dig.addresses("mx1.example.com") == ALL

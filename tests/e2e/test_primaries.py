@@ -173,7 +173,7 @@ def test_hidden_primaries_are_answered_for_with_the_filter_in_front(estate: Esta
         running.wait_for_output("zone=bind.test. serial=8 kind=ixfr")
         shown = rrdns("-c", str(estate.path), "domain", "show", "bind.test").stdout
         assert "current, from 127.0.0.1:" in shown
-        assert "the SPF record allows mx" in shown
+        assert "`mx` in the SPF record now means" in shown
         # The silent primary's zone has expired by now, but its MX records are still served.
         estate.wait_for(f"www.{silent.zone}", "A", ["2"])
         assert estate.data(silent.zone, "MX") == _filtered(silent.zone)

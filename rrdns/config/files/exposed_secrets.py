@@ -46,7 +46,7 @@ def exposed_secrets(checked: Checked, config_file: Path) -> list[Problem]:
                 f"every user can {access} {content}: run chgrp rrdns {name} && chmod 640 {name}"
             )
             if keys[0] == "alerts" and file == config_file:
-                message += ", or move the URL to a private file: url: {file: FILE}"
+                message += ", or move the URL to a private file and write `url: {file: FILE}`"
             report.warning(report.at(*keys), message)
     return report.problems
 

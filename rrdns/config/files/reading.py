@@ -93,7 +93,7 @@ class Reader:
             return self._ahead.pop(path)
         if self._is_unresponsive(path):
             return None, SourceFile(
-                path, failure="skipped, because other reads in its directory timed out"
+                path, failure="skipped, because reading other files in the same directory timed out"
             )
         try:
             file_stamp, small = self._patience.run(_SECONDS, _read_small, path)

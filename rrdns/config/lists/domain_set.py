@@ -237,7 +237,7 @@ class DomainSet:
                     problems.append(_problem(each.locate(line), message, severity))
                 if lines.total > MAX_TOLD:
                     message = (
-                        f"{lines.total} {kind} lines in all; only the first {MAX_TOLD} are shown"
+                        f"{lines.total} {kind} lines in total; only the first {MAX_TOLD} are shown"
                     )
                     problems.append(_problem(each.locate(lines.last), message, severity))
 

@@ -220,7 +220,9 @@ def _of_line(line: bytes) -> Name:
         return _domain(line)
     except ForbiddenNameError as error:
         # Suggest the A-label: some registries once sold names that IDNA 2008 forbids.
-        raise ValueError(f"{error} (if it is registered, write its A-label, xn--...)") from None
+        raise ValueError(
+            f"{error} (if this domain is registered, write it in its xn--... form)"
+        ) from None
 
 
 def _domain(line: bytes) -> Name:
@@ -231,10 +233,14 @@ def _domain(line: bytes) -> Name:
     try:
         shown = line.decode()
     except UnicodeDecodeError:
-        raise ValueError("not UTF-8 text: save the file as UTF-8, or write the A-label") from None
+        raise ValueError(
+            "not UTF-8 text: save the file as UTF-8, or write the name in its xn--... form"
+        ) from None
     short = shortened(shown)
     if "\ufffd" in shown:
-        raise ValueError(f"{short!r} is not UTF-8 text: write it in UTF-8, or write the A-label")
+        raise ValueError(
+            f"{short!r} is not UTF-8 text: write it in UTF-8, or write the name in its xn--... form"
+        )
     if shown.lower() in _NULLS:
         raise ValueError("a row has null instead of a name")
     if _HEADING.fullmatch(shown):
@@ -259,7 +265,9 @@ def _domain(line: bytes) -> Name:
     check_hostname(name)
     parts = labels(name)
     if len(parts) < 2:
-        raise ValueError(f"{short!r} is a single label: a domain has at least two")
+        raise ValueError(
+            f"{short!r} is a single label: a domain needs at least two, as in example.com"
+        )
     if parts[-1].isdigit():
         raise ValueError(f"{short!r} looks like an IP address: write a domain name")
     return name

@@ -122,9 +122,8 @@ def _table(lines: list[bytes], separator: bytes) -> str | None:
     option = f"{around}-F{mark}{around}, " if mark else ""
     head = "" if any(map(_is_name, cells[0])) else "NR > 1 "
     return (
-        f"this is a table with {word} between its columns, and column {column + 1} has the"
-        f" domains: read it with command: {{run: [awk, {option}'{head}{{print ${number}}}',"
-        f" FILE]}}"
+        f"this is a table with {word} between its columns, and column {column + 1} has the domains:"
+        f" extract them with `command: {{run: [awk, {option}'{head}{{print ${number}}}', FILE]}}`"
     )
 
 

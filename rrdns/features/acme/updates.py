@@ -57,7 +57,10 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
     if (query.rrtype, query.rrclass) != (SOA, CLASS_IN):
         return Update(FORMERR, why="the update's zone section is malformed")
     if zone is None or not zone.contents.hosts:
-        return Update(NOTAUTH, why="not a zone with MX hosts: check the ACME client's zone setting")
+        return Update(
+            NOTAUTH,
+            why="the update's zone has no MX hosts: check the ACME client's zone setting",
+        )
     prerequisites, updates = struct.unpack_from("!2H", packet, 6)
     if prerequisites:
         return Update(REFUSED, why="prerequisites are not supported")

@@ -34,7 +34,7 @@ PENDING_RECIPIENTS = "pendingRecipients"
 _SECONDS = 30.0
 _SMTP = ("localhost", 25)
 _SMTP_SECONDS = 10.0
-_NOT_TAKEN = "the local mail server (port 25) did not accept it"
+_NOT_TAKEN = "the local mail server (port 25) did not accept the message"
 _KEPT_OCTETS = 1 << 12
 _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
@@ -353,7 +353,7 @@ class PrivatePage:
         """Read the webhook's URL from its file, and post the notification there."""
         url, *others = (await _read_urls(self._url_file)).values()
         if others or not url.startswith(("https://", "http://")):
-            raise UnavailableError(f"{self._url_file}: must hold one https:// or http:// URL")
+            raise UnavailableError(f"{self._url_file}: must contain one https:// or http:// URL")
         await Page(url, self._headers_file).send(message)
 
 

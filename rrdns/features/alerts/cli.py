@@ -39,7 +39,7 @@ def alerts(path: str, test: bool, as_json: bool) -> None:
     else:
         _show(document)
     if not troubles:
-        click.echo("no notification channel is configured under alerts", err=True)
+        click.echo("no notification channel is configured under `alerts`", err=True)
     if not is_ok:
         sys.exit(EXIT_REFUSED)
 
@@ -51,7 +51,7 @@ def _show(told: dict[str, list[dict[str, object]]]) -> None:
     for hook in told["hooks"]:
         # Do not report "works" while a message is pending: a command may hang for 30 seconds before
         # it fails.
-        is_fine = "a message is on its way" if hook["waiting"] else "works"
+        is_fine = "a notification is being sent" if hook["waiting"] else "works"
         trouble = hook["trouble"] and f"{hook['trouble']} ({hook['waiting']} waiting)"
         click.echo(f"{hook['hook']}: {trouble or is_fine}")
 

@@ -43,7 +43,10 @@ def _lint_recipients(report: Report, recipients: list[str], world: "World") -> N
     """Warn if mail, the only notification channel, depends on the nodes that it reports on."""
     others = [each for each in recipients if not _is_filtered(each, world)]
     place = report.at("alerts", "mail")
-    advice = "it is delayed while all nodes are down; add an external address, a command or a url"
+    advice = (
+        "notifications are delayed while all nodes are down; add an external recipient, or a"
+        " `command` or `url` channel"
+    )
     if not others:
         report.warning(place, f"mail to these recipients goes through the nodes: {advice}")
     elif all(_is_parent_of_hosts(each, world) for each in others):
@@ -62,10 +65,13 @@ def alert_settings(
     elif command and "/" in command[0]:
         command = (posixpath.join(directory, command[0]), *command[1:])
     if url is not None and (url.url is None) == (url.file is None):
-        message = "needs either url, or file (the path of a file that contains the URL)"
+        message = "needs either `url` or `file` (the path of a file that contains the URL)"
         report.error(report.at("alerts", "url"), message, needs=["alerts"])
     if url is not None and url.url is not None and urls.has_password(url.url):
-        message = "the URL contains a password: move it to a private file, as url: {file: FILE}"
+        message = (
+            "the URL contains a password: move the URL to a private file, and write `url: {file:"
+            " FILE}`"
+        )
         report.warning(report.at("alerts", "url"), message)
     if alerts.apprise_file is not None and find_spec("apprise") is None:
         message = "Apprise is not installed: run make install EXTRAS=apprise"

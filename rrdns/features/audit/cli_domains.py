@@ -59,7 +59,7 @@ def expected_by_domain(
         expectations.update(served.all())
     if not expectations:
         raise RrdnsError(
-            "there is no domain to audit: name some, or give a list of them with --file"
+            "there is no domain to audit: give domain names as arguments, or use --file"
         )
     return expectations
 

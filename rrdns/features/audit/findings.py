@@ -55,7 +55,8 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     elif observed.outcome is Outcome.FAILED:
         ours = observed.delegation & expected.nameservers
         text = f"The name servers of {name} give no answer, so senders cannot deliver mail." + (
-            f" Some of them are ours: check that each serves the domain ({names(ours)})."
+            " Some of these name servers are ours: check that each serves the domain"
+            f" ({names(ours)})."
             if ours
             else " Ask their operator to check this domain."
         )
@@ -77,8 +78,8 @@ def _mail(domain: Name, expected: Expected, observed: Observed) -> Iterator[Find
     elif expected.takes_no_mail:
         if observed.mx != expected.mx:
             text = (
-                f"{name} should accept no mail, but has MX records. Replace them with: 0 . (a null"
-                " MX)."
+                f"{name} should accept no mail, but has MX records. Replace them with a null MX"
+                ' record: "0 .".'
             )
             yield Finding(Code.MX_NONE_OF_OURS, text, listed(observed.mx))
     elif all(exchange.name == ROOT for exchange in observed.mx):
@@ -105,8 +106,8 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
     typo = next(filter(None, (_likely_typo(each.name, expected, observed) for each in foreign)), "")
     if len(foreign) == len(reached):
         text = (
-            f"No MX record of {name} names our filter, so its mail is not filtered"
-            f"{typo and ': '}{typo}. Replace them by: {listed(expected.mx)}."
+            f"No MX record of {name} names our filter, so its mail is not"
+            f" filtered{typo and ': '}{typo}. Replace the MX records with: {listed(expected.mx)}."
         )
         yield Finding(Code.MX_NONE_OF_OURS, text, listed(observed.mx))
         return
@@ -131,9 +132,9 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
     ]
     if aliases:
         text = (
-            f"MX records of {name} lead to us by another name: {listed(aliases)}. Mail servers may"
-            " refuse an alias (RFC 2181, section 10.3), and a copied address goes stale when ours"
-            f" changes. Use our host names directly: {listed(expected.mx)}."
+            f"MX records of {name} reach our hosts through other names: {listed(aliases)}. Mail"
+            " servers may refuse an alias (RFC 2181, section 10.3), and a copied address goes"
+            f" stale when ours changes. Use our host names directly: {listed(expected.mx)}."
         )
         seen = ", ".join(
             f"{shown(each.name)} is an alias of {shown(observed.aliases[each.name])}"
@@ -146,7 +147,7 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
 def _likely_typo(exchange: Name, expected: Expected, observed: Observed) -> str:
     """Describe the likely typing mistake behind an unusable MX host name; empty if none."""
     if exchange == ROOT:
-        return "0 . says that the domain accepts no mail"
+        return "the null MX record (0 .) says that the domain accepts no mail"
     if labels(exchange)[-1].isdigit():
         return "an MX record cannot name an address"
     if any(exchange.startswith(host.removesuffix(ROOT)) for host in expected.ours):

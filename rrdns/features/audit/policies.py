@@ -54,8 +54,8 @@ def judge_policies(
             yield from _bypasses(name, observed.spf)
     if observed.mx_ttl_seconds > _DAY_SECONDS:
         text = (
-            f"The MX records of {name} have a TTL of more than a day, so a change takes that long."
-            " Set it to an hour."
+            f"The MX records of {name} have a TTL of more than a day, so a change takes that long"
+            " to reach all senders. Set the TTL to an hour."
         )
         yield Finding(Code.TTL, text, f"TTL {observed.mx_ttl_seconds}")
 
@@ -85,7 +85,7 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
                 ". The record has this term, but its position or qualifier makes it ineffective."
             )
         elif spf.lookups >= MOST_LOOKUPS:
-            text += f", and remove another one: more than {MOST_LOOKUPS} lookups break the record."
+            text += f", and remove another term: more than {MOST_LOOKUPS} lookups break the record."
         yield Finding(Code.SPF, text, spf.text)
 
 

@@ -57,7 +57,7 @@ def render(audit: Audit, wanted: str, now: float) -> Iterator[str]:
 
 def _state(audit: Audit, now: float) -> str:
     if not audit.wanted:
-        return "Audits are off: name a resolver in the configuration's audit.resolver."
+        return "Audits are off: set audit.resolver in the configuration."
     under_way = "" if audit.done is None else f" In progress: {audit.done:,} domains checked."
     if audit.report is None:
         return f"The first audit is not complete yet.{under_way}"

@@ -19,7 +19,9 @@ def cluster_settings(
     etcd, directory = cluster.etcd, posixpath.dirname(config_path)
     for key, other in (("username", "password_file"), ("certificate", "key")):
         if (getattr(etcd, key) is None) != (getattr(etcd, other) is None):
-            report.error(report.at("cluster", "etcd"), f"{key} and {other} go together: set both")
+            report.error(
+                report.at("cluster", "etcd"), f"`{key}` and `{other}` must be set together"
+            )
     if etcd.ca is None and any(each.startswith("https:") for each in etcd.endpoints):
         place = report.at("cluster", "etcd")
         report.info(place, "without `ca`, the system's trusted CAs are used")

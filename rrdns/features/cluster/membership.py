@@ -226,8 +226,8 @@ class Membership:
             return
         if not self.name_taken:
             _log.error(
-                "event=cluster_name_taken name=%s: another server has the same name, so their votes"
-                " mix: set cluster.name on one of them",
+                "event=cluster_name_taken name=%s: another server has the same name, so their"
+                " votes are mixed up: set cluster.name on one of them",
                 self.name,
             )
         self._namesake_at = time.monotonic()
@@ -318,7 +318,9 @@ class Membership:
             else:
                 self.pool.take(kind, rest, item)
         if revision < self._last_revision:
-            _log.warning("event=cluster_restored: etcd has older data than it had before")
+            _log.warning(
+                "event=cluster_restored: the data in etcd has reverted to an older revision"
+            )
         self._last_revision = self._ballot.seen = revision
         for place, record in self.overrides.catch_up(overrides).items():
             self._listener.on_override(place, record)

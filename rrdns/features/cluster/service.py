@@ -300,7 +300,8 @@ class ClusterMember(Component):
             return ()
         late = await self._membership.late(_SHARE_SECONDS)
         found = [
-            f"{name} has not applied it yet: it is stalled, or cannot reach etcd" for name in late
+            f"{name} has not applied the override yet: that server is stalled, or cannot reach etcd"
+            for name in late
         ]
         for name, at in self._left(0.0).items():
             found.append(

@@ -59,8 +59,9 @@ def tlsa(path: str, host: str | None, as_json: bool) -> None:
     wanted = None if host is None else host.lower().removesuffix(".") + "."
     hosts = [each for each in config.hosts() if each.tlsa and wanted in (None, to_text(each.name))]
     if not hosts:
-        subject = "no host has" if host is None else f"the host {host} has no"
-        raise RrdnsError(f"{subject} tlsa records in the configuration")
+        if host is None:
+            raise RrdnsError("no host has `tlsa` records in the configuration")
+        raise RrdnsError(f"the host {host} has no `tlsa` records in the configuration")
     ages = _ages(path)
     failed, entries = False, []
     for each in hosts:
@@ -135,12 +136,12 @@ def _lines(host: Host, found: list[Shown], ages: Ages) -> Iterator[str]:
         elif not shown.records:
             yield f"  {shown}: MISMATCH, senders that use DANE do not deliver there"
     if not unused:
-        yield "  to change the key: first add its TLSA record, then wait for two TTLs"
+        yield "  before you deploy the new key, add its TLSA record and wait for two TTLs"
         return
     age = min(ages.get((name, tlsa_text(record)), -1.0) for record in unused)
     left = round(2 * host.ttl_seconds - age)
     if age < 0:
-        yield "  new key: its record is not served yet, run rrdns reload first"
+        yield "  new key: its record is not served yet; run rrdns reload first"
     elif left > 0:
         yield f"  new key: wait {left} s until all caches have its record"
     else:

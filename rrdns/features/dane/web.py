@@ -115,7 +115,8 @@ TLSA_FAMILIES = (
            "1 while an address is removed from a host because its certificate is invalid for it.",
            (*TARGET, "host"), _invalid),
     Family("rrdns_tlsa_state", "gauge",
-           "Whether a node's certificate matches a host's TLSA records: 1 for the current state.",
+           "Whether a node's certificate matches a host's TLSA records; the series of the current"
+           " state is 1.",
            (*TARGET, "host", "state"), _states),
     Family("rrdns_tlsa_unused", "gauge", "TLSA records of a host that match no node's certificate.",
            ("host",), _unused),

@@ -25,7 +25,8 @@ _EXIT_CODES = {"ok": 0, "findings": 1, "unchecked": 2}
     "--resolver",
     metavar="ADDRESS[:PORT]",
     type=Resolver(),
-    help="Query this resolver.  [default: that of monitor_delegation or audit, else the machine's]",
+    help="Query this resolver.  [default: monitor_delegation.resolver, else audit.resolver, else"
+    " this machine's]",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @config_option()

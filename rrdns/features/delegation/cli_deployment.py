@@ -54,7 +54,7 @@ async def check_peers(path: str, config: Config, expected: Expected) -> list[Res
     if not config.other_servers:
         has_several = any(len(zone.nameservers) > 1 for zone in expected.zones)
         if has_several and config.cluster is None and config.transfers is None:
-            text = "none is configured, so nothing compares the answers of the name servers"
+            text = "no peers are configured, so the answers of the name servers are not compared"
             remedy = "List the addresses of all name servers under `peers`."
             return [Finding(Code.PEERS_MISSING, "peers", text, remedy, Severity.WARNING)]
         return []
@@ -67,7 +67,9 @@ async def check_peers(path: str, config: Config, expected: Expected) -> list[Res
             return Finding(Code.PEER_UNREACHABLE, str(peer), "the peer does not answer", remedy)
         if differing & {str(peer), peer.address}:
             text = "the peer's answers differ from this server's"
-            remedy = "`rrdns compare` lists the differences. Give both the same configuration."
+            remedy = (
+                "`rrdns compare` lists the differences. Give both servers the same configuration."
+            )
             return Finding(Code.PEER_DIFFERS, str(peer), text, remedy, Severity.WARNING)
         return Passed(str(peer), "the peer answers")
 
@@ -86,7 +88,7 @@ def _differing_peers(path: str) -> set[str]:
 def check_notifications(config: Config) -> Iterator[Result]:
     """Check that the configuration has a notification channel."""
     if config.alerts != type(config.alerts)():
-        yield Passed("alerts", "a channel is configured; `rrdns alerts --test` tries it")
+        yield Passed("alerts", "a channel is configured; test it with `rrdns alerts --test`")
     else:
         text = "no notification channel is configured, so rrdns cannot report outages"
         remedy = "Add a channel under `alerts`, and try it with `rrdns alerts --test`."

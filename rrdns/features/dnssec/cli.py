@@ -68,7 +68,7 @@ def status(path: str, name: str | None, as_json: bool) -> None:
     for trouble in (*report.get("troubles", ()), *report.get("others", ())):
         click.echo(trouble)
     if not zones and not report.get("troubles"):
-        click.echo("no zone is signed: set dnssec: true for a zone or profile")
+        click.echo("no zone is signed: set `dnssec: true` for a zone or profile")
     for zone in zones:
         for line in _lines(zone):
             click.echo(line)
@@ -156,11 +156,14 @@ def generate(path: str, name: str, as_json: bool) -> None:
     config = load(path, tolerant=True).config
     directory, holder = _directory(config), _holder(config, name)
     if holder not in config.signed:
-        raise click.UsageError(f"{name} is not configured for signing: set dnssec: true first")
+        raise click.UsageError(f"{name} is not configured for signing: set `dnssec: true` first")
     owner, now = owner_of(holder), int(time.time())
     for key in lasting(directory.read([owner])[owner], now):
         if key.is_published(now):
-            file, hint = f"{key.file_stem}.private", f"rrdns dnssec roll {name} replaces it"
+            file, hint = (
+                f"{key.file_stem}.private",
+                f"to replace the key, run `rrdns dnssec roll {name}`",
+            )
             raise RrdnsError(f"{directory.path / file}: {name} already has a key: {hint}")
     timing = first_timing(contents_of(config, holder), now)
     key = directory.generate(owner, ALGORITHMS[config.dnssec.algorithm], timing)
@@ -256,13 +259,13 @@ def _holder(config: Config, name: str) -> Holder:
     profile = config.domains.get(holder) if isinstance(holder, bytes) else None
     if profile is not None and holder not in config.zones:
         shared = f"the key of the profile {profile.name} signs all its domains"
-        raise click.UsageError(f"{shared}: remove the DS of {name} before moving it")
+        raise click.UsageError(f"{shared}: remove the DS of {name} before you move the domain")
     return holder
 
 
 def _directory(config: Config) -> KeyDirectory:
     if config.dnssec.keys is None:
-        raise click.UsageError("no place for keys is configured: set dnssec.keys")
+        raise click.UsageError("no key directory is configured: set dnssec.keys")
     return KeyDirectory(Path(config.dnssec.keys))
 
 

@@ -23,22 +23,25 @@ def read_settings(
     keys = default_keys if model.keys is None else posixpath.join(directory, model.keys)
     if model.validity - model.refresh <= INCEPTION_SECONDS:
         message = (
-            "must be more than an hour shorter than validity, because signatures are backdated by"
-            " an hour"
+            "must be more than an hour shorter than dnssec.validity, because signatures are"
+            " backdated by an hour"
         )
         report.error(report.at("dnssec", "refresh"), message)
     for section, models in (("zones", root.zones), ("profiles", root.profiles)):
         for key, signed in models.items():
             if signed.dnssec and keys is None:
-                message = "needs a place for its key: set dnssec.keys or server.state_directory"
+                message = (
+                    "signing needs a directory for the keys: set dnssec.keys or"
+                    " server.state_directory"
+                )
                 report.error(report.at(section, key, "dnssec"), message)
             # Check only an explicit `soa.expire`: a signed zone's default is short enough that
             # secondaries never serve expired signatures.
             is_long = "expire" in signed.soa.model_fields_set and signed.soa.expire > model.refresh
             if signed.dnssec and root.transfers.secondaries and is_long:
                 message = (
-                    "if this server is down that long, secondaries serve expired signatures: set"
-                    " it no higher than dnssec.refresh"
+                    "if this server is down for this long, secondaries serve expired signatures:"
+                    " set this value no higher than dnssec.refresh"
                 )
                 report.warning(report.at(section, key, "soa", "expire"), message)
     return DnssecSettings(
@@ -88,9 +91,9 @@ def still_signed(
             section, key = paths[holder]
             name = key if section == "zones" else f"profile:{key}"
             message = (
-                "this was signed: turning DNSSEC off breaks validation while the parent has a DS."
-                f" Set dnssec: true again, run rrdns dnssec withdraw {name}, and wait until that"
-                " has finished"
+                f"{name} was signed until now, and turning DNSSEC off breaks validation while the"
+                f" parent has a DS. Set `dnssec: true` again, run `rrdns dnssec withdraw {name}`,"
+                " and wait until the withdrawal has finished"
             )
             place = report.at(section, key, "dnssec")
             problems.append(Problem(place.file, place.line, place.column, place.path, message))

@@ -25,8 +25,10 @@ async def ask_parent(asker: Asker, apex: Name, now: int) -> Parent:
         raise CannotAskError(f"the resolver {asker.resolver} answers {rcode}")
     if records(reply, SOA, apex, authority=True):
         # The zone's own SOA: the child answered, and it has no DS (RFC 4035, section 3.1.4.1).
-        whom = f"the resolver {asker.resolver} asks the zone's own name servers for its DS"
-        raise CannotAskError(f"{whom}, not the parent's: set dnssec.parent_resolver to another one")
+        raise CannotAskError(
+            f"the resolver {asker.resolver} sends the DS query to the zone's own name servers"
+            " instead of the parent's: set dnssec.parent_resolver to another resolver"
+        )
     found = records(reply, DS, apex)
     ttls = [ttl for _, ttl in found]
     ttls += [

@@ -207,7 +207,7 @@ def unasked(holder: Holder, found: Company) -> str | None:
     names = ", ".join(to_text(name).removesuffix(".") for name in found.unknown)
     return (
         f"the addresses of {names} are unknown here, so their keys cannot be checked. All name"
-        f" servers of {holder_text(holder)} need the same key: list them in other_servers"
+        f" servers of {holder_text(holder)} need the same key: list them in peers.servers"
     )
 
 
@@ -220,11 +220,15 @@ def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) ->
         if theirs is None or theirs == ours:
             continue
         if ours and not theirs:
-            text = "without signatures: sign it there, with the same keys, before the parent has"
-            return f"{server.address} answers {name} {text} the DS"
+            return (
+                f"{server.address} serves {name} without signatures: sign the zone on that server"
+                " with the same keys before you submit the DS to the parent"
+            )
         if old := theirs & ended:
-            text = "which is retired here: copy the key files to that server, and reload it"
-            return f"{server.address} has the key {tag_of(min(old))} of {name}, {text}"
+            return (
+                f"{server.address} has the key {tag_of(min(old))} of {name}, which is retired here:"
+                " copy the key files to that server, and reload it"
+            )
         if ours & theirs:
             return _partial_mismatch_message(
                 config, holder, server, known, theirs - ours, ours - theirs
@@ -261,8 +265,10 @@ def _partial_mismatch_message(
         return f"{server.address} has the key {tag_of(rdata)} of {name}, {where}"
     key = min((key for key in known if key.dnskey in ours), key=lambda key: key.tag)
     if key.timing.sync_delete is not None:
-        text = "is retired: copy that server's key files to this one, and reload"
-        return f"at {server.address}, the key {key.tag} of {name} {text}"
+        return (
+            f"at {server.address}, the key {key.tag} of {name} is retired: copy that server's key"
+            " files to this one, and reload"
+        )
     text = f"copy {key.file_stem}.* there, and reload"
     return f"{server.address} lacks the key {key.tag} of {name}: {text}"
 

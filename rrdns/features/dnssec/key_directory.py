@@ -124,9 +124,10 @@ class KeyDirectory:
         early, found = too_early(read, now), lasting(read, now)
         if early is not None:
             since, at = (_clock(each) for each in (early.timing.activate or 0, now))
-            text = f"is not active until {since}, but this machine's clock says {at}"
-            hint = f"if the clock is right, {self._activation_hint(name, early)}"
-            self.remarks[holder] = f"the key {early.tag} of {name} {text}: {hint}"
+            self.remarks[holder] = (
+                f"the key {early.tag} of {name} is not active until {since}, but this machine's"
+                f" clock says {at}: if the clock is right, {self._activation_hint(name, early)}"
+            )
         if any(key.is_active(now) for key in found):
             if not any(key.is_entry_point for key in found):
                 text = f"the key {found[0].tag} of {name} is only a ZSK, which has no DS"
@@ -135,7 +136,7 @@ class KeyDirectory:
         if found and all((key.timing.delete or math.inf) <= now for key in found):
             return ()  # Signing was withdrawn: all keys are past their Delete time.
         if found:
-            message = f"none of the keys of {name} signs now: see the times in their files"
+            message = f"none of the keys of {name} is active now: check the times in the key files"
             if all(key.timing.activate is None for key in found):
                 # A standby key without an activation time, as from `dnssec-keygen -G`.
                 message = (

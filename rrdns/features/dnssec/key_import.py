@@ -174,7 +174,7 @@ def _private_fields(text: str) -> Mapping[str, str]:
 def _algorithm(found: Mapping[str, str]) -> int:
     number = found.get("Algorithm", "").partition(" ")[0]
     if not number.isdecimal():
-        raise ValueError("the private key has no Algorithm")
+        raise ValueError("the private key file has no Algorithm line")
     return int(number)
 
 
@@ -190,7 +190,9 @@ def _private_octets(found: Mapping[str, str]) -> bytes:
     except binascii.Error:
         octets = b""
     if not 1 <= len(octets) <= PRIVATE_OCTETS:
-        raise ValueError("PrivateKey is missing or damaged: restore the file from a backup")
+        raise ValueError(
+            "the PrivateKey line is missing or damaged: restore the file from a backup"
+        )
     return octets.rjust(PRIVATE_OCTETS, b"\0")
 
 

@@ -180,7 +180,7 @@ def note_ds_seen(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
         raise UnsafeError(message)
     if current is not Phase.NEW_DS:
         raise UnsafeError(
-            f"no rollover is waiting for a new DS ({current}): start one with dnssec roll"
+            f"no rollover is waiting for a new DS ({current}): start one with `rrdns dnssec roll`"
         )
     changed, end = [], now + ttl_seconds + PUBLISH_SECONDS
     for key in keys:
@@ -200,7 +200,7 @@ def note_ds_gone(keys: Sequence[Key], ttl_seconds: int, now: int) -> list[Key]:
         return []
     if current is not Phase.WITHDRAWING:
         raise UnsafeError(
-            f"the zone is not being withdrawn ({current}): begin with dnssec withdraw"
+            f"the zone is not being withdrawn ({current}): begin with `rrdns dnssec withdraw`"
         )
     end = now + ttl_seconds + PUBLISH_SECONDS
     return [_with(key, inactive=end, delete=end) for key in keys if key.is_active(now)]
@@ -246,12 +246,13 @@ def next_step(keys: Sequence[Key], now: int) -> tuple[str, int | None]:
         return "the new key is offered to the parent once it is in all caches", ready
     if current is Phase.NEW_DS:
         return (
-            "replace the DS at the parent with the new one (dnssec ds), then: dnssec roll --ds-seen"
+            "replace the DS at the parent with the new one from `dnssec ds`, then run `dnssec roll"
+            " --ds-seen`"
         ), None
     if current is Phase.OLD_KEY:
         return "the old key is removed once its DS has expired from caches", end
     if current is Phase.WITHDRAWING:
-        return "remove the DS at the parent, then: dnssec withdraw --ds-gone", None
+        return "remove the DS at the parent, then run `dnssec withdraw --ds-gone`", None
     if current is Phase.LEAVING:
         return "the zone becomes unsigned once its DS has expired from caches", end
     return "nothing to do", None
@@ -259,9 +260,9 @@ def next_step(keys: Sequence[Key], now: int) -> tuple[str, int | None]:
 
 def parent_step(state: ParentState, keys: Sequence[Key], now: int) -> str | None:
     """Return advice about the DS at the parent for a zone outside a rollover, or None."""
-    hand_in = "submit the DS (dnssec ds) once all name servers sign with this key"
+    hand_in = "submit the DS from `dnssec ds` once all name servers sign with this key"
     if state is ParentState.FOREIGN:
-        return "the parent has the DS of another key: replace it with the output of dnssec ds"
+        return "the parent has the DS of another key: replace it with the output of `dnssec ds`"
     if state is ParentState.MISSING:
         return hand_in
     is_new = any((key.timing.activate or 0) > now - NEW_SECONDS for key in keys)

@@ -79,8 +79,8 @@ class Rollovers(Component):
     def unusable(self) -> list[str]:
         """Describe the zones that should be signed but are not, which no other report lists."""
         ended = [
-            f"{name} is unsigned because DNSSEC was withdrawn: set dnssec: false for it. To sign"
-            f" it again, run rrdns dnssec generate {name}, and reload"
+            f"{name} is unsigned because DNSSEC was withdrawn: set `dnssec: false` for it. To sign"
+            f" it again, run `rrdns dnssec generate {name}`, and reload"
             for name in map(holder_text, self._signing.current.ended)
         ]
         return [*self._signing.troubles(), *ended]
@@ -131,7 +131,7 @@ class Rollovers(Component):
         found["trouble"] = self._others.told.get(holder)
         if found["parent"]["state"] == ParentState.FOREIGN:
             whose = f"{counted[ParentState.FOREIGN]} domains of " if counted else ""
-            text = "the DS of another key is at the parent: see rrdns dnssec ds"
+            text = "the parent has the DS of another key: see rrdns dnssec ds"
             found["trouble"] = f"{whose}{found['zone']}: {text}"
         return found
 

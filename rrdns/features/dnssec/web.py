@@ -66,7 +66,7 @@ SIGNED_FAMILIES = (
            "Earliest expiration of the signatures now served for a zone, in unix seconds.",
            ("zone",), _expiry),
     Family("rrdns_dnssec_parent_ds", "gauge",
-           "1 for the state of the DS records at the parent of a zone.",
+           "State of a zone's DS records at its parent; the series of the current state is 1.",
            ("zone", "state"), _parent_ds),
     Family("rrdns_dnssec_signatures_total", "counter", "Signatures that were made.",
            (), lambda scrape: [((), scrape.view.signed.signatures)]),

@@ -34,7 +34,8 @@ class FetchedList(NamedTuple):
     def __str__(self) -> str:
         if self.trouble is not None:
             return f"{self.source}: {self.trouble}"
-        odd = f"; {self.odd} names are left out: {self.first_odd}" if self.odd else ""
+        left_out = "1 name is left out" if self.odd == 1 else f"{self.odd} names are left out"
+        odd = f"; {left_out}: {self.first_odd}" if self.odd else ""
         odd += f"; {self.warning}" if self.warning else ""
         return (
             f"{self.source}: {len(self.domains)} domain{'' if len(self.domains) == 1 else 's'}{odd}"

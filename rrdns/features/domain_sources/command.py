@@ -106,7 +106,7 @@ class CommandFetcher(Fetcher):
             # Error output without any domains counts as a failure: a shell pipeline exits with 0
             # even if its first command failed.
             raise FetchError(
-                Trouble.REFUSED, f"it printed no domains; its error output was: {last}"
+                Trouble.REFUSED, f"the command printed no domains; its error output was: {last}"
             )
         text = in_utf_8(printed)
         check_text(text)
@@ -118,7 +118,8 @@ def _why_not(run: Sequence[str], error: Exception) -> str:
     reason = why_not_started(run, error)
     if getattr(error, "errno", None) == errno.ENOENT and len(run) == 1 and " " in run[0]:
         return (
-            f"{reason}; write each argument as a separate list item, as in run: [cat, /srv/domains]"
+            f"{reason}; write each argument as a separate list item, as in `run: [cat,"
+            " /srv/domains]`"
         )
     return reason
 
@@ -131,7 +132,7 @@ async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -
         if not keep_all:
             del content[:-_PIECE_OCTETS]
         if len(content) > MAX_OCTETS:
-            raise FetchError(Trouble.INVALID, f"it printed more than {MAX_OCTETS} bytes")
+            raise FetchError(Trouble.INVALID, f"the command printed more than {MAX_OCTETS} bytes")
     return bytes(content)
 
 

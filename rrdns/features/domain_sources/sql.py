@@ -96,7 +96,7 @@ class SqlQuery(Kind):
         """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "password_file")
         if self.listen is not None and not self.url.startswith("postgresql://"):
-            here.error("listen", "only PostgreSQL sends change notifications: remove listen")
+            here.error("listen", "only PostgreSQL sends change notifications: remove `listen`")
         url = self.url
         if url.startswith(_SQLITE):
             url = _SQLITE + str(Path(here.directory, url.removeprefix(_SQLITE)))

@@ -194,7 +194,7 @@ def _failed(error: Exception, url: "URL") -> FetchError:
     if isinstance(error, SQLAlchemyError):
         way_out = _WAYS_OUT.get(str(getattr(cause, "sqlstate", None)), "")
         return FetchError(Trouble.REFUSED, reason(error, url) + way_out)
-    return FetchError(Trouble.INVALID, f"its result cannot be read: {reason(error, url)}")
+    return FetchError(Trouble.INVALID, f"the query's result cannot be read: {reason(error, url)}")
 
 
 def reason(error: Exception, url: "URL") -> str:

@@ -50,7 +50,9 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
     except TimeoutError:
         raise FetchError(Trouble.TIMEOUT, "the LISTEN connection is not responding") from None
     except ReadOnlySqlTransaction:
-        text = "a replica does not forward notifications: name the primary, or leave listen out"
+        text = (
+            "a replica does not forward notifications: connect to the primary, or remove `listen`"
+        )
         raise FetchError(Trouble.REFUSED, text) from None
     except Error as error:
         raise FetchError(Trouble.UNREACHABLE, reason(error, url)) from None

@@ -167,11 +167,14 @@ class WebFetcher(Fetcher):
                 break
             link = on_same_host(url, fetched.next.link)
             if link is None:
-                text = "its next page is on another host: use a URL that returns the whole list"
+                text = (
+                    "the next page of the list is on another host: use a URL that returns the"
+                    " whole list"
+                )
                 raise FetchError(Trouble.INVALID, text)
             url = link
             if len(seen) == _MOST_PAGES:
-                raise FetchError(Trouble.INVALID, f"it has more than {_MOST_PAGES} pages")
+                raise FetchError(Trouble.INVALID, f"the list has more than {_MOST_PAGES} pages")
         _check_whole(pages)
         return [page.lines for page in pages]
 
@@ -209,7 +212,7 @@ class WebFetcher(Fetcher):
         if self._page.format == "json":
             return _from_json(body, self._page.path, headers)
         if is_json(body):
-            raise FetchError(Trouble.INVALID, "the response is JSON: write format: json")
+            raise FetchError(Trouble.INVALID, "the response is JSON: set `format: json`")
         check_text(body)
         return _Page(body, 0, Next())
 
@@ -268,7 +271,7 @@ def _troubles() -> Iterator[None]:
     except aiohttp.ClientHttpProxyError as error:
         raise FetchError(Trouble.UNREACHABLE, f"the proxy answered {error.status}") from None
     except aiohttp.ClientResponseError:
-        text = "its reply is not HTTP, or its headers are too long: check the port"
+        text = "the response is not HTTP, or its headers are too long: check the port"
         raise FetchError(Trouble.INVALID, text) from None
     except (aiohttp.ClientError, OSError) as error:
         raise FetchError(Trouble.UNREACHABLE, f"cannot be reached: {reason_of(error)}") from None
@@ -309,7 +312,7 @@ def _document(body: bytes) -> Any:
     try:
         return json.loads(body)
     except UnicodeDecodeError:
-        raise ValueError("the response is not UTF-8 text, as JSON has to be") from None
+        raise ValueError("the response is not UTF-8 text, which JSON requires") from None
     except json.JSONDecodeError:
         with suppress(json.JSONDecodeError):
             if lines := [line for line in body.splitlines() if line.strip()]:
@@ -337,4 +340,8 @@ def about_tls(error: Exception) -> str:
     if why:
         return f"{why}; if you trust the certificate, add its CA to this machine's trust store"
     reason = reason_of(error)
-    return "the port has no TLS: write http://" if "WRONG_VERSION_NUMBER" in reason else reason
+    return (
+        "the server does not use TLS on this port: use an http:// URL"
+        if "WRONG_VERSION_NUMBER" in reason
+        else reason
+    )

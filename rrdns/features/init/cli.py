@@ -42,7 +42,8 @@ def _nameservers(
     "--resolver",
     metavar="ADDRESS[:PORT]",
     type=Resolver(),
-    help="Query this resolver, now and to monitor the delegation.  [default: this machine's]",
+    help="The resolver for these lookups and for monitoring the delegation later.  [default: this"
+    " machine's]",
 )
 @click.option(
     "--nameserver",

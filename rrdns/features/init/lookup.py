@@ -80,7 +80,9 @@ class Lookup:
             return None
         is_apex = name == domain or await self._zone_of(name) == name
         if is_apex and (name == domain or not is_below(name, domain)):
-            self._leave_out(name, "it is the apex of a zone, which cannot be delegated alone")
+            self._leave_out(
+                name, "the name is the apex of a zone, so it cannot be delegated separately"
+            )
             return None
         addresses, owner = await self._addresses(name), to_text(name)
         if not addresses:

@@ -71,8 +71,8 @@ def warnings(survey: Survey) -> Iterator[str]:
     for parent in survey.signed_parents:
         yield (
             f"the parent zone {to_text(parent)} is signed (DNSSEC). The delegated names will be"
-            " unsigned, which turns off DANE for them, unless you set dnssec: true under delegated"
-            " and add their DS records to the parent (docs/dnssec.md)"
+            " unsigned, which turns off DANE for them, unless you set `dnssec: true` under"
+            " `delegated` and add their DS records to the parent (docs/dnssec.md)"
         )
     for host in survey.hosts:
         is_complete = len(copied_texts(host)) == len(host.texts)
@@ -82,7 +82,7 @@ def warnings(survey: Survey) -> Iterator[str]:
                 " under delegated.hosts"
             )
     if len(nodes(survey.hosts)) == 1:
-        yield "there is only one node, so nothing can fail over: add more under nodes"
+        yield "there is only one node, so nothing can fail over: add more under `nodes`"
     elif not all(map(_is_one_machine, survey.hosts)):
         yield (
             "an MX host has several addresses, and each became a node: list the addresses of one"
@@ -94,5 +94,5 @@ def warnings(survey: Survey) -> Iterator[str]:
         if not server.addresses:
             yield (
                 f"the name server {to_text(server.name)} has no address: add its A record before"
-                " the NS records, and list the address under peers"
+                " the NS records, and list the address under `peers`"
             )

@@ -77,14 +77,16 @@ def announce(
             )
             report.warning(place, message)
         if missing := [part for part in (MX_OF_APEX, RECORDS) if part not in models[name].overlay]:
-            message = f"hosted zones get no MTA-STS records: overlay lacks {' and '.join(missing)}"
+            message = (
+                "hosted zones get no MTA-STS records: the profile's `overlay` does not include"
+                f" {' and '.join(missing)}"
+            )
             report.info(place, message)
         if model.mode == "enforce" and (unchecked := set(exchanges) - _checked(zones)):
             message = (
                 "rrdns does not verify the certificates of"
-                f" {', '.join(map(to_text, sorted(unchecked)))},"
-                " and senders deliver nothing to a node without a valid one: set check: starttls"
-                " and verify: true"
+                f" {', '.join(map(to_text, sorted(unchecked)))}, and senders deliver nothing to a"
+                " node without a valid one: set `check: starttls` and `verify: true`"
             )
             report.warning(place, message)
     return policies
@@ -121,7 +123,7 @@ def lost_names(old: Config, new: Config) -> Iterator[str]:
         successor = new.mta_sts.get(profile)
         remedy = (
             "restore them, as CNAME records to the new names if the profile was renamed. To end"
-            " MTA-STS, set mode: none and wait for max_age first"
+            " MTA-STS, first set `mode: none` and wait until `max_age` has passed"
             if successor is None
             else "keep them as CNAME records to "
             + " and ".join(map(to_text, successor.leads.values()))

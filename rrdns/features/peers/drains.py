@@ -82,7 +82,7 @@ class Drains:
         if action not in ("drain", "undrain", "check") or not isinstance(node, str):
             raise ValueError('the body must be like {"action": "drain", "node": "server1"}')
         if not isinstance(force, bool) or not isinstance(age, int | float):
-            raise ValueError("force must be true or false, and age a number")
+            raise ValueError("`force` must be true or false, and `age` must be a number")
         nodes = {name for name, _role in self._local.places(node)}
         if action == "check":
             servers = await self._greet({"op": "status", "node": node, "age": age})

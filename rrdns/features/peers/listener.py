@@ -75,4 +75,4 @@ class PeerListener:
             return {"error": str(error)}
         except Exception:
             _log.exception("event=other_server_failed: a peer's request failed, please report it")
-            return {"error": "an internal error: see its log"}
+            return {"error": "an internal error: see that server's log"}

@@ -249,7 +249,8 @@ class Others(Component):
         found = tuple(dict.fromkeys(servers)) or tuple(self._watches)
         if not found:
             raise ValueError(
-                "there is no peer to compare with: name a server, or set other_servers"
+                "there is no peer to compare with: give a server as an argument, or set"
+                " peers.servers"
             )
         return await asyncio.gather(*map(self._compare, found))
 

@@ -71,7 +71,7 @@ def _differences(scrape: Scrape) -> Rows:
 
 FAMILIES = (
     Family("rrdns_other_server_state", "gauge",
-           "1 for the current state of a peer: same, differs or silent.",
+           "State of a peer (same, differs or silent); the series of the current state is 1.",
            ("server", "state"), _states),
     Family("rrdns_other_server_difference", "gauge",
            "1 for each subject on which a peer gives different answers: an address, a key, zones,"

@@ -35,7 +35,9 @@ def listing_of(catalog: Version) -> Listing:
     """
     version = catalog.rrsets.get((VERSION, TXT))
     if version is None or version.rdatas not in _VERSIONS:
-        raise ValueError('it is not a version 2 catalog: version TXT "2" is missing')
+        raise ValueError(
+            'the zone is not a version 2 catalog: the record `version TXT "2"` is missing'
+        )
     labels: dict[Name, bytes] = {}
     handed: dict[bytes, Name] = {}
     for (owner, rrtype), rrset in catalog.rrsets.items():

@@ -34,7 +34,7 @@ def read_intake(
     for index, entry in enumerate(root.domains):
         if not entry.primaries:
             if entry.catalog is not None:
-                message = "a catalog needs primaries: add the servers to transfer it from"
+                message = "`catalog` needs `primaries`: add the servers to transfer it from"
                 report.error(report.at("domains", index, "catalog"), message)
             continue
         feed = _feed(report, index, entry, keys)
@@ -67,7 +67,10 @@ def _feed(report: Report, index: int, entry: DomainsModel, keys: Keys) -> Primar
     here = "domains", index
     others = any(getattr(entry, key) for key in (*_OTHERS, *entry.kinds()))
     if others or bool(entry.names) == bool(entry.catalog):
-        message = "an item with primaries needs either names or a catalog, and no other list"
+        message = (
+            "an item with `primaries` needs either `names` or `catalog`, and cannot have another"
+            " source of domains"
+        )
         report.error(report.at(*here, "primaries"), message)
         return None
     primaries = []

@@ -41,7 +41,9 @@ def why_ignored(name: Name, snapshot: Snapshot) -> str:
         if name == feed.catalog or source == feed.name:
             shown = ", ".join(each.address for each in feed.primaries)
             return (
-                f"the zone's primaries are {shown}: add this address to them, or have the sender"
-                " sign NOTIFY with their TSIG key"
+                f"the zone's primaries are {shown}: add the sender's address to `primaries`, or"
+                " have it sign NOTIFY with their TSIG key"
             )
-    return "this zone is not transferred from any primary: see names or catalog in domains"
+    return (
+        "this zone is not transferred from any primary: check `names` and `catalog` under `domains`"
+    )

@@ -33,7 +33,7 @@ def fed_zone(
     for owner, rrtype in merged.left_out:
         remarks.append(
             f"{to_text(owner + apex)} {type_text(rrtype)} of the profile {profile.name} is left"
-            " out: the owner has records that conflict with it"
+            " out: the zone has records that conflict with it"
         )
     whole = Whole(profile.name, feed.name, merged.covered)
     return Zone(apex, merged.contents, whole), tuple(remarks)

@@ -123,7 +123,7 @@ class PrimaryTransfer:
         if self._records > bounds.max_records:
             raise _large(f"over {bounds.max_records} records: see transfers.max_records")
         if self._octets > bounds.max_octets:
-            raise _large(f"over {bounds.max_octets} octets: see transfers.max_octets")
+            raise _large(f"over {bounds.max_octets} bytes: see transfers.max_octets")
         if self._phase is _Phase.FIRST:
             self.expires_in = expires_in(message, position)
         owners: dict[bytes, Prefix | None] = {}
@@ -270,8 +270,9 @@ class PrimaryTransfer:
             self._phase = _Phase.END
         elif not is_newer(serial, known.serial):
             text = (
-                f"its serial {serial} is older than {known.serial}, the local serial: rrdns"
-                " accepts it once all primaries have reported it for some seconds"
+                f"the primary's serial {serial} is older than the local serial {known.serial}:"
+                " rrdns accepts the older serial once all primaries have reported it for some"
+                " seconds"
             )
             raise TransferError(Fault.SERIAL, text, serial)
 

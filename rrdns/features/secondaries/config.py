@@ -49,7 +49,8 @@ def read_transfers(
         catalog = _catalog(report, model.catalog)
         if all(entry.key is None for entry in model.secondaries):
             message = (
-                "a catalog reveals all customers' domains: give a secondary a key to read it with"
+                "a catalog reveals all customers' domains: give a secondary a TSIG `key` so that"
+                " it can transfer the catalog"
             )
             report.error(report.at("transfers", "catalog"), message, needs=("transfers",))
     may_update = None
@@ -76,8 +77,8 @@ def _key(report: Report, written: str, model: TsigKeyModel, file: SourceFile) ->
     # Messages never quote the file's text, which may contain most of a secret.
     if not found:
         message = (
-            f"{file.shown} has no secret in Base64 of 16 bytes or more: openssl rand -base64 32"
-            " makes one"
+            f"{file.shown} does not contain a Base64 secret of at least 16 bytes: create one with"
+            " `openssl rand -base64 32`"
         )
         report.error(place, message)
         return None
@@ -115,13 +116,14 @@ def _secondary(report: Report, place: Place, model: SecondaryModel, keys: Keys) 
     if model.key is not None and key is None:
         return None
     if (model.address is None) == (model.network is None):
-        message = "a secondary needs either address or network, but not both"
+        message = "a secondary needs either `address` or `network`, but not both"
         report.error(place, message, needs=("transfers",))
         return None
     if model.network is not None:
         if not model.model_fields_set.isdisjoint(("port", "notify")):
             message = (
-                "only a single address can be notified: port and notify do not apply to a network"
+                "only a single address can be notified: `port` and `notify` do not apply to a"
+                " network"
             )
             report.error(place, message)
             return None
@@ -153,8 +155,8 @@ def lint_transfers(
         refresh = made.contents.soa.refresh_seconds
         if made.contents.hosts and refresh > _LONG_REFRESH_SECONDS:
             message = (
-                "secondaries without notify keep returning failed nodes for up to the refresh"
-                " interval: set it to 5m or less"
+                "secondaries that get no NOTIFY keep returning failed nodes for up to the refresh"
+                " interval: set the interval to 5m or less"
             )
             report.warning(report.at(*made.path, "soa", "refresh"), message)
 
@@ -163,7 +165,7 @@ def _lint_catalog(report: Report, name: Name, world: World, zones: Sequence[Made
     place = report.at("transfers", "catalog", "name")
     if name in world:
         complain = report.error if world.is_written(name) else report.warning
-        complain(place, "this is a zone or a domain itself: the catalog needs its own name")
+        complain(place, "this name is already a zone or a domain: the catalog needs its own name")
         return
     owners = (
         owner + (made.apex or ROOT)
@@ -172,4 +174,4 @@ def _lint_catalog(report: Report, name: Name, world: World, zones: Sequence[Made
     )
     hidden = next((owner for owner in owners if is_below(owner, name)), None)
     if hidden is not None:
-        report.error(place, f"it would hide {to_text(hidden)}: choose another name")
+        report.error(place, f"the catalog would hide {to_text(hidden)}: choose another name")

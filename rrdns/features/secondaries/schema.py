@@ -22,7 +22,7 @@ def _told_address(value: Tree) -> str:
     except ValueError:
         return scalars.address(value)
     if ip_network(found).num_addresses > 1:
-        raise ValueError(f"this is a network: write network: {found}")
+        raise ValueError(f"this is a network, not an address: write `network: {found}`")
     return scalars.address(value)
 
 

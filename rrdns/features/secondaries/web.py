@@ -80,5 +80,5 @@ FAMILIES = (
            "NOTIFY messages sent to a secondary, by result.",
            ("secondary", "result"), _notifies),
     Family("rrdns_secondary_behind", "gauge",
-           "Zones of which a secondary may have an older version.", ("secondary",), _behind),
+           "Number of zones that may be out of date on a secondary.", ("secondary",), _behind),
 )  # fmt: skip

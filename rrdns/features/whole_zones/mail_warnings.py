@@ -28,15 +28,15 @@ def remarks(zone: Zone) -> Iterator[str]:
                 )
     if (b"", MX) in zone.whole.replaced and _has_own_policy(zone):
         yield (
-            "the owner's MTA-STS policy is still announced: it must name the filter's hosts and get"
-            " a new id, or senders that enforce it deliver nothing"
+            "the zone still announces its own MTA-STS policy: that policy must name the filter's"
+            " hosts and get a new id, or senders that enforce it deliver nothing"
         )
     texts = zone.contents.rrsets.get(b"", {}).get(TXT)
     for rdata in () if texts is None else texts.rdatas:
         if _allows_mx(rdata, zone.apex):
             yield (
-                "the SPF record allows mx, which now means the filter's hosts: add the server"
-                " that sends the domain's mail with ip4: or a:"
+                "`mx` in the SPF record now means the filter's hosts: add an `ip4:` or `a:` term"
+                " for the server that sends the domain's mail"
             )
 
 

@@ -21,12 +21,12 @@ OF_SIGNING: Final = SIGNING_TYPES | {DNSKEY, CDS, CDNSKEY, ZONEMD}
 
 
 UNSIGNED: Final = (
-    "the owner's signatures are left out, because they do not cover the profile's records: remove"
-    " the DS at the parent first, then set dnssec: true in the profile"
+    "the zone's own signatures are left out, because they do not cover the profile's records:"
+    " remove the DS at the parent first, then set `dnssec: true` in the profile"
 )
 _SHORT: Final = (
-    "a TTL of 1, which means automatic in a Cloudflare export: change it to 300, or resolvers"
-    " will query again every second"
+    "a TTL of 1 means 'automatic' in a Cloudflare export: change it to 300, or resolvers will"
+    " query again every second"
 )
 
 
@@ -74,7 +74,7 @@ def read_records(
         report = own.warning if one.is_missed else own.info
         report(places[one.owner, one.rrtype], str(one))
     if soa is None and not own.failed:
-        own.error(Place(file, 1, 1), "there is no SOA: a whole zone begins with one")
+        own.error(Place(file, 1, 1), "there is no SOA: a hosted zone must begin with one")
     elif soa is not None and NS not in found.get(b"", {}):
         own.warning(Place(file, 1, 1), "the apex has no NS: the profile's NS records are served")
     if signing and not is_signed:

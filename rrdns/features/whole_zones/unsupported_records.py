@@ -15,7 +15,7 @@ from rrdns.model.zones import RRset
 
 Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 
-_WITH_ADDRESSES: Final = "give the name A and AAAA records"
+_WITH_ADDRESSES: Final = "replace it with A and AAAA records"
 # Private-use types that appear in transfers, but that the primary expands into other answers.
 _PRIVATE: Final = {
     65281: f"a Windows WINS record, which is not standard DNS: {_WITH_ADDRESSES}",
@@ -89,7 +89,7 @@ def _unfit(owner: Prefix, types: Mapping[int, RRset]) -> Iterator[tuple[int, str
         if rrtype in _PRIVATE:
             yield rrtype, f"it is {_PRIVATE[rrtype]}"
         elif rrtype == SOA:
-            yield rrtype, "a zone has one SOA, at its apex"
+            yield rrtype, "an SOA is allowed only at the apex of the zone"
         elif rrtype == CNAME and not owner:
             yield rrtype, "the apex has SOA and NS, so it cannot have a CNAME: use A and AAAA"
         elif owner and CNAME in types and rrtype != CNAME:

@@ -124,7 +124,7 @@ def test_lists_of_others_are_fetched_on_demand(rrdns: Rrdns, config_path: Path) 
     assert result.stdout.endswith("2 domains, and those of 1 program (not fetched)\n")
     result = rrdns("check-config", "--fetch")
     assert result.exit_code == 0
-    assert "printf: 1 domain; 1 names are left out: line 1: " in result.stdout
+    assert "printf: 1 domain; 1 name is left out: line 1: " in result.stdout
     assert result.stdout.endswith("3 domains\n")
     config_path.write_text(f"{rest}{item}  - {{command: {{run: ['false']}}}}\n")
     result = rrdns("check-config", "--fetch")

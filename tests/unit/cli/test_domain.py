@@ -35,7 +35,7 @@ def test_add_tells_what_became_of_the_names(
 
 
 def test_add_wants_names(rrdns: Rrdns, stub: ControlStub, tmp_path: Path) -> None:
-    assert "name at least one domain" in rrdns("domain", "add").stderr
+    assert "give at least one domain" in rrdns("domain", "add").stderr
     (tmp_path / "none").write_text("# none\n")
     done = rrdns("domain", "add", "--file", str(tmp_path / "none"))
     assert (done.exit_code, "/none contains no domains" in done.stderr) == (2, True)

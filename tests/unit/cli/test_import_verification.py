@@ -42,8 +42,16 @@ def test_the_same_records_are_no_difference() -> None:
             "www A 192.0.2.1\nx A 192.0.2.1\n",
             "x.example.com. A: in the zone file, but missing from the generated configuration",
         ),
-        ("www A 192.0.2.2\n", "www.example.com. A: 192.0.2.2 in the file, 192.0.2.1 here"),
-        ("www 60 A 192.0.2.1\n", "www.example.com. A: the TTL is 60 in the file, 300 here"),
+        (
+            "www A 192.0.2.2\n",
+            "www.example.com. A: 192.0.2.2 in the zone file, but 192.0.2.1 in the generated"
+            " configuration",
+        ),
+        (
+            "www 60 A 192.0.2.1\n",
+            "www.example.com. A: the TTL is 60 in the zone file, but 300 in the generated"
+            " configuration",
+        ),
     ],
 )
 def test_a_difference_is_told(records: str, expected: str) -> None:

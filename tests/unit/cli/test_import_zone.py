@@ -63,7 +63,7 @@ def test_hosts_can_be_named(rrdns: Rrdns, zone_file: Path) -> None:
     zone_file.write_text(ZONE + "filter A 192.0.2.7\n")
     result = rrdns("import-zone", str(zone_file), "--host", "filter.example.com")
     assert "      filter: {role: primary, ttl: 3600}" in result.stdout
-    assert "name them with --host: mx1.example.com." in result.stderr
+    assert "without health checks: mx1.example.com.;" in result.stderr
     assert rrdns("import-zone", str(zone_file), "--host", "filter").stdout == result.stdout
     assert "      mx1: {role" not in result.stdout
 
@@ -76,7 +76,10 @@ def test_what_a_server_would_not_answer_is_left_out_alone(rrdns: Rrdns, zone_fil
     assert "www.example.com. TXT is left out: the name has a CNAME" in result.stderr
     assert "example.com. SOA is left out: a zone can have only one SOA" in result.stderr
     # Cloudflare exports an automatic TTL as 1, which the import changes to 300.
-    assert "a TTL of 1 means 'automatic' at the provider: changed to 300" in result.stderr
+    assert (
+        "a TTL of 1 means 'automatic' at the DNS provider, so it was changed to 300"
+        in result.stderr
+    )
     assert "- {type: A, ttl: 300, values: [192.0.2.9]}" in result.stdout
 
 
@@ -170,9 +173,10 @@ def test_many_equal_warnings_are_one_with_a_count(rrdns: Rrdns, zone_file: Path)
     assert result.exit_code == 0
     line, unchecked = result.stderr.splitlines()
     assert unchecked.endswith(
-        "with --host: h1.example.com., h2.example.com., h3.example.com. and 96 more"
+        "h1.example.com., h2.example.com., h3.example.com. and 96 more; if they are filtering"
+        " nodes, name them with --host"
     )
-    assert ":11:1: warning: the TTL 61 differs from 60" in line
+    assert ":11:1: warning: the TTL 61 differs from the TTL 60" in line
     assert line.endswith("(and 98 more like this)")
 
 

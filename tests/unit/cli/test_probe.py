@@ -68,7 +68,7 @@ def test_a_check_of_none_is_told(rrdns: Rrdns, config_path: Path) -> None:
     config_path.write_text("health: {check: none}\n" + config_path.read_text())
     result = rrdns("probe", "server1")
     assert result.exit_code == 0
-    assert "not probed, because check is set to none" in result.stdout
+    assert "not probed, because its health settings have `check: none`" in result.stdout
 
 
 def test_an_unknown_node_is_told_with_the_known_ones(rrdns: Rrdns) -> None:

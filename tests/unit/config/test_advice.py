@@ -40,7 +40,10 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
         (
             "{a: {primary: 192.0.2.11, secondary: 192.0.2.12, port: 192.0.2.13}}",
             HOSTS,
-            ["nodes.a.port: no host uses the role port: health check settings belong under health"],
+            [
+                "nodes.a.port: no host uses the role port: health check settings belong under"
+                " `health`"
+            ],
         ),
         (
             "{a: {x: 192.0.2.1, one: 192.0.2.11}, b: {x: 192.0.2.2, one: 192.0.2.12},"
@@ -56,7 +59,10 @@ BOTH = "server2: {primary: 192.0.2.21, secondary: 192.0.2.22}"
         (
             "{a: {one: 192.0.2.11}, b: {one: 192.0.2.12, tier: 3}}",
             "{mx1: {role: one, tiers: 2}}",
-            ["nodes.b.one: no host uses the tier 3: raise a host's tiers, or lower this tier"],
+            [
+                "nodes.b.one: no host uses nodes of tier 3: set `tiers: 3` on a host, or give this"
+                " node a smaller `tier` number"
+            ],
         ),
         (
             "{a: {one: 192.0.2.11, two: 192.0.2.12}}",

@@ -24,7 +24,9 @@ def test_aliases_of_generated_files_pass():
 
 def test_an_aliased_text_counts_by_its_length():
     (error,) = errors("a: &text " + "x" * 1_000_000 + "\nb: [" + "*text, " * 100 + "]")
-    assert error.endswith("YAML aliases expand to more than the limit of 1,000,000 keys and values")
+    assert error.endswith(
+        "the YAML aliases expand to more than the limit of 1,000,000 keys and values"
+    )
 
 
 def test_nesting_through_aliases_counts():

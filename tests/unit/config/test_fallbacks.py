@@ -50,7 +50,7 @@ def test_a_chain_of_hosts_with_a_common_family_is_fine() -> None:
         ({"a": "a 192.0.2.1"}, "error: a host cannot be its own fallback: name another host"),
         (
             {"a": "b 192.0.2.1"},
-            "error: no host is named b.example.com.: name one of the hosts",
+            "error: no host is named b.example.com.: the fallback must be a configured host",
         ),
         (
             {"a": "b 192.0.2.1", "b": "- 2001:db8::2"},

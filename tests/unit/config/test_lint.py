@@ -106,7 +106,7 @@ def test_two_exchanges_and_two_name_servers_are_fine() -> None:
 
 
 ONE_MX = "warning: fewer than two MX hosts: mail waits while this one is down"
-ONE_NS = "warning: one name server: while it is down, these names do not resolve"
+ONE_NS = "warning: there is only one name server: while it is down, these names do not resolve"
 
 
 def test_single_ones_are_told_unless_others_may_have_been_left_out() -> None:
@@ -133,7 +133,7 @@ def test_single_ones_are_told_unless_others_may_have_been_left_out() -> None:
         ),
         (
             "text.example.com.",
-            "error: text.example.com. has no address in this server's zones: add it under hosts",
+            "error: text.example.com. has no address in this server's zones: add it under `hosts`",
         ),
     ],
 )
@@ -166,7 +166,10 @@ def test_name_servers_need_addresses_here_if_their_names_are_here() -> None:
         ),
         (
             "mx1 NS ns.other.test.\n",
-            ["error: this delegation would hide the host mx1.example.com.: remove one"],
+            [
+                "error: this delegation would hide the host mx1.example.com.: remove the"
+                " delegation or the host"
+            ],
         ),
         (
             "*.a NS ns.other.test.\n",
@@ -184,5 +187,5 @@ def test_delegations(records: str, expected: list[str]) -> None:
 def test_an_address_at_a_domain_of_its_own_gets_mail_only_without_mx() -> None:
     told = findings(TWO_SERVERS, profile=f"@ A 192.0.2.1\n{MX}{TWO_SERVERS}")
     assert told == [
-        "info: an A record at the apex: senders deliver to it only where there is no MX"
+        "info: senders deliver mail to this A record at the apex only if the domain has no MX"
     ]

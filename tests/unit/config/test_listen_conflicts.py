@@ -27,7 +27,10 @@ EVERY_V4, EVERY_V6 = Endpoint("0.0.0.0", 53), Endpoint("::", 53)
         (
             [V4],
             EVERY_V4,
-            ["error: 0.0.0.0:53 conflicts with DNS over TCP at 192.0.2.1:53: give it another port"],
+            [
+                "error: 0.0.0.0:53 conflicts with DNS over TCP at 192.0.2.1:53: use another port"
+                " for HTTP"
+            ],
         ),
         ([V4], EVERY_V6, []),
     ],

@@ -178,8 +178,8 @@ def test_a_requirement_that_no_check_can_see_is_told(tmp_path: Path) -> None:
     path.write_text(PUBLISHED)
     told = [str(each) for each in load(str(path)).problems if "dane" in str(each)]
     assert len(told) == 2
-    assert "zones.example.com.hosts.mx2.tlsa: 'dane: require' needs 'check: starttls'" in told[0]
-    assert "192.0.2.31 has the check ehlo" in told[0]
+    assert "zones.example.com.hosts.mx2.tlsa: `dane: require` needs `check: starttls`" in told[0]
+    assert "192.0.2.31 has `check: ehlo`" in told[0]
 
 
 def test_a_node_can_be_checked_at_other_addresses(tmp_path: Path) -> None:

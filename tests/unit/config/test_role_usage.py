@@ -49,7 +49,7 @@ def test_every_role_has_a_host_and_every_host_its_addresses() -> None:
         (node("two", "x"), "no host uses the role x: the hosts use primary"),
         (
             node("two", "port"),
-            "no host uses the role port: health check settings belong under health",
+            "no host uses the role port: health check settings belong under `health`",
         ),
         (
             node("two", "primary", pool="defualt"),
@@ -57,7 +57,8 @@ def test_every_role_has_a_host_and_every_host_its_addresses() -> None:
         ),
         (
             node("two", "primary", tier=2),
-            "no host uses the tier 2: raise a host's tiers, or lower this tier",
+            "no host uses nodes of tier 2: set `tiers: 2` on a host, or give this node a smaller"
+            " `tier` number",
         ),
     ],
 )

@@ -80,7 +80,7 @@ def test_hosts_take_their_own_keys_and_share_the_zone_keys(loaded):
         (HOSTS + " [a.test, b.test]\n  soa: {mname: a..b}", 7, 16, "delegated.soa.mname", "label"),
         (
             HOSTS + " [a.test]\nzones: {a.test: {nameservers: {x.test: [], y.test: []}}}",
-            *(6, 11, "delegated.hosts[0]", "also defined under zones"),
+            *(6, 11, "delegated.hosts[0]", "also defined under `zones`"),
         ),
         (NODES + "delegated:\n  hosts: [a.test]", 4, 1, "delegated", "nameservers is missing"),
         (NODES + DELEGATED, 4, 1, "delegated", "hosts is missing"),

@@ -70,12 +70,12 @@ def test_a_node_can_turn_the_agent_and_the_command_off(tmp_path):
 @pytest.mark.parametrize(
     ("health", "message"),
     [
-        ("transaction: {samples: [gtube]}", "transaction.samples: samples need a recipient"),
+        ("transaction: {samples: [gtube]}", "transaction.samples: `samples` needs `recipient`"),
         ("transaction: {samples: [spam]}", "must be gtube or eicar"),
         ("transaction: {recipent: a@b.test}", "did you mean recipient"),
         ("agent: 2599", "the keys here are port"),
-        ("command: plugin -H x", "no shell runs it"),
-        ("command: []", "health.command: is empty"),
+        ("command: plugin -H x", "run without a shell"),
+        ("command: []", "health.command: the list is empty"),
         ("command: [plugin, {address}]", "put a placeholder in quotes"),
         ('command: [plugin, "\\0"]', "NUL"),
         ("command: {timeout: 1s}", "run is missing"),

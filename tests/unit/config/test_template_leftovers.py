@@ -29,8 +29,8 @@ from rrdns.model.errors import Severity
         ("alerts: {mail: [root, None@example.com]}", "alerts.mail[1]", "None looks like"),
         ("alerts: {command: [~/page, now]}", "alerts.command[0]", "~ is taken literally"),
         ("alerts: {url: 'https://a.example/secret/None'}", "alerts.url", "None looks like"),
-        ("server:\n  state_directory:\n", "server.state_directory", "has no value"),
-        ("server: {http: , watch: true}", "server.http", "has no value"),
+        ("server:\n  state_directory:\n", "server.state_directory", "this key has no value"),
+        ("server: {http: , watch: true}", "server.http", "this key has no value"),
         ("nodes: {None: {primary: 192.0.2.1}}", "nodes.None", "None looks like"),
     ],
 )

@@ -54,7 +54,7 @@ def test_a_space_has_to_be_encoded() -> None:
 
 
 def test_a_file_has_three_slashes() -> None:
-    with pytest.raises(ValueError, match="three slashes before the file"):
+    with pytest.raises(ValueError, match="three slashes before the path"):
         urls.database(Scalar("sqlite://panel.db", "str"))
 
 

@@ -33,7 +33,7 @@ def test_a_finding_has_its_place_and_says_what_to_do(text: str, path: str, messa
 
 def test_a_setting_in_the_place_of_a_role() -> None:
     (problem,) = check("rrdns.yaml", "nodes:\n  one: {wieght: 3}\n").problems
-    assert problem.message.endswith("health is read as a role; did you mean weight?)")
+    assert problem.message.endswith("`health` is read as a role; did you mean weight?)")
 
 
 def test_parts_without_an_error_are_kept() -> None:
@@ -94,8 +94,8 @@ def test_null_still_turns_off_http_and_the_state_directory() -> None:
 @pytest.mark.parametrize(
     ("text", "advice"),
     [
-        ('health: {verify: "true"}', "take true out of its quotes"),
-        ('zones: {a: {hosts: {b: {min_healthy: "2"}}}}', "take 2 out of its quotes"),
+        ('health: {verify: "true"}', "remove the quotes around true"),
+        ('zones: {a: {hosts: {b: {min_healthy: "2"}}}}', "remove the quotes around 2"),
         ("health: {dane: false}", 'write "off" in quotes'),
     ],
 )

@@ -27,8 +27,8 @@ def advice(tmp_path, weight=1, host="", minimum=60, more=""):
         (1, "", ""),
         (3, "policy: proportional", ""),
         (3, "policy: weighted, max_answers: 1", ""),
-        (3, "policy: weighted", "resolvers and senders discard the order"),
-        (1, "policy: weighted", "resolvers and senders discard the order"),
+        (3, "policy: weighted", "which resolvers and senders ignore"),
+        (1, "policy: weighted", "which resolvers and senders ignore"),
         (0, "", "nodes.one.weight: mx1.example.com., mx2.example.com.: weights have no effect"),
     ],
 )

@@ -56,7 +56,7 @@ def test_a_whole_zone_shows_what_its_owner_wrote(world: Snapshot) -> None:
     whole = dataclasses.replace(world, zones={apex: dataclasses.replace(zone, contents=partial)})
     assert tell(whole, "other.zone.test.", "A").lines()[0] == (
         "other.zone.test. A: SERVFAIL, unavailable: zone.test.zone has an error, or provided no"
-        " zone (see domain show)"
+        " zone (see `rrdns domain show`)"
     )
 
 
@@ -141,8 +141,8 @@ def test_trouble_is_told(world: Snapshot) -> None:
     )
     found = tell(troubled, "mx1.zone.test.", "A")
     assert found.lines()[2:5] == [
-        "host: mx1.zone.test. ipv4"
-        " (round-robin, fail open: too few are healthy, degraded: none is healthy)",
+        "host: mx1.zone.test. ipv4 (round-robin, fail open: too few addresses are healthy,"
+        " degraded: none is healthy)",
         "  in  192.0.2.1  node0/primary: healthy",
         "  out 192.0.2.2  node1/primary: down",
     ]

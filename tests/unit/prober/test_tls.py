@@ -218,7 +218,7 @@ async def test_a_name_that_is_only_the_common_name_does_not_count() -> None:
     certificate = issued_without_names(NAME)
     result, _ = await ask(secured(lambda: context(certificate)), verify=True)
     assert result.reason is Reason.TLS
-    assert "only its alternative names (SAN) count" in result.text
+    assert "only the certificate's subject alternative names (SAN) are checked" in result.text
 
 
 async def test_a_trust_store_that_changed_is_read_again(trust: str) -> None:

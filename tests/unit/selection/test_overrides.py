@@ -247,8 +247,8 @@ def test_addresses_that_a_renamed_node_has_answered_again_are_told() -> None:
     )
     held: Overrides = {("server1", None): WHOLE, ("server2", None): WHOLE}
     assert next(released(held, old, new)) == (
-        f"overrides: {address} is back in DNS, since the override of server1 no longer matches"
-        " it: rrdns node down renamed"
+        f"overrides: {address} is back in DNS, since the override of server1 no longer matches it;"
+        " to take it out again, run rrdns node down renamed"
     )
     assert list(released(held, old, old)) == []
     fine: Overrides = {("server1", None): PRIMARY}
@@ -269,8 +269,8 @@ ALL_DOWN = dict.fromkeys(("192.0.2.11", "192.0.2.21"), Health.DOWN)
 def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> None:
     fine, broken = snapshot({}), snapshot(ALL_DOWN, failopen=True)
     line = (
-        "mx1.example.com. ipv4: degraded: none of its own addresses is healthy;"
-        " fail open: too few are healthy, so others are returned too"
+        "mx1.example.com. ipv4: degraded: none of its own addresses is healthy; fail open: too few"
+        " addresses are healthy, so unhealthy ones are returned too"
     )
     assert list(troubles(fine, broken, ["server1"])) == [line]
     assert list(troubles(broken, broken, ["server1"])) == []
@@ -279,7 +279,8 @@ def test_a_host_that_an_override_leaves_without_addresses_is_told_of_once() -> N
     # The host was already degraded, so only the new fail-open state is reported.
     degraded = snapshot(ALL_DOWN)
     assert list(troubles(degraded, broken, ["server2"])) == [
-        "mx1.example.com. ipv4: fail open: too few are healthy, so others are returned too"
+        "mx1.example.com. ipv4: fail open: too few addresses are healthy, so unhealthy ones are"
+        " returned too"
     ]
     assert list(troubles(fine, broken, ["lab"])) == []
     # The warning is also given if the overridden node belongs to the host's fallback.

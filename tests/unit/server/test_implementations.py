@@ -52,8 +52,13 @@ def test_without_the_extension_native_is_an_error_that_says_what_to_do(not_built
     with pytest.raises(StartError) as refused:
         choose("native")
     line = str(refused.value)
-    assert line.startswith("server.executor is native, but the C extension is not available")
-    assert "install rrdns where a C compiler and Python's headers exist, or set it to auto" in line
+    assert line.startswith(
+        "server.executor is set to `native`, but the C extension is not available"
+    )
+    assert (
+        "install rrdns where a C compiler and Python's headers exist, or set server.executor to"
+        " `auto`" in line
+    )
     assert "\n" not in line
 
 

@@ -88,7 +88,7 @@ async def test_a_profile_that_is_missing_or_unknown() -> None:
 async def test_a_configuration_without_a_list_for_changes() -> None:
     both = (_ordering("gold").add(["shop.test"], None), _ordering("gold").remove(["shop.test"]))
     for order in both:
-        with pytest.raises(NoListError, match=r"add the item \{api: true\} to domains"):
+        with pytest.raises(NoListError, match=r"add the item \{api: true\} under `domains`"):
             await order
 
 

@@ -52,7 +52,7 @@ async def test_a_dead_node_is_removed_even_if_an_input_fails(
                 patch.setattr(publisher, "_inputs", replace(publisher._inputs, **{name: fail}))
                 await follows(name, REFUSES, {"127.0.4.1"})
                 (trouble,) = service.troubles()
-                assert "which failed: see the log" in trouble
+                assert "could not be applied: see the log" in trouble
             await follows(name, GREETS, BOTH)
             await until(lambda: not service.troubles(), "no trouble is left")
         with monkeypatch.context() as patch:

@@ -157,8 +157,8 @@ async def test_many_clients_at_once_are_all_served() -> None:
 @pytest.mark.parametrize(
     ("query", "words"),
     [
-        ("", "name and type are required"),
-        ("?name=mx1.example.com", "name and type are required"),
+        ("", "`name` and `type` are required"),
+        ("?name=mx1.example.com", "`name` and `type` are required"),
         ("?name=a..b&type=A", "empty label"),
         ("?name=a.test&type=AA", "record type"),
     ],

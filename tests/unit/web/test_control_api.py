@@ -110,9 +110,9 @@ async def test_other_servers_are_compared_on_request(tmp_path: Path) -> None:
             found = await response.json()
             assert list(found) == ["other_servers"]
             assert found["other_servers"][0]["state"] == "silent"
-        backend.now = replace(backend.now, troubles=("no filter can be checked",))
+        backend.now = replace(backend.now, troubles=("no node can be checked",))
         async with session.get("/api/v1/compare?server=203.0.113.53") as response:
-            assert (await response.json())["troubles"] == ["no filter can be checked"]
+            assert (await response.json())["troubles"] == ["no node can be checked"]
         async with session.get("/api/v1/compare?server=ns1") as response:
             assert response.status == 400
         async with session.get("/api/v1/targets") as response:

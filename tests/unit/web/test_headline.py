@@ -206,7 +206,7 @@ def test_full_and_flapping_nodes_are_named():
 
 
 def test_what_the_server_says_of_itself_comes_first_and_once() -> None:
-    why = "no filter can be checked since 15:50 UTC (10m): Network is unreachable"
+    why = "no node can be checked since 15:50 UTC (10m): Network is unreachable"
     document = {
         "ready": False,
         "troubles": [why],
@@ -246,7 +246,8 @@ def test_what_others_see_of_nodes_that_cannot_be_checked_here() -> None:
     }
     assert [each.text for each in headline(document, NOW).concerns] == [
         "blind",
-        "filter1 cannot be checked here, and 203.0.113.53 leaves it out of its answers",
+        "filter1 cannot be checked from this server, and the peer 203.0.113.53 leaves it out of"
+        " its answers",
     ]
     # In a cluster, the peers' votes decide the state of a node that this server cannot check.
     voted = [node(1, "down", last=BLOCKED, votes={"ns2": "down"}), node(2, last=BLOCKED)]

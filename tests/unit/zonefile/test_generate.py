@@ -31,11 +31,11 @@ def test_one_line_stands_for_many(text: str, lines: list[str]) -> None:
         ("", "needs a range"),
         ("1-2", "needs a range"),
         ("1..2 a A b", "needs a range"),
-        ("2-1 a A b", "which is empty"),
-        ("1-2/0 a A b", "which is empty"),
+        ("2-1 a A b", "is empty"),
+        ("1-2/0 a A b", "is empty"),
         ("0-65536 a A b", "more than 65536 lines"),
-        ("1-2 a${,3} A b", r"has \$\{,3}, but the form is"),
-        ("1-2 a${1 A b", "but the form is"),
+        ("1-2 a${,3} A b", r"\$\{,3} is not valid in"),
+        ("1-2 a${1 A b", "use the form"),
     ],
 )
 def test_what_stands_for_nothing(text: str, message: str) -> None:

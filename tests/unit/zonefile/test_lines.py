@@ -24,7 +24,10 @@ def test_lines_of_any_system_are_counted(end: str) -> None:
         ("a ( (1\n) 2\n) 3", [Entry(1, "a    1   2   3 ")]),
         ("(\n)\n;\nb", [Entry(4, "b")]),
         ("a ) b\nc", [Entry(1, "a ) b", "a ) has no matching ("), Entry(2, "c")]),
-        ('a ("b\nc', [Entry(1, 'a ("b', 'a " is not closed on its line'), Entry(2, "c")]),
+        (
+            'a ("b\nc',
+            [Entry(1, 'a ("b', "a double quote is not closed on this line"), Entry(2, "c")],
+        ),
         ("a\nb ( c\nd", [Entry(1, "a"), Entry(2, "b   c d ", "a ( is not closed")]),
     ],
 )

@@ -48,8 +48,8 @@ def test_it_has_the_octets_that_bind_makes(rrtype: str, text: str, wire: str) ->
         ("NXT", "@ A TYPE128", "NXT cannot list this type"),
         ("HTTPS", "1 . ech=AAA", "Incorrect padding"),
         ("TA", "65536 8 2 01", "65536 is too large"),
-        ("DOA", f"0 1 2 {'a' * 256} aHR0", "a string has at most 255 bytes"),
-        ("A6", "129 ::1 a", "a prefix has at most 128 bits"),
+        ("DOA", f"0 1 2 {'a' * 256} aHR0", "a string cannot be longer than 255 bytes"),
+        ("A6", "129 ::1 a", "a prefix cannot be longer than 128 bits"),
         ("A6", "64 ::1", "this prefix length must be followed by 2 fields"),
     ],
 )

@@ -82,7 +82,8 @@ OUTSIDE = "www.other. is outside the zone zone.test."
         ("a 4294967296 A 192.0.2.1",
          [(1, "the TTL 4294967296 is over 2147483647 (RFC 2181, section 8)")]),
         ("a 60 A 192.0.2.1\nb A 192.0.2.1\na 61 A 192.0.2.2",
-         [(3, "the TTL 61 differs from 60 of the same RRset in line 1 (RFC 2181, section 5.2)")]),
+         [(3, "the TTL 61 differs from the TTL 60 that the same RRset has in line 1 "
+              "(RFC 2181, section 5.2)")]),
         ("$INCLUDE other.zone\nwww A 192.0.2.1",
          [(1, "$INCLUDE is not supported: put the records of the other file into this one")]),
         ("$generate 1-3 a$ A 192.0.2.$",
@@ -232,8 +233,8 @@ def test_of_several_ttls_one_counts_with_a_warning(text: str, ttl: int, warnings
     assert [each.severity for each in found.problems] == [Severity.WARNING] * warnings
 
 
-COMMENT = "this line uses the wrong comment marker: in zone files, comments begin with a ;"
-CUT = "this line has an unquoted TXT value, which ends at a ; and is split at each space"
+COMMENT = "this line uses the wrong comment marker: in zone files, comments begin with a semicolon"
+CUT = "this line has an unquoted TXT value, which ends at a semicolon and is split at each space"
 
 
 @pytest.mark.parametrize(
@@ -283,7 +284,7 @@ def test_generated_records_and_those_of_other_files() -> None:
     ]
     assert found.rrsets[-1].rrset.rdatas == (b"\0\x0a" + from_text("013.b.a.test."),)
     assert whole("$GENERATE 2-1 a$ A b", include=include).problems[0].message == (
-        "$GENERATE has the range 2-1, which is empty: $GENERATE 2-1 a$ A b"
+        "the $GENERATE range 2-1 is empty: $GENERATE 2-1 a$ A b"
     )
     assert [(each.file, each.line) for each in found.problems] == [("in-more", 1), ("in-more", 1)]
 

@@ -126,7 +126,7 @@ def test_a_directory_whose_files_hang_is_given_up(
         os.mkfifo(pipe)
     reader = Reader()
     failures = [reader.read(pipe)[1].failure for pipe in pipes]
-    given_up = "skipped, because other reads in its directory timed out"
+    given_up = "skipped, because reading other files in the same directory timed out"
     assert failures == ["reading timed out after 0.05 s"] * 5 + [given_up] * 2
     # Batch reading also skips the files of a directory in which too many reads timed out.
     reader.read_ahead([str(directory / "a.zone")])

@@ -124,7 +124,7 @@ def test_of_many_bad_lines_the_first_are_told_and_the_number_of_all() -> None:
     assert len(result.bad_lines) == MAX_TOLD + 1
     assert result.bad_lines[-1] == (
         MAX_TOLD + 1,
-        f"{MAX_TOLD + 1} bad lines in all; only the first {MAX_TOLD} are shown",
+        f"{MAX_TOLD + 1} bad lines in total; only the first {MAX_TOLD} are shown",
     )
 
 

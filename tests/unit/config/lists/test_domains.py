@@ -173,7 +173,7 @@ def test_plain_lines_are_the_same_for_both(piece: str) -> None:
 def test_names_that_registries_sold_before_idna_2008_need_their_a_label() -> None:
     ((line, message),) = _parsed("one.test\ni\u2764.test\n".encode()).errors
     assert line == 2
-    assert message.endswith("(if it is registered, write its A-label, xn--...)")
+    assert message.endswith("(if this domain is registered, write it in its xn--... form)")
     assert _parsed(b"xn--i-7iq.test\n").errors == []
 
 
@@ -238,8 +238,8 @@ def test_the_first_hundred_of_a_kind_are_told_and_then_the_total(
     errors = [p.message for p in loaded.problems if p.severity is Severity.ERROR]
     warnings = [p.message for p in loaded.problems if p.severity is Severity.WARNING]
     assert len(errors) == len(warnings) == count
-    assert ("101 bad lines in all" in errors[-1]) == (count > 100)
-    assert ("101 repeated lines in all" in warnings[-1]) == (count > 100)
+    assert ("101 bad lines in total" in errors[-1]) == (count > 100)
+    assert ("101 repeated lines in total" in warnings[-1]) == (count > 100)
 
 
 def test_a_domain_under_two_profiles_names_both(tmp_path: Path) -> None:

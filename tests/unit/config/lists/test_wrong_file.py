@@ -34,7 +34,7 @@ NAMES = [f"customer{number}.test" for number in range(3000)]
         (b"# customers\n\na.test\tyes # good\nb.test\tno", "a table with tabs"),
         (
             b"a.test OK\nb.test OK\n",
-            "column 1 has the domains: read it with command: {run: [awk, '{pr",
+            "column 1 has the domains: extract them with `command: {run: [awk, '{pr",
         ),
         (b"a.test: joe\nb.test: ann\n", "[awk, '-F:', '{print $1}', FILE]"),
         (b"Nr;Name\n1;a.test\n2;b.test\n", "[awk, '-F;', 'NR > 1 {print $2}', FILE]"),

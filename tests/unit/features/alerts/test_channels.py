@@ -136,7 +136,10 @@ async def test_a_webhook_gets_the_message_with_our_headers(tmp_path: Path) -> No
                 await page.send(MESSAGE)
             assert str(error.value) == why
         assert asked == [("Bearer secret", {**MESSAGE, **chat(MESSAGE)})] * 3
-        with pytest.raises(HookError, match="TLS failed: the port has no TLS: write http://"):
+        with pytest.raises(
+            HookError,
+            match="TLS failed: the server does not use TLS on this port: use an http:// URL",
+        ):
             await Page(url.replace("http", "https"), None).send(MESSAGE)
         with pytest.raises(HookError, match="cannot read"):
             await Page(url, str(tmp_path / "none")).send(MESSAGE)
@@ -367,7 +370,9 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
             with pytest.raises(HookError, match=r"accept it: typo: 550 5.1.1 unknown user$"):
                 await Mail(["typo"]).send(MESSAGE)
         else:
-            with pytest.raises(HookError, match=r"\(port 25\) did not accept it: 554 full$"):
+            with pytest.raises(
+                HookError, match=r"\(port 25\) did not accept the message: 554 full$"
+            ):
                 await Mail(["root"]).send(MESSAGE)
     assert not (sendmail.parent / "mail").exists()
 

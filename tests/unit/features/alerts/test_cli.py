@@ -8,7 +8,7 @@ from support.stages.verbs import Rrdns
 
 WORKS = {"hook": "mail", "waiting": 0, "trouble": None}
 FAILS = {"hook": "url", "waiting": 2, "trouble": "away"}
-NOBODY = "no notification channel is configured under alerts\n"
+NOBODY = "no notification channel is configured under `alerts`\n"
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ NOBODY = "no notification channel is configured under alerts\n"
         (
             {"alerts": {"active": [], "hooks": [{**WORKS, "waiting": 1}, FAILS]}},
             1,
-            "mail: a message is on its way\nurl: away (2 waiting)\n",
+            "mail: a notification is being sent\nurl: away (2 waiting)\n",
         ),
     ],
 )

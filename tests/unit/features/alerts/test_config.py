@@ -43,7 +43,8 @@ def test_paths_are_relative_to_the_configuration() -> None:
         "/etc/rrdns/hook.headers",
     )
     assert told == [
-        "warning: the URL contains a password: move it to a private file, as url: {file: FILE}"
+        "warning: the URL contains a password: move the URL to a private file, and write `url:"
+        " {file: FILE}`"
     ]
 
 
@@ -56,7 +57,7 @@ def test_urls_can_stand_in_files() -> None:
 @pytest.mark.parametrize("keys", ["headers_file: h", "file: f, url: 'https://chat.example'"])
 def test_a_webhook_has_one_url(keys: str) -> None:
     (problem,) = read(f"url: {{{keys}}}")[1]
-    assert problem.startswith("error: needs either url, or file")
+    assert problem.startswith("error: needs either `url` or `file`")
 
 
 def test_a_command_names_a_program() -> None:

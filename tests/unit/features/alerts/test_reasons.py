@@ -9,7 +9,7 @@ from rrdns.features.alerts.reasons import Reasons
 LAST = {"result": "timeout", "phase": "banner", "code": None, "text": None}
 STATUS: dict[str, Any] = {
     "config": {"last_error": "rrdns.yaml:1:1: bad\nrrdns.yaml:2:1: worse"},
-    "troubles": ["no filter can be checked", "a loop sleeps"],
+    "troubles": ["no node can be checked", "a loop sleeps"],
     "nodes": [
         {"node": "a", "role": "primary", "address": "192.0.2.1", "last": LAST},
         {
@@ -39,7 +39,7 @@ STATUS: dict[str, Any] = {
     ("name", "labels", "why"),
     [
         ("RrdnsReloadFailed", {}, "rrdns.yaml:1:1: bad"),
-        ("RrdnsBlind", {"instance": "ns1"}, "no filter can be checked; a loop sleeps"),
+        ("RrdnsBlind", {"instance": "ns1"}, "no node can be checked; a loop sleeps"),
         (
             "RrdnsNodeDown",
             {"node": "a", "role": "primary", "address": "192.0.2.1"},

@@ -74,4 +74,4 @@ def test_audit_file_says_which_profile_a_domain_has(config_path: Path, capsys) -
     more = "audit: {file: elsewhere.txt}\n"
     found = _wanted(config_path, more, "listed.test", "plain.test", "www.new.test")
     assert [_preferences(each) for each in found.values()] == [[5, 5], [10, 20], [10, 20]]
-    assert "www.new.test is a website, and mail goes to new.test" in capsys.readouterr().err
+    assert "looks like a website; its mail domain new.test" in capsys.readouterr().err

@@ -106,7 +106,7 @@ def test_an_include_without_effect_and_plus_all_are_told() -> None:
         )
     full = SpfRecord("v=spf1 a a a a a a a a a a -all", frozenset(), lookups=10)
     assert text(full, include).endswith(
-        "remove another one: more than 10 lookups break the record."
+        "remove another term: more than 10 lookups break the record."
     )
     blocked = SpfRecord("v=spf1", frozenset({include}), blocks_ours="-ip4:192.0.2.7")
     assert "-ip4:192.0.2.7 matches some of our servers" in text(blocked, include)

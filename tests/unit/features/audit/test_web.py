@@ -22,7 +22,7 @@ def _page(audit: Audit, wanted: str = "") -> str:
 
 
 def test_the_page_says_what_there_is() -> None:
-    assert "name a resolver" in _page(Audit())
+    assert "set audit.resolver" in _page(Audit())
     assert "not complete yet. In progress: 1,234 domains" in _page(Audit(wanted=True, done=1234))
     page = _page(Audit(True, REPORT))
     assert "1,200 domains were checked 1 m ago; 1 of them have findings." in page

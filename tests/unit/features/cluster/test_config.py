@@ -42,7 +42,7 @@ def test_paths_are_relative_to_the_configuration() -> None:
 
 def test_keys_that_need_each_other() -> None:
     assert read("endpoints: 'https://a.test:2379', key: k, password_file: p")[1] == [
-        "error: username and password_file go together: set both",
-        "error: certificate and key go together: set both",
+        "error: `username` and `password_file` must be set together",
+        "error: `certificate` and `key` must be set together",
         "info: without `ca`, the system's trusted CAs are used",
     ]

@@ -174,7 +174,7 @@ async def test_an_override_names_departed_members_and_the_status_waits_for_resta
     StandIn.made.pool.left = {"ns2": now - 5, "ns3": now - 100, "ns1": now, "ns4": now - 90000}
     StandIn.made.late = AsyncMock(return_value=["ns5"])
     ns5, ns2, ns3 = await server.part.missing()
-    assert ns5.startswith("ns5 has not applied it yet")
+    assert ns5.startswith("ns5 has not applied the override yet")
     assert ns2.startswith("ns2 left the cluster at 20")
     assert ns3.startswith("ns3 left the cluster at 20")
     shown = server.part.cluster

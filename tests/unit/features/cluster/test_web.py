@@ -68,7 +68,7 @@ def test_cluster_problems_are_reported() -> None:
     assert status(view)["cluster"]["troubles"] == [
         "no connection to etcd; the last votes of the other members still count: PERMISSION_DENIED",
         "another server is also called ns1: set cluster.name on one of them",
-        "the quorum is majority here, but not at ns2",
+        "the quorum is majority on this server, but is set differently on ns2",
     ]
 
 
@@ -78,8 +78,8 @@ def test_missing_members_and_differing_targets_are_reported() -> None:
     other = {key._replace(address="192.0.2.99"): Verdict.UP}
     view = _view(votes={**votes, "ns3": other, "ns4": {}}, left={"ns5": 1_700_000_000.0})
     assert status(view)["cluster"]["troubles"] == [
-        "ns5 is missing since 2023-11-14 22:13:20 UTC: it is down, or cannot reach etcd and uses"
-        " only its own health checks",
+        "ns5 has been missing since 2023-11-14 22:13:20 UTC: it is down, or cannot reach etcd and"
+        " uses only its own health checks",
         "this server has no health check in common with ns3: give all servers of a"
         " cluster the same configuration, and each cluster its own cluster.prefix",
     ]
@@ -91,7 +91,7 @@ def test_the_screen_and_the_page_show_votes_and_since_when_a_server_is_alone() -
     screen = Console(width=200, record=True, file=io.StringIO())
     screen.print(render(document, UNIX_NOW))
     text = screen.export_text()
-    assert "cluster: ns1 among ns1, ns2; quorum majority" in text
+    assert "cluster: ns1; members: ns1, ns2; quorum majority" in text
     alone = "this server is alone: it has used only its own health checks since 2023-11-14 22:13:20"
     assert f"cluster: {alone} UTC, until" in text
     assert re.search(r"192\.0\.2\.11:25 +up +ns2 up; ns1 down +in ", text)

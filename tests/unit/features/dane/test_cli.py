@@ -38,7 +38,7 @@ def test_records_and_certificates_are_compared(
     assert lines[2] == f"  {OTHER}: matches no node"
     assert lines[3] == "  server2 127.0.3.9: no certificate to compare (unreachable)"
     # No server is running, so the TLSA record of the new key is reported as not served yet.
-    assert "its record is not served yet, run rrdns reload first" in lines[-1]
+    assert "its record is not served yet; run rrdns reload first" in lines[-1]
 
 
 @pytest.mark.parametrize(
@@ -74,4 +74,4 @@ def test_hosts_without_records_are_reported(rrdns: Rrdns) -> None:
     for words in (["tlsa"], ["tlsa", "mx1.example.com"]):
         result = rrdns(*words)
         assert result.exit_code == 1
-        assert "no host has tlsa" in result.stderr or "has no tlsa" in result.stderr
+        assert "no host has `tlsa`" in result.stderr or "has no `tlsa`" in result.stderr

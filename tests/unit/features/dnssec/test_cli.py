@@ -37,7 +37,7 @@ def test_status(rrdns: Rrdns, stub: ControlStub) -> None:
     assert rrdns("dnssec", "status", "example.com").stdout == SHOWN
     assert '"tag": 9369' in rrdns("dnssec", "status", "--json").stdout
     stub.replies["GET", PLACE] = 200, {"zones": []}
-    assert "no zone is signed: set dnssec: true" in rrdns("dnssec", "status").stdout
+    assert "no zone is signed: set `dnssec: true`" in rrdns("dnssec", "status").stdout
     stub.replies["GET", PLACE] = 200, {"zones": [], "troubles": ["its key is gone"]}
     assert rrdns("dnssec", "status").stdout == "its key is gone\n"
 
@@ -90,13 +90,13 @@ def test_a_lost_key_gets_a_successor(rrdns: Rrdns, config_path: Path, tmp_path: 
     (private,) = (tmp_path / "keys").glob("Kexample.com.+013+*.private")
     assert done.stdout.startswith(f"{private}: key ")
     done = rrdns("dnssec", "generate", "example.com")
-    assert (done.exit_code, "rrdns dnssec roll example.com replaces it" in done.stderr) == (1, True)
+    assert (done.exit_code, "run `rrdns dnssec roll example.com`" in done.stderr) == (1, True)
     ends = ("Inactive", "Delete", "SyncDelete")
     with private.open("a") as file:
         file.write("".join(f"{end}: 20200101000000\n" for end in ends))
     assert rrdns("dnssec", "generate", "example.com").exit_code == 0
     done = rrdns("dnssec", "generate", "profile:default")
-    assert (done.exit_code, "set dnssec: true first" in done.stderr) == (2, True)
+    assert (done.exit_code, "set `dnssec: true` first" in done.stderr) == (2, True)
     done = rrdns("dnssec", "generate", "customer.test")
     assert (done.exit_code, "the key of the profile default signs" in done.stderr) == (2, True)
 

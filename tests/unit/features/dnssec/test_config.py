@@ -88,9 +88,9 @@ def test_what_was_signed_stays_signed(tmp_path: Path) -> None:
     path = write(tmp_path, zone=False, profile=False)
     with pytest.raises(ConfigError) as raised:
         load(path)
-    assert [str(problem).partition(": turning")[0] for problem in raised.value.problems] == [
-        f"{path}:6:13: zones.example.com.dnssec: this was signed",
-        f"{path}:10:21: profiles.default.dnssec: this was signed",
+    assert [str(problem).partition(", and turning")[0] for problem in raised.value.problems] == [
+        f"{path}:6:13: zones.example.com.dnssec: example.com was signed until now",
+        f"{path}:10:21: profiles.default.dnssec: profile:default was signed until now",
     ]
     assert "rrdns dnssec withdraw profile:default" in str(raised.value)
     # At startup the errors are tolerated, and the zones stay signed.

@@ -44,5 +44,7 @@ async def test_the_zone_itself_knows_nothing_of_its_ds() -> None:
         resolver.authority = [dns.rrset.from_text("com.", 60, "IN", "SOA", soa)]
         assert not (await ask_parent(asker, ZONE, 5)).rdatas
         resolver.authority = [dns.rrset.from_text("example.com.", 60, "IN", "SOA", soa)]
-        with pytest.raises(CannotAskError, match="asks the zone's own name servers"):
+        with pytest.raises(
+            CannotAskError, match="sends the DS query to the zone's own name servers"
+        ):
             await ask_parent(asker, ZONE, 5)

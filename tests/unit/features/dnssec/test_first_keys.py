@@ -145,4 +145,4 @@ def test_a_server_with_another_key_than_ours_is_reported(tmp_path: Path) -> None
     lacks = told_key(config, ZONE, seen, [KEY, leaving]) or ""
     assert f"at 127.0.0.9, the key {leaving.tag} of example.com is retired: copy" in lacks
     unsigned = told_key(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""
-    assert "127.0.0.9 answers example.com without signatures: sign it there" in unsigned
+    assert "127.0.0.9 serves example.com without signatures: sign the zone" in unsigned

@@ -119,7 +119,10 @@ def test_what_old_servers_and_copies_leave_behind_harms_no_zone(directory: KeyDi
             Timing(created=1, publish=1),
             "no key of example.com has an activation time: run rrdns dnssec import",
         ),
-        (Timing(created=1, publish=90, activate=5), "signs now: see the times in their files"),
+        (
+            Timing(created=1, publish=90, activate=5),
+            "is active now: check the times in the key files",
+        ),
     ],
 )
 def test_an_inactive_key_is_reported_with_a_remedy(

@@ -90,9 +90,9 @@ def test_a_roll(timing: Timing) -> None:
 
 def test_a_withdrawal() -> None:
     keys: Sequence[Key] = [make_key(ZONE)]
-    with pytest.raises(UnsafeError, match="begin with dnssec withdraw"):
+    with pytest.raises(UnsafeError, match="begin with `rrdns dnssec withdraw`"):
         note_ds_gone(keys, 5, 1000)
-    with pytest.raises(UnsafeError, match="start one with dnssec roll"):
+    with pytest.raises(UnsafeError, match="start one with `rrdns dnssec roll`"):
         note_ds_seen(keys, 5, 1000)
     keys = begin_withdrawal(keys, 1000)
     assert (phase(keys, 1000), wanted_at_parent(keys, 1000)) == (Phase.WITHDRAWING, ())

@@ -130,7 +130,7 @@ async def test_without_a_resolver_the_operator_says_what_the_parent_has(
     world: SigningStage,
 ) -> None:
     rolling = Rollovers(await world.start(), world.signing)
-    with pytest.raises(UnsafeError, match="start one with dnssec roll"):
+    with pytest.raises(UnsafeError, match="start one with `rrdns dnssec roll`"):
         await rolling.roll("example.com", ds_seen=True)
     await rolling.withdraw("example.com")
     found = await rolling.withdraw("example.com", ds_gone=True)
@@ -197,7 +197,7 @@ domains: [{profile: default, names: [a.test, b.test]}]
     assert rolling.describe_one("profile:default")["parent"]["state"] == "missing"
     Parent.ds = ["1 13 2 " + "ab" * 32]
     await until(lambda: rolling.describe_one("profile:default")["parent"]["state"] == "foreign")
-    trouble = "2 domains of profile:default: the DS of another key is at the parent"
+    trouble = "2 domains of profile:default: the parent has the DS of another key"
     assert rolling.describe_one("profile:default")["trouble"].startswith(trouble)
 
 

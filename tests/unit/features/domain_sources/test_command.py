@@ -32,7 +32,7 @@ async def test_what_it_prints_is_the_list() -> None:
         (("cat /srv/domains",), Trouble.LOCAL, "write each argument as a separate list item"),
         (("sh", "-c", "kill -9 $$"), Trouble.REFUSED, "it was ended by SIGKILL"),
         (("sh", "-c", "cat /nowhere/list | sort"), Trouble.REFUSED,
-         "it printed no domains; its error output was: cat: /nowhere/list"),
+         "the command printed no domains; its error output was: cat: /nowhere/list"),
         (("echo", "<html>"), Trouble.INVALID, "this is HTML"),
     ],
 )  # fmt: skip

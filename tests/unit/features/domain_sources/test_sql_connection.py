@@ -93,7 +93,7 @@ def test_a_query_ends_in_time_and_its_result_may_be_odd(tmp_path: Path) -> None:
         connection.exec_driver_sql(endless).all()
     assert caught.value.trouble is Trouble.TIMEOUT
     with (
-        pytest.raises(FetchError, match="its result cannot be read: odd") as caught,
+        pytest.raises(FetchError, match="the query's result cannot be read: odd") as caught,
         connected(url, 1),
     ):
         raise ValueError("odd")

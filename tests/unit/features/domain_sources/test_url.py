@@ -62,7 +62,7 @@ async def test_a_page_over_tls_is_from_whom_this_machine_trusts_now(
         monkeypatch.setenv("SSL_CERT_FILE", trusted(tmp_path))
         assert await _page(url).fetch() == {None: b"customer.test\n"}
     async with _serving(handler) as url:
-        with pytest.raises(FetchError, match="the port has no TLS: write http"):
+        with pytest.raises(FetchError, match="does not use TLS on this port: use an http"):
             await _page(url.replace("http", "https")).fetch()
 
 
@@ -202,7 +202,7 @@ async def test_a_list_that_changes_between_its_pages_is_read_again() -> None:
         ({"text": '{"data": ["a.test"], "total": 250}'}, "has 1 of 250 items, but no link"),
         ({"text": '{"data": ["a.test"], "meta": {"last_page": 3}}'}, "has 1 items, but no link"),
         ({"text": '{"data": []}', "headers": {"Link": '<//other.example/>; rel="next"'}},
-         "its next page is on another host"),
+         "the next page of the list is on another host"),
         ({"body": b"\x1f\x8b", "headers": {"Content-Encoding": "gzip"}}, "is truncated"),
         ({"text": '{"data": []}', "status": 206}, "it answered 206 Partial Content, a part"),
         ({"text": "[" + '"é",' * 4_000_000 + "0]"}, "the JSON is too large"),

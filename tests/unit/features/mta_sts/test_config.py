@@ -105,7 +105,10 @@ def test_a_record_that_hides_the_id_is_warned_of(tmp_path):
 
 def test_an_overlay_that_withholds_the_records_is_mentioned(tmp_path):
     text = made().replace("    mta_sts:", "    overlay: [records]\n    mta_sts:")
-    assert "hosted zones get no MTA-STS records: overlay lacks mx" in messages(tmp_path, text)
+    assert (
+        "hosted zones get no MTA-STS records: the profile's `overlay` does not include mx"
+        in messages(tmp_path, text)
+    )
 
 
 def test_the_nodes_of_a_fallback_need_checked_certificates_too(tmp_path):

@@ -37,10 +37,10 @@ def test_the_exit_code_says_how_they_are(
 
 
 def test_a_server_that_cannot_check_says_so(rrdns: Rrdns, stub: ControlStub) -> None:
-    found = {"other_servers": [_server("same")], "troubles": ["no filter can be checked"]}
+    found = {"other_servers": [_server("same")], "troubles": ["no node can be checked"]}
     stub.replies["GET", "/api/v1/compare?"] = 200, found
     result = rrdns("compare")
-    assert (result.exit_code, result.stderr) == (0, "this server: no filter can be checked\n")
+    assert (result.exit_code, result.stderr) == (0, "this server: no node can be checked\n")
 
 
 def test_named_servers_are_asked_and_a_refusal_is_no_silence(

@@ -75,11 +75,11 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("item", "why"),
     [
-        ("catalog: panel.test", "catalog: a catalog needs primaries"),
-        ("primaries: {address: 192.0.2.1}", "needs either names or a catalog, and no other list"),
+        ("catalog: panel.test", "catalog: `catalog` needs `primaries`"),
+        ("primaries: {address: 192.0.2.1}", "needs either `names` or `catalog`"),
         (
             "names: [a.test], file: a.txt, primaries: {address: 192.0.2.1}",
-            "needs either names or a catalog, and no other list",
+            "needs either `names` or `catalog`",
         ),
         (
             "names: [a.test], primaries: {address: 192.0.2.1, key: panle}",
@@ -89,7 +89,7 @@ def test_names_and_catalogs_have_primaries(tmp_path: Path) -> None:
         ("names: [a..test], primaries: {address: 192.0.2.1}", "names[0]: "),
         (
             "names: [a.test, example.com], primaries: {address: 192.0.2.1}",
-            "names[1]: example.com is a zone of its own here",
+            "names[1]: example.com is already configured as a zone",
         ),
         (
             "names: [a.test, a.test], primaries: {address: 192.0.2.1}",

@@ -37,7 +37,7 @@ def test_signatures_of_others_are_left_out() -> None:
     for is_signed in (True, False):
         zone, told = fed_zone(APEX, FEED, PROFILE, signed, is_signed=is_signed)
         assert zone.contents.rrsets == {b"": {NS: SERVER, MX: OURS}, b"\3www": {A: ADDRESS}}
-        assert ["set dnssec: true in the profile" in text for text in told] == [True] * (
+        assert ["set `dnssec: true` in the profile" in text for text in told] == [True] * (
             not is_signed
         )
 

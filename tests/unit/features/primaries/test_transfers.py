@@ -135,7 +135,7 @@ def test_changes_that_do_not_fit_are_refused(lines: list[str]) -> None:
 def test_a_serial_that_goes_back_is_reported() -> None:
     fault, text = fault_of(incoming(IXFR, OLD), message(soa(3)))
     assert fault is Fault.SERIAL
-    assert text.startswith("its serial 3 is older than 4, the local serial")
+    assert text.startswith("the primary's serial 3 is older than the local serial 4")
 
 
 def test_what_no_zone_can_have_is_left_out_alone() -> None:

@@ -47,9 +47,9 @@ def _notify(zone: str, rrtype: str = "SOA") -> dns.message.Message:
         ("example.com", ADDRESS, FLEET, "NOERROR", None),
         ("catalog.panel.test", "192.0.2.99", None, "NOERROR", None),
         ("catalog.panel.test", ADDRESS, None, "NOTAUTH", "primaries are 192.0.2.99:"),
-        ("example.com", "192.0.2.99", None, "NOTAUTH", "add this address"),
+        ("example.com", "192.0.2.99", None, "NOTAUTH", "add the sender's address"),
         ("nowhere.test", ADDRESS, None, "NOTAUTH", "this zone is not transferred"),
-        ("example.com", "192.0.2.98", None, "REFUSED", "add this address"),
+        ("example.com", "192.0.2.98", None, "REFUSED", "add the sender's address"),
         # The TSIG key identifies the primary even if it sends from another address.
         ("example.com", "2001:db8::1", FLEET, "NOERROR", None),
     ],

@@ -8,7 +8,10 @@ from rrdns.config.validation import check
 @pytest.mark.parametrize(
     ("address", "said"),
     [
-        ("198.51.100.0/24", ["this is a network: write network: 198.51.100.0/24"]),
+        (
+            "198.51.100.0/24",
+            ["this is a network, not an address: write `network: 198.51.100.0/24`"],
+        ),
         ("ns2.example.com", ["'ns2.example.com' is not an IP address"]),
         ("198.51.100.54", []),
     ],

@@ -67,7 +67,7 @@ def test_files_of_other_servers_are_read(tmp_path: Path, text: str, algorithm: s
             ", algorithm: hmac-sha256",
             "is for hmac-sha512, and",
         ),
-        ("secret", "", "has no secret in Base64"),
+        ("secret", "", "does not contain a Base64 secret"),
     ],
 )
 def test_what_cannot_work_is_named(tmp_path: Path, text: str, more: str, message: str) -> None:

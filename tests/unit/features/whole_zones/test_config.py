@@ -142,7 +142,10 @@ def test_a_text_that_fits_into_no_message_is_an_error_of_its_file(path: Path) ->
     loaded = load(path, tolerant=True)
     assert _zone(loaded.config, "shop.test").contents.rrsets.keys() == {b"", b"\3www"}
     (why,) = loaded.broken_zones.values()
-    assert "shop.test.zone:4:1: the data of a record has at most 65535 bytes: a TXT" in why
+    assert (
+        "shop.test.zone:4:1: the record's data is longer than the limit of 65535 bytes: a TXT"
+        in why
+    )
 
 
 @pytest.mark.parametrize("dnssec", ["true", "false"])

@@ -25,7 +25,7 @@ def test_the_old_mail_server_and_the_spf_record_are_remarked_on() -> None:
     assert found[0] == "the owner's @ MX 10 mail.shop.test. is replaced"
     assert "mail.shop.test. still has an address" in found[1]
     assert found[2] == "the owner's @ MX 10 mx.panel.test. is replaced"
-    assert "the SPF record allows mx" in found[3]
+    assert "`mx` in the SPF record now means" in found[3]
     assert len(found) == 4
 
 

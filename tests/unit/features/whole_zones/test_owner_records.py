@@ -23,7 +23,7 @@ def test_what_is_left_out_is_reported_at_its_line() -> None:
     assert soa.serial == 1
     assert [str(each)[:40] for each in own.problems] == [
         "f:5:1: warning: is a dot missing at the ",
-        "f:7:1: warning: a TTL of 1, which means ",
+        "f:7:1: warning: a TTL of 1 means 'automa",
         "f:9:1: warning: a\\,b.shop.test. is read ",
         "f:8:1: warning: shop.test. SOA is left o",
         "f:6:1: info: ns.panel.test. A is left ou",

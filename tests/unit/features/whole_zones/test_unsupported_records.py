@@ -62,7 +62,11 @@ HIDES = "which hides it"
             ["www.shop.test. TYPE65401 is left out: it is a PowerDNS ALIAS"],
         ),
         ("@/TYPE65402 @/NS", "@/NS", ["shop.test. TYPE65402 is left out: it is a PowerDNS LUA"]),
-        ("b/SOA b/NS", "b/NS", ["b.shop.test. SOA is left out: a zone has one SOA, at its apex"]),
+        (
+            "b/SOA b/NS",
+            "b/NS",
+            ["b.shop.test. SOA is left out: an SOA is allowed only at the apex of the zone"],
+        ),
         # NS and DNAME at the same name: keep the delegation, as BIND does.
         ("d/NS d/DNAME x.d/A", "d/NS x.d/A", ["d.shop.test. DNAME is left out: the name is del"]),
         (
