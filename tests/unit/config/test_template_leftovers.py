@@ -81,4 +81,4 @@ def test_an_unrendered_template_is_named_as_the_cause(text):
 )
 def test_a_quoted_switch_is_named_as_the_cause(text):
     (problem,) = check("rrdns.yaml", text).problems
-    assert problem.message == "must be true or false: take false out of its quotes"
+    assert problem.message == "must be true or false: remove the quotes around false"
