@@ -55,7 +55,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353", host: mx1.example.com., family: ipv4}
             exp_annotations:
               summary: "mx1.example.com. (ipv4) has no healthy address of its own"
-              description: "The host returns its fallback's addresses or fails open, which IPv4 does even while IPv6 is healthy. Legitimate senders move on to the next MX, so filters should not penalize them for skipping the primary until this ends."
+              description: "The host returns its fallback's addresses, or fails open and returns unhealthy ones. IPv4 fails open even while IPv6 is healthy. Until this ends, legitimate senders move on to the next MX, so filters should not penalize them for skipping the primary MX."
               runbook: docs/operations.md#all-nodes-are-down
       - {eval_time: 3m, alertname: RrdnsFailOpen, exp_alerts: []}
       - eval_time: 5m
@@ -82,7 +82,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot check any node"
-              description: "The cause is local to that server: its firewall, routes or limit of open files. `rrdns status` there shows the error. A node that fails now stays in its DNS answers."
+              description: "The cause is on that server: its firewall, routes or open-file limit. Run `rrdns status` there to see the error. Until it is fixed, that server cannot remove a failed node from DNS."
               runbook: docs/operations.md#the-checks-do-not-work
       # The same problem must not raise a second alert.
       - {eval_time: 11m, alertname: RrdnsChecksLocalTrouble, exp_alerts: []}
@@ -131,7 +131,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns2:9353"}
             exp_annotations:
               summary: "ns2:9353 is too busy to run health checks reliably"
-              description: "Health checks that ended while the process was delayed are discarded."
+              description: "The health check process is stalling, so rrdns discards results that the stalls may have distorted."
               runbook: docs/operations.md#the-checks-do-not-work
 
   - name: a configuration that was refused
@@ -302,12 +302,12 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server1, role: primary, address: 192.0.2.11, port: "25"}
             exp_annotations:
               summary: "server1 (192.0.2.11): its certificate expires in 13d 0h 0m 0s"
-              description: "Renew it on the node."
+              description: "Renew the TLS certificate on that node."
               runbook: docs/mx-records.md#a-certificate-is-about-to-expire
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server4, role: primary, address: 192.0.2.41, port: "25"}
             exp_annotations:
               summary: "server4 (192.0.2.41): its certificate expires in 23h 0m 0s"
-              description: "Renew it on the node."
+              description: "Renew the TLS certificate on that node."
               runbook: docs/mx-records.md#a-certificate-is-about-to-expire
 
   - name: rate limiting
@@ -429,7 +429,7 @@ tests:
           - exp_labels: {severity: page, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot reach etcd"
-              description: "It uses only its own health checks, and does not receive overrides set on other members."
+              description: "This server now uses only its own health checks, and does not receive overrides that are set on other cluster members."
               runbook: docs/cluster.md
       - {eval_time: 11m, alertname: RrdnsClusterSmall, exp_alerts: []}
       - eval_time: 30m
@@ -469,7 +469,7 @@ tests:
           - exp_labels: {severity: ticket, code: mx-foreign}
             exp_annotations:
               summary: "3 filtered domains have the finding mx-foreign"
-              description: "Their mail does not pass the filter, or does not arrive. The page /audit has the text to send to each customer."
+              description: "Mail for these domains bypasses the filter, or does not arrive. The page /audit has a text to send to each customer."
               runbook: docs/audit.md#what-each-finding-means
       - {eval_time: 1h, alertname: RrdnsAuditOld, exp_alerts: []}
       - eval_time: 2h
@@ -516,7 +516,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353"}
             exp_annotations:
               summary: "ns1:9353 cannot use a key of a signed zone"
-              description: "Its log names the file and says what to do."
+              description: "The server's log names the key file and gives the remedy."
               runbook: docs/dnssec.md#when-something-is-wrong
   - name: a certificate that lacks a host name
     interval: 1m
@@ -607,7 +607,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", file: serials.json, problem: unwritable}
             exp_annotations:
               summary: "State file serials.json on ns1:9353: unwritable"
-              description: "unwritable: the last write failed, so a restart would lose changes. set_aside: a damaged file was renamed, and its content is rebuilt. `rrdns status` gives the remedy."
+              description: "`unwritable` means that the last write failed, so a restart would lose changes. `set_aside` means that rrdns renamed a damaged file and rebuilds its content. `rrdns status` gives the remedy."
               runbook: docs/state.md
 
   - name: each failed check has its own alert
@@ -752,7 +752,7 @@ tests:
           - exp_labels: {severity: ticket, job: rrdns, instance: "ns1:9353", node: server2, role: primary, address: 192.0.2.21, port: "25", check: transaction, warning: never_refused}
             exp_annotations:
               summary: "server2/primary (192.0.2.21) has never refused a sample"
-              description: "The transaction check cannot tell whether this node filters. Either its filter is broken or exempts the check, or it filters after the queue: then remove `samples` for this node and use the agent."
+              description: "The transaction check cannot tell whether this node filters mail. Its filter may be broken, or may exempt the check. If the node filters only after accepting mail, remove `samples` for it and use the agent instead."
               runbook: docs/alerts.md#alerts-about-nodes
       - {eval_time: 14m, alertname: RrdnsCheckWarning, exp_alerts: []}
       - eval_time: 16m

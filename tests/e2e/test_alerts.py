@@ -100,7 +100,7 @@ def test_a_dead_filter_and_a_blind_server_are_told_once_each(tmp_path: Path) -> 
             server.wait_for_output("ready listen=")
             inside.run("nft", "-f", "-", stdin=BLOCK)
             mail = told(2)
-            assert str(mail["Subject"]).startswith("ns1: Nobody can tell whether mail flows")
+            assert str(mail["Subject"]).startswith("ns1: Cannot tell whether mail flows")
             assert "this machine's own firewall" in mail.get_content()
             code, line = check()
             assert code == 2

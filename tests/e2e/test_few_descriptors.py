@@ -114,5 +114,5 @@ def test_a_low_limit_is_shared_out(tmp_path: Path, port: int) -> None:
         farm([",".join(f"{address}:{smtp}" for address in sorted(ALL))]),
         serving(path, prefix=[require_program("prlimit"), "--nofile=512:512"]) as server,
     ):
-        server.wait_for_output("there will be 128 and 128")
+        server.wait_for_output("these limits are reduced to 128 and 128")
         assert Dig("127.0.0.1", port).addresses("mx1.example.com") == ALL

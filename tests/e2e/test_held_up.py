@@ -154,9 +154,9 @@ def test_a_file_that_hangs_costs_one_reload(path: Path, port: int) -> None:
         os.mkfifo(domains)
         status, told = control.request("POST", "/api/v1/reload")
         assert status == 422
-        assert f"cannot read {domains}: it gave nothing for 2 s" in told["errors"][0]
+        assert f"cannot read {domains}: reading timed out after 2 s" in told["errors"][0]
         checked = rrdns("-c", str(path), "check-config")
-        assert (checked.returncode, "it gave nothing" in checked.stderr) == (1, True)
+        assert (checked.returncode, "reading timed out" in checked.stderr) == (1, True)
         domains.rename(path.parent / "pipe")
         domains.write_text("shop.test\nother.test\n")
         assert control.request("POST", "/api/v1/reload")[0] == 200

@@ -249,7 +249,7 @@ def test_the_debian_package_through_an_operators_year(package: Path, tmp_path: P
         config = machine.path("/etc/rrdns/rrdns.yaml")
         config.chmod(0o600)
         said = machine.run("rrdns", "check-config")
-        assert "you are root, and the service's user rrdns cannot read this" in said
+        assert "the service user rrdns cannot read this" in said
         config.chmod(0o644)
 
         # Without the socket unit, the server binds port 53 itself and suggests socket activation.

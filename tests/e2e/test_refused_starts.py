@@ -105,11 +105,11 @@ def test_a_start_without_its_zone_files_keeps_the_customers(path: Path, port: in
         wait_until((path.parent / "state/accepted.json").exists, 60, "the configuration is kept")
     (zones / "shop.test.zone").unlink()
     warned = rrdns("-c", str(path), "check-config")
-    assert (warned.returncode, "all whole zones are gone" in warned.stderr) == (0, True)
+    assert (warned.returncode, "all hosted zones are gone" in warned.stderr) == (0, True)
     with serving(path) as server:
         assert dig.addresses("www.shop.test") == {"192.0.2.80"}
         server.wait_for_output("event=config_stale")
-        assert "all whole zones are gone" in rrdns("-c", str(path), "status").stdout
+        assert "all hosted zones are gone" in rrdns("-c", str(path), "status").stdout
         assert rrdns("-c", str(path), "reload").returncode == 1
         assert rrdns("-c", str(path), "reload", "--accept").returncode == 0
         assert dig.addresses("www.shop.test") == set()

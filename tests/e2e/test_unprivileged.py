@@ -113,7 +113,7 @@ def test_a_file_that_the_user_cannot_read_is_told_of_at_once(directory: Path) ->
 @pytest.mark.parametrize(
     ("user", "said"),
     [
-        ("no-such-user", "there is no user no-such-user, (server.user): create it with"),
+        ("no-such-user", "there is no user no-such-user (server.user): create it with"),
         ("root", "server.user is root: name an ordinary user"),
     ],
 )
