@@ -119,7 +119,7 @@ def test_what_the_verb_refuses_and_warns_of(site: Site) -> None:
         refused = site.control.request(
             "PUT", "/api/v1/nodes/server1", {"state": "down", "for": "x"}
         )
-        assert (refused[0], "'for' must be a duration" in refused[1]["error"]) == (400, True)
+        assert (refused[0], "`for` must be a duration" in refused[1]["error"]) == (400, True)
         assert site.addresses() == BOTH
         everything = rrdns(*command, "down", "server*/prim*")
         assert everything.returncode == 0
