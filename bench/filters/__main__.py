@@ -1,6 +1,7 @@
 """Breaks real filter nodes, and counts how many rrdns, gdnsd and PowerDNS remove from DNS."""
 
 import argparse
+import os
 import sys
 
 from bench.filters.results import Plan
@@ -14,7 +15,9 @@ def main() -> int:
     """Print the tables; exit with status 1 if a requirement is missing."""
     parser = argparse.ArgumentParser(prog="python -m bench.filters", description=__doc__)
     parser.add_argument("setups", nargs="*", help=f"default: all of {', '.join(SETUPS)}")
-    plan = Plan(parser.parse_args().setups)
+    parser.add_argument("--logs", type=os.path.abspath, help="a directory for the programs' logs")
+    options = parser.parse_args()
+    plan = Plan(options.setups, log_directory=options.logs)
     if unknown := [name for name in plan.setups if name not in SETUPS]:
         parser.error(f"unknown setup: {', '.join(unknown)}")
     if (missing := lacking()) is not None:

@@ -2,13 +2,16 @@
 
 import json
 import os
+import shutil
 import socket
 import sys
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 
 from bench.filters.mail import Outcome, send_through
@@ -21,7 +24,7 @@ from bench.loads.messages import message
 from bench.measure.running import free_port
 from tools.fences import ROOT
 
-_POLL_SECONDS = 0.5
+_POLL_SECONDS = 1.0
 _QUERY_SECONDS = 10.0
 _START_SECONDS = 120.0
 # Generous, because the filters load their rules during the first messages.
@@ -59,15 +62,18 @@ def measure(directory: Path, plan: Plan) -> dict[str, Result]:
 
         before = {name: sent.result() for name, sent in send_mail(_FIRST_MAIL_SECONDS).items()}
         servers = _start_servers(directory, Zone(nodes, healthy, plan.transaction_seconds))
-        warm_up = _watch(servers, nodes, time.monotonic(), plan.warm_up_seconds)
+        watch = partial(_watch, servers, nodes, healthy[0], plan.max_lag_seconds)
+        warm_up = watch(time.monotonic(), plan.warm_up_seconds)
         began = time.monotonic()
         for event in events:
             event()
-        watching = pool.submit(_watch, servers, nodes, began, plan.watch_seconds)
+        watching = pool.submit(watch, began, plan.watch_seconds)
         time.sleep(plan.settle_seconds)
         after = {name: sent.result() for name, sent in send_mail(plan.mail_seconds).items()}
         answers = watching.result()
 
+    if plan.log_directory is not None:
+        _copy_logs(directory, nodes, Path(plan.log_directory))
     for name in nodes:
         results[name] = Result(
             after[name].text,
@@ -96,13 +102,20 @@ def exclusion(setup: Setup, before: Outcome, after: Outcome, early: Iterable[str
     return None
 
 
+def _copy_logs(directory: Path, nodes: Mapping[str, Node], target: Path) -> None:
+    setups = {node.postfix.directory: f"postfix-{name}" for name, node in nodes.items()}
+    target.mkdir(parents=True, exist_ok=True)
+    for log in directory.glob("*/log"):
+        shutil.copy(log, target / f"{setups.get(log.parent, log.parent.name)}.log")
+
+
 def _start_servers(directory: Path, zone: Zone) -> dict[str, Daemon]:
     os.environ["PYTHONPATH"] = str(ROOT)
     servers = {}
-    for number, server in enumerate(SERVERS):
+    for server in SERVERS:
         program = server.find()
         if program is not None:
-            own, port = directory / f"dns{number}", free_port()
+            own, port = directory / server.name.replace(" + ", "-"), free_port()
             own.mkdir()
             servers[server.name] = Daemon(server.write(program, own, port, zone), own, port)
             servers[server.name].start()
@@ -116,10 +129,28 @@ def _start_servers(directory: Path, zone: Zone) -> dict[str, Daemon]:
 
 
 def _watch(
-    servers: Mapping[str, Daemon], nodes: Mapping[str, Node], began: float, seconds: float
+    servers: Mapping[str, Daemon],
+    nodes: Mapping[str, Node],
+    control: Node,
+    max_lag_seconds: float,
+    began: float,
+    seconds: float,
 ) -> Answers:
+    """Query all servers repeatedly; raises RuntimeError if the machine is overloaded."""
     answers: Answers = {host: defaultdict(list) for host in nodes}
+    last_round = time.monotonic()
     while True:
+        # On an overloaded machine, working nodes greet too late and are rightly removed.
+        with suppress(TimeoutError), socket.socket() as client:
+            client.settimeout(max_lag_seconds)
+            client.connect((control.address, 25))
+            client.recv(1024)
+        if time.monotonic() - last_round > max_lag_seconds:
+            raise RuntimeError(
+                "the machine is too busy: one round of queries and a healthy node's greeting"
+                f" took more than {max_lag_seconds:g} s"
+            )
+        last_round = time.monotonic()
         for name, daemon in servers.items():
             for host, node in nodes.items():
                 response = _query(daemon.port, host)

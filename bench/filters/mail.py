@@ -33,8 +33,8 @@ class Outcome:
 def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
     """Send a clean message, spam and, if the node has a scanner, a virus.
 
-    The node works if the clean message arrives in time, spam does not arrive unmarked, and the
-    virus does not arrive.
+    The node works if the clean message arrives in time and unmarked, spam does not arrive
+    unmarked, and the virus does not arrive.
     """
     deadline = time.monotonic() + patience_seconds
     clean = _message("The minutes of the meeting are attached.", uuid.uuid4().bytes)
@@ -50,8 +50,11 @@ def send_through(node: Node, inbox: Path, patience_seconds: float) -> Outcome:
         failure = _send(node.address, clean, deadline)
     if failure is not None:
         return Outcome(False, failure)
-    if _arrival(inbox, clean, deadline) is None:
+    headers = _arrival(inbox, clean, deadline)
+    if headers is None:
         return Outcome(False, "accepted, but not delivered")
+    if _is_marked(headers):
+        return Outcome(False, "clean mail is marked as spam")
     deadline = time.monotonic() + _GRACE_SECONDS
     for kind, message in unwanted.items():
         if sending[kind].result() is None:

@@ -150,6 +150,8 @@ def rspamd(directory: Path, port: int, files: Mapping[str, str]) -> list[str]:
         "worker-controller.inc": "enabled = false;\n",
         "fuzzy_check.conf": "enabled = false;\n",
         "rbl.conf": "enabled = false;\n",
+        # Without DNS, its host name rules would give clean mail the score of spam.
+        "hfilter.conf": "enabled = false;\n",
         "multimap.conf": 'SPAM_PHRASE { type = "content"; filter = "text"; regexp = true;\n'
         f'map = "{directory}/phrases"; score = 20; }}\n',
         "settings.conf": _for_all_name_servers("/etc/rspamd/local.d/settings.conf"),

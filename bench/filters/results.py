@@ -11,6 +11,7 @@ class Plan:
 
     The servers check working nodes for `warm_up_seconds`, then all events happen. The test mail
     follows after `settle_seconds`. The answers are watched for `watch_seconds` from the events.
+    The run aborts if it stalls for `max_lag_seconds`.
     """
 
     setups: Sequence[str] = ()
@@ -19,7 +20,9 @@ class Plan:
     mail_seconds: float = 60.0
     watch_seconds: float = 120.0
     stable_seconds: float = 10.0
+    max_lag_seconds: float = 5.0
     transaction_seconds: float | None = None
+    log_directory: str | None = None
 
 
 # Needs only Postfix and rspamd.
@@ -30,6 +33,7 @@ QUICK = Plan(
     mail_seconds=10.0,
     watch_seconds=14.0,
     stable_seconds=2.0,
+    max_lag_seconds=30.0,
     transaction_seconds=1.0,
 )
 
