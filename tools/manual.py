@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 
 from rrdns import __version__
-from rrdns.cli import PROGRAM, VERBS, cli
+from rrdns.cli import PROGRAM, SUBCOMMANDS, cli
 from tools import roff
 
 ROOT = Path(__file__).parents[1]
@@ -60,7 +60,7 @@ def program_page() -> str:
         *_options(cli, root),
         ".SH COMMANDS",
     ]
-    for verb in VERBS:
+    for verb in SUBCOMMANDS:
         command = cli.get_command(root, verb)
         assert command is not None
         lines += _command(command, click.Context(command, info_name=verb, parent=root))

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from bench.failover.events import Kind, Victim
 from bench.loads.messages import message
 
-_LOOK_SECONDS = 0.05
+_POLL_SECONDS = 0.05
 _LOST_SECONDS = 0.5
 # The pause between trials is random, so that failures are not in step with the health checks.
 _PAUSE_SECONDS = (1.0, 4.0)
@@ -84,7 +84,7 @@ class Asker:
         while time.monotonic() < began + patience:
             if await self.answers() is answered:
                 return time.monotonic() - began
-            await asyncio.sleep(_LOOK_SECONDS)
+            await asyncio.sleep(_POLL_SECONDS)
         return None
 
 

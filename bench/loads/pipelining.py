@@ -22,8 +22,8 @@ from bench.loads.dnsperf import Answered
 from bench.loads.messages import framed, message, read_queries
 from bench.measure.cores import load_cpu, pinned
 
-_RECEIVE_OCTETS = 256 * 1024
-_REPLY_OCTETS = 4096
+_RECEIVE_BYTES = 256 * 1024
+_REPLY_BYTES = 4096
 _STALL_SECONDS = 5.0
 NOERROR = 0
 
@@ -56,7 +56,7 @@ class Connection:
 
     def read(self) -> int:
         """Read the available data, and return the number of answers that it completed."""
-        received = self.socket.recv(_RECEIVE_OCTETS)
+        received = self.socket.recv(_RECEIVE_BYTES)
         if not received:
             raise ConnectionError("the server closed the connection")
         data = self._rest + received
@@ -124,7 +124,7 @@ def run_anew(port: int, queries: Sequence[bytes], seconds: float) -> dict[str, o
             with peer:
                 reply = b""
                 while len(reply) < 2 or len(reply) < 2 + (reply[0] << 8 | reply[1]):
-                    received = peer.recv(_REPLY_OCTETS)
+                    received = peer.recv(_REPLY_BYTES)
                     if not received:
                         raise ConnectionError("the server closed the connection")
                     reply += received

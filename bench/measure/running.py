@@ -28,7 +28,7 @@ from bench.servers.world import HOSTS, PREFERENCES, Job, Server
 
 START_SECONDS = 300.0  # some servers need minutes to load 100,000 zones
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
-_LOOK_SECONDS = 0.002
+_POLL_SECONDS = 0.002
 _PATIENCE_SECONDS = 20.0
 _END_SECONDS = 10.0
 # The test suite uses the ports above this range.
@@ -193,11 +193,11 @@ def _first_answer(process: subprocess.Popen[bytes], job: Job, began: float) -> f
                 asking.send(query)
                 reply = asking.recv(4096)
             except OSError:
-                time.sleep(_LOOK_SECONDS)
+                time.sleep(_POLL_SECONDS)
                 continue
         if len(reply) > len(query) and not reply[3] & 15:
             return time.monotonic() - began
-        time.sleep(_LOOK_SECONDS)
+        time.sleep(_POLL_SECONDS)
     return None
 
 

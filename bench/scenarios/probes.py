@@ -28,7 +28,7 @@ WINDOW_INTERVALS = 6
 _POOL = 20  # nodes behind each host
 _FIRST = int(ipaddress.IPv4Address("127.16.0.1"))
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
-_LOOK_SECONDS = 0.25
+_POLL_SECONDS = 0.25
 _SCRAPES = 5
 _KEPT_SECONDS = 1.5  # after this time, the server's cached copy of /metrics has expired
 _SUBJECT, _WITHOUT = "with", "without"
@@ -100,7 +100,7 @@ def _watch(server: Running, log: Path, seconds: float) -> Probing:
     most = 0
     while time.monotonic() < began + seconds:
         most = max(most, len(os.listdir(f"/proc/{server.pid}/fd")))  # noqa: PTH208
-        time.sleep(_LOOK_SECONDS)
+        time.sleep(_POLL_SECONDS)
     ended = time.monotonic()
     taken = spent(before, usage(server.pid), _TICKS_PER_SECOND)
     starts: dict[int, list[float]] = {}

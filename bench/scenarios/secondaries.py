@@ -23,7 +23,7 @@ CHANGES = 15
 SECRET = base64.b64encode(b"0123456789abcdef0123456789abcdef").decode()
 CATALOG = "catalog.example.com"
 _PATIENCE_SECONDS = 60.0
-_LOOK_SECONDS = 0.01
+_POLL_SECONDS = 0.01
 _TOLD = "rrdns's NOTIFY"
 _PAUSE_SECONDS = 1.5
 
@@ -78,7 +78,7 @@ def of_four_makes(options: Options) -> list[Section]:
             for _ in range(options.size(CHANGES, 1)):
                 for state, answered in (("down", False), ("auto", True)):
                     time.sleep(_PAUSE_SECONDS)
-                    while _acknowledged(told, _LOOK_SECONDS):
+                    while _acknowledged(told, _POLL_SECONDS):
                         pass
                     began = time.monotonic()
                     told_at = threads.submit(_told_at, told)
@@ -92,11 +92,11 @@ def of_four_makes(options: Options) -> list[Section]:
     rows = [(display(kind), with_spread(own), f"{max(own):.2f}") for kind, own in times.items()]
     lines = [
         f"The time from an override to each server's changed answer, for {len(notified)} overrides"
-        f" that remove or restore a node. The answers are polled every {_LOOK_SECONDS:g} s.",
+        f" that remove or restore a node. The answers are polled every {_POLL_SECONDS:g} s.",
         "",
         *markdown_table(("server", "median, s", "longest, s"), rows),
         "",
-        f"No NOTIFY came over {max(delay, _LOOK_SECONDS):.2f} s after rrdns's changed answer.",
+        f"No NOTIFY came over {max(delay, _POLL_SECONDS):.2f} s after rrdns's changed answer.",
     ]
     section = Section("secondaries", "Failover through secondaries", lines, {"told": delay})
     return [section.with_samples(times)]
@@ -140,7 +140,7 @@ def _changed_at(port: int, *, answered: bool) -> float:
                 continue
             if reply[6:8] != b"\0\0" and (address in reply) is answered:
                 return time.monotonic()
-            time.sleep(_LOOK_SECONDS)
+            time.sleep(_POLL_SECONDS)
     raise RuntimeError(f"the answer on port {port} did not change within {_PATIENCE_SECONDS} s")
 
 

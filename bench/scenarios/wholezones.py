@@ -47,7 +47,7 @@ _FED = "fed.test"
 # rrdns limits how often it refreshes a zone, so pause this long between two changes.
 _PAUSE_SECONDS = 0.3
 _PATIENCE_SECONDS = 120.0
-_LOOK_SECONDS = 0.0005
+_POLL_SECONDS = 0.0005
 _SAVED_SECONDS = 1.5
 # A server counts as idle once it uses less CPU time than this per second.
 _REST_SECONDS = 0.05
@@ -205,5 +205,5 @@ def _seconds_until(port: int, query: bytes, wanted: bytes) -> float:
                 continue
             if wanted in reply:
                 return time.monotonic()
-            time.sleep(_LOOK_SECONDS)
+            time.sleep(_POLL_SECONDS)
     raise RuntimeError(f"no answer contained {wanted!r} within {_PATIENCE_SECONDS} s")

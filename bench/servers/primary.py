@@ -16,7 +16,7 @@ from bench.loads.messages import framed
 
 _SOA = "ns1.example.com. hostmaster.example.com. {} 3600 900 1209600 60"
 _HIGHEST = 250
-_HEADER_OCTETS = 12
+_HEADER_BYTES = 12
 
 
 class Primary:
@@ -58,7 +58,7 @@ class Primary:
                 return
             with connection, connection.makefile("rb") as stream:
                 query = stream.read(int.from_bytes(stream.read(2), "big"))
-                at = _HEADER_OCTETS + len(self.zone) + 2
+                at = _HEADER_BYTES + len(self.zone) + 2
                 answer = self._answers[int.from_bytes(query[at : at + 2], "big")]
                 connection.sendall(framed(query[:2] + answer[2:]))
 

@@ -31,7 +31,7 @@ DEFAULT_CONFIG = "/etc/rrdns/rrdns.yaml"
 EXIT_UNREADABLE = 2
 
 # For each command: its module, its function and its summary, in the order of --help.
-VERBS = {
+SUBCOMMANDS = {
     "init": ("features.init.cli", "init", "Write a configuration from a domain's MX records."),
     "serve": ("cli.serve", "serve", "Run the server in the foreground."),
     "check-config": (
@@ -77,33 +77,42 @@ VERBS = {
 }
 
 
-class Verbs(click.Group):
+class LazyGroup(click.Group):
     """The top-level click group: imports each command on demand, and prints its errors."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
-        """Return the command names in the order of `VERBS`, rather than alphabetically."""
-        return list(VERBS)
+        """Return the command names in the order of `SUBCOMMANDS`, rather than alphabetically."""
+        return list(SUBCOMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002
         """Import and return a command, or None if there is no such command."""
-        if cmd_name not in VERBS:
+        if cmd_name not in SUBCOMMANDS:
             return None
-        module, function, _ = VERBS[cmd_name]
+        module, function, _ = SUBCOMMANDS[cmd_name]
         command = getattr(importlib.import_module(f"rrdns.{module}"), function)
         return command if isinstance(command, click.Command) else None
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         """Write the summaries of the commands, without importing them."""
         with formatter.section("Commands"):
-            formatter.write_dl([(verb, does) for verb, (_, _, does) in VERBS.items()])
+            formatter.write_dl(
+                [(command, summary) for command, (_, _, summary) in SUBCOMMANDS.items()]
+            )
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list["CompletionItem"]:
         """Complete the name of a command, without importing any."""
         from click.shell_completion import CompletionItem
 
-        found = {verb: does for verb, (_, _, does) in VERBS.items() if verb.startswith(incomplete)}
+        found = {
+            command: summary
+            for command, (_, _, summary) in SUBCOMMANDS.items()
+            if command.startswith(incomplete)
+        }
         options = click.Command.shell_complete(self, ctx, incomplete)
-        return [*(CompletionItem(verb, help=does) for verb, does in found.items()), *options]
+        return [
+            *(CompletionItem(command, help=summary) for command, summary in found.items()),
+            *options,
+        ]
 
     def invoke(self, ctx: click.Context) -> object:
         """Run the command; on an RrdnsError, print it on stderr and exit with an error status.
@@ -129,7 +138,7 @@ class Verbs(click.Group):
             return ctx.exit(EXIT_INTERRUPTED)
 
 
-def _tell_version(ctx: click.Context, _option: click.Parameter, wanted: bool) -> None:
+def _print_version(ctx: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted and not ctx.resilient_parsing:
         from rrdns.process.version import version
         from rrdns.server.implementations import available
@@ -139,14 +148,14 @@ def _tell_version(ctx: click.Context, _option: click.Parameter, wanted: bool) ->
         ctx.exit()
 
 
-@click.group(cls=Verbs, context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
 @config_option(envvar="RRDNS_CONFIG", default=DEFAULT_CONFIG)
 @click.option(
     "--version",
     is_flag=True,
     is_eager=True,
     expose_value=False,
-    callback=_tell_version,
+    callback=_print_version,
     help="Show the version and whether the C extension is in use (executor: native or python).",
 )
 def cli() -> None:

@@ -8,14 +8,14 @@ import click
 
 from rrdns.cli.file_permissions import missing, read_later, unreadable
 from rrdns.cli.options import config_option, json_option, print_json
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, Stamp
-from rrdns.config.lists.shrinking import Held, why_held_back
+from rrdns.config.lists.shrinking import HeldBackList, why_held_back
 from rrdns.config.sources import SourceFile
 from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.audit.cli_domains import about_files
 from rrdns.features.dnssec.cli_key_check import about_keys
-from rrdns.features.domain_sources.cli import count_domains, fetch_lists, not_asked
+from rrdns.features.domain_sources.cli import count_domains, fetch_lists, unfetched_suffix
 from rrdns.features.domain_sources.fetcher import FetchError, fetcher_for
 from rrdns.model.domains import NO_DOMAINS
 from rrdns.model.errors import ConfigError, Problem, Severity, UnreadableError
@@ -72,7 +72,7 @@ def check_config(
     try:
         loaded = load(path, reader=_CopyReader(path, copy))
     except ConfigError as error:
-        _tell(error.problems)
+        _print_problems(error.problems)
         if as_json:
             problems_found = [asdict(problem) for problem in error.problems]
             print_json({"ok": False, "valid": False, "problems": problems_found})
@@ -87,7 +87,7 @@ def check_config(
         *_about_others(path, loaded.config),
         *missing(path, later),
     )
-    _tell(problems)
+    _print_problems(problems)
     permissions = list(unreadable([*loaded.files, *later], loaded.config.server.user))
     for line in permissions:
         click.echo(line, err=True)
@@ -111,7 +111,7 @@ def check_config(
             }
         )
     else:
-        rest = "" if fetch else not_asked(loaded.config)
+        rest = "" if fetch else unfetched_suffix(loaded.config)
         click.echo(f"{path}: valid: {_summary(counts)}{rest}")
     if fetch_errors:
         click.echo(f"{path}: some domain lists could not be fetched", err=True)
@@ -121,7 +121,7 @@ def check_config(
         sys.exit(EXIT_INVALID)
 
 
-def _about_lists(path: str, copy: str, loaded: Loaded) -> Iterator[Problem]:
+def _about_lists(path: str, copy: str, loaded: LoadResult) -> Iterator[Problem]:
     """Yield warnings for domain lists that a server would hold back or could not fetch.
 
     The last good lists are in the state directory, which not every user can read.
@@ -134,7 +134,7 @@ def _about_lists(path: str, copy: str, loaded: Loaded) -> Iterator[Problem]:
         new, zones = loaded.lists.get(name, NO_DOMAINS), loaded.config.zones
         why = why_held_back(last, new, settings.max_shrink, zones)
         if why is not None:
-            yield replace(Held(why, last).problem(name), severity=Severity.WARNING)
+            yield replace(HeldBackList(why, last).problem(name), severity=Severity.WARNING)
             # Load as a starting server would, with the last good list in place of a held-back one,
             # so that the domains of a held-back list do not count as removed.
             found = load(path, tolerant=True, recall=kept_list, reader=_CopyReader(path, copy))
@@ -155,7 +155,7 @@ def _about_others(path: str, config: Config) -> Iterator[Problem]:
         yield Problem(path, 1, 1, "other_servers", ONLY_THIS_ONE, Severity.WARNING)
 
 
-def _tell(problems: Iterable[Problem]) -> None:
+def _print_problems(problems: Iterable[Problem]) -> None:
     for problem in problems:
         click.echo(str(problem), err=True)
 

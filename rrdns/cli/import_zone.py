@@ -16,7 +16,7 @@ from rrdns.config.import_zone import ImportedZone, configuration
 from rrdns.features.whole_zones.file_names import named_after
 from rrdns.features.whole_zones.files import read_zone_file
 from rrdns.features.whole_zones.owner_records import soa_of
-from rrdns.features.whole_zones.unsupported_records import MORE_SOAS, LeftOut, answerable
+from rrdns.features.whole_zones.unsupported_records import MORE_SOAS, DroppedRRset, answerable
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name, Prefix, is_below, labels, to_text
@@ -142,7 +142,7 @@ def _zone(
         if each.rrset.rrtype == SOA and each.owner == apex:
             rrsets[apex] = {SOA: replace(each.rrset, rdatas=each.rrset.rdatas[:1])}
             if len(each.rrset.rdatas) > 1:
-                _note(f"{file}: {LeftOut(apex, SOA, MORE_SOAS)}")
+                _note(f"{file}: {DroppedRRset(apex, SOA, MORE_SOAS)}")
         else:
             sets.setdefault(prefix(each.owner, apex), {})[each.rrset.rrtype] = each.rrset
     fitting, left = answerable(apex, sets)

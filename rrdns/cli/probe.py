@@ -19,14 +19,14 @@ from rrdns.prober.command_check import CommandRunner
 from rrdns.prober.host_names import probe_hosts
 from rrdns.prober.hostname import full_host_name
 from rrdns.prober.slow_probes import Transcript, probe_agent, probe_command, probe_transaction
-from rrdns.web.targets import Checked, Subject, checked, read_document
+from rrdns.web.targets import ConfiguredTargets, Subject, checked, read_document
 
 EXIT_FAILED = 1
 
 RefusedSamples = Mapping[str, Collection[Sample]]
 
 
-class Probed(NamedTuple):
+class CheckRun(NamedTuple):
     """The outcome and the transcript of one check."""
 
     kind: CheckKind
@@ -70,7 +70,7 @@ def probe(path: str, node: str, as_json: bool) -> None:
         sys.exit(EXIT_FAILED)
 
 
-def _checked(path: str) -> Checked:
+def _checked(path: str) -> ConfiguredTargets:
     """Return the configured targets; if the file is invalid, get them from the running server."""
     try:
         return checked(load(path, tolerant=True).config)
@@ -83,7 +83,7 @@ def _checked(path: str) -> Checked:
         return read_document(found)
 
 
-def _find(config: Checked, name: str) -> list[Subject]:
+def _find(config: ConfiguredTargets, name: str) -> list[Subject]:
     try:
         address = str(ipaddress.ip_address(name))
     except ValueError:
@@ -97,7 +97,7 @@ def _find(config: Checked, name: str) -> list[Subject]:
     return subjects or [Subject("", "", Target(address, config.defaults))]
 
 
-def _find_node(config: Checked, name: str) -> list[Subject]:
+def _find_node(config: ConfiguredTargets, name: str) -> list[Subject]:
     wanted = name.removesuffix(".")
     found = [subject for subject in config.subjects if subject.node == wanted]
     if not found:
@@ -122,7 +122,7 @@ def _refused_samples(path: str) -> RefusedSamples:
     }
 
 
-async def _probe_all(subjects: list[Subject], refused: RefusedSamples) -> list[list[Probed]]:
+async def _probe_all(subjects: list[Subject], refused: RefusedSamples) -> list[list[CheckRun]]:
     helo, runner = await asyncio.to_thread(full_host_name), CommandRunner()
     return await asyncio.gather(
         *(
@@ -134,36 +134,36 @@ async def _probe_all(subjects: list[Subject], refused: RefusedSamples) -> list[l
 
 async def _probe_one(
     target: Target, helo: str | None, runner: CommandRunner, refused: Collection[Sample]
-) -> list[Probed]:
+) -> list[CheckRun]:
     settings = target.settings
     probed = []
     if settings.check is not Check.NONE:
         lines: Transcript = []
         result = await probe_hosts(target, helo=helo, transcript=lines)
-        probed.append(Probed(CheckKind.FAST, Outcome(result), lines))
+        probed.append(CheckRun(CheckKind.FAST, Outcome(result), lines))
     # As in the server, skip the transaction check if the fast check failed.
     if settings.transaction and all(each.outcome.result.ok for each in probed):
         lines = []
         result = await probe_transaction(target, settings.transaction, helo, lines)
         outcome = judge_transaction(result, settings.transaction, settings.check, refused)
-        probed.append(Probed(CheckKind.TRANSACTION, outcome, lines))
+        probed.append(CheckRun(CheckKind.TRANSACTION, outcome, lines))
     if settings.agent:
         lines = []
         outcome = await probe_agent(target, settings.agent, lines)
-        probed.append(Probed(CheckKind.AGENT, outcome, lines))
+        probed.append(CheckRun(CheckKind.AGENT, outcome, lines))
     if settings.command:
         lines = []
         outcome = await probe_command(target, settings.command, runner, lines)
-        probed.append(Probed(CheckKind.COMMAND, outcome, lines))
+        probed.append(CheckRun(CheckKind.COMMAND, outcome, lines))
     return probed
 
 
-def _has_failed(probed: Probed) -> bool:
+def _has_failed(probed: CheckRun) -> bool:
     result = probed.outcome.result
     return not result.ok if probed.kind is CheckKind.FAST else result.reason.is_failure
 
 
-def _address_entry(subject: Subject, checks: list[Probed]) -> dict[str, Any]:
+def _address_entry(subject: Subject, checks: list[CheckRun]) -> dict[str, Any]:
     return {
         "node": subject.node or None,
         "role": subject.role or None,
@@ -173,7 +173,7 @@ def _address_entry(subject: Subject, checks: list[Probed]) -> dict[str, Any]:
     }
 
 
-def _check_entry(probed: Probed) -> dict[str, Any]:
+def _check_entry(probed: CheckRun) -> dict[str, Any]:
     result, caution, caution_text = probed.outcome
     return {
         "check": probed.kind,
@@ -191,7 +191,7 @@ def _check_entry(probed: Probed) -> dict[str, Any]:
     }
 
 
-def _show(subject: Subject, probed: Probed) -> None:
+def _show(subject: Subject, probed: CheckRun) -> None:
     result, caution, caution_text = probed.outcome
     outcome = str(result.reason) + (f" in {result.phase}" if result.phase else "")
     if probed.kind is CheckKind.FAST:

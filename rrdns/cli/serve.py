@@ -15,7 +15,7 @@ from rrdns.process import logs
 from rrdns.process.container_init import continue_below_init
 
 if TYPE_CHECKING:
-    from rrdns.config.files.loader import Loaded
+    from rrdns.config.files.loader import LoadResult
 
 log = logging.getLogger(__name__)
 PORT = click.IntRange(0, 65535)
@@ -60,7 +60,7 @@ def serve(path: str, strict: bool) -> None:
             checker.kill()
 
 
-def _load(path: str, *, strict: bool) -> "Loaded":
+def _load(path: str, *, strict: bool) -> "LoadResult":
     """Load the configuration, skipping bad domain lines; set up logging and log the problems."""
     from rrdns.config.files.loader import load
     from rrdns.process.memory import uncollected

@@ -122,8 +122,8 @@ def _headlines(document: Document, now: float) -> Iterable[Text]:
     if cluster := document.get("cluster"):
         names = ", ".join(member["name"] for member in cluster["members"]) or "nobody"
         yield Text(f"cluster: {cluster['name']}; members: {names}; quorum {cluster['quorum']}")
-        for trouble in cluster["troubles"]:
-            yield Text(f"cluster: {trouble}", "red")
+        for error_text in cluster["troubles"]:
+            yield Text(f"cluster: {error_text}", "red")
 
 
 def _hooks(document: Document) -> Iterable[Text]:
@@ -193,10 +193,10 @@ def _overrides(document: Document, now: float) -> Iterable[RenderableType]:
     yield Text()
 
 
-def _nodes(document: Document, now: float, most: int | None) -> Iterable[RenderableType]:
+def _nodes(document: Document, now: float, limit: int | None) -> Iterable[RenderableType]:
     nodes, leads = document["nodes"], _leads(document)
-    if most is not None and len(nodes) > most:
-        nodes = sorted(nodes, key=_is_healthy)[:most]
+    if limit is not None and len(nodes) > limit:
+        nodes = sorted(nodes, key=_is_healthy)[:limit]
     cluster = document.get("cluster")
     yield _AdaptiveTable([_node(node, cluster, leads, now) for node in nodes])
     if more := len(document["nodes"]) - len(nodes):
@@ -248,11 +248,11 @@ def _last(node: Document, now: float) -> str:
     return "; ".join(filter(None, parts))
 
 
-def _hosts(document: Document, most: int | None) -> Iterable[RenderableType]:
+def _hosts(document: Document, limit: int | None) -> Iterable[RenderableType]:
     table = plain_table("HOST", "FAMILY", "STATE", "ADDRESSES (LISTED FIRST)")
     hosts = document["hosts"]
-    if most is not None and len(hosts) > most:
-        hosts = sorted(hosts, key=lambda host: not (host["failopen"] or host["degraded"]))[:most]
+    if limit is not None and len(hosts) > limit:
+        hosts = sorted(hosts, key=lambda host: not (host["failopen"] or host["degraded"]))[:limit]
     for host in hosts:
         leads, addresses = leads_of(host), host["addresses"]
         total = sum(leads.values())
@@ -261,7 +261,7 @@ def _hosts(document: Document, most: int | None) -> Iterable[RenderableType]:
         )
         # On a screen of limited height, show only the count of addresses, so each host takes one
         # line.
-        if most is not None and len(addresses) > 1:
+        if limit is not None and len(addresses) > 1:
             shown = f"{len(addresses)} addresses"
         table.add_row(
             host["host"], host["family"], _host_state(host), Text(shown or "nothing (NODATA)")

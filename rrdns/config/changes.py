@@ -10,7 +10,7 @@ from rrdns.model.domain_changes import differences
 from rrdns.model.domains import DomainMap
 from rrdns.model.hosts import Host
 from rrdns.model.names import Name, to_text
-from rrdns.model.packed_serials import say_the_same
+from rrdns.model.packed_serials import have_same_records
 from rrdns.model.settings import Config, ServerSettings
 from rrdns.model.zone_map import changed_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
@@ -92,8 +92,12 @@ def _changed_keys(old: Config, new: Config) -> Iterator[tuple[str, list[str]]]:
     yield "acme", ["key"] if "acme" in outgoing else []
     yield "audit", [*_different(old.audit, new.audit)]
     if old.cluster is not None and new.cluster is not None:
-        # Skip the cluster's field `tells`: it is derived from `alerts`, which is reported below.
-        yield "cluster", [key for key in _different(old.cluster, new.cluster) if key != "tells"]
+        # Skip the cluster's field `sends_alerts`: it is derived from `alerts`, which is reported
+        # below.
+        yield (
+            "cluster",
+            [key for key in _different(old.cluster, new.cluster) if key != "sends_alerts"],
+        )
     yield "alerts", [*_different(old.alerts, new.alerts)]
 
 
@@ -139,7 +143,7 @@ def _zones(
         if apex in packed[0] and apex in packed[1]:
             # Compare zones in their compact (packed) form: a change to a profile may affect a
             # hundred thousand zones, and unpacking them all would be slow.
-            is_same = say_the_same(packed[0][apex], packed[1][apex])
+            is_same = have_same_records(packed[0][apex], packed[1][apex])
             values[0][apex], values[1][apex] = True, is_same
             continue
         for zones, side in zip((old, new), values, strict=True):

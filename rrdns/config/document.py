@@ -45,7 +45,7 @@ class Scalar:
 
 
 @dataclass(frozen=True, slots=True)
-class Broken:
+class InvalidValue:
     """A placeholder for an invalid value, so that later checks do not report its error again."""
 
 
@@ -169,7 +169,7 @@ def read_document(file: str, text: str) -> tuple[Document, list[Problem]]:
     document = Document(file, root)
     converter = _Converter(document)
     tree = converter.convert(root, ())
-    document.tree = {} if isinstance(tree, Broken) else tree
+    document.tree = {} if isinstance(tree, InvalidValue) else tree
     document.unsure = frozenset(converter.unsure)
     return document, converter.problems
 
@@ -308,8 +308,8 @@ class _Converter:
                 first[key.value] = key.start_mark.line + 1
                 yield key.value, self.convert(value, (*path, key.value))
 
-    def _broken(self, node: yaml.Node, path: Path, message: str) -> Broken:
+    def _broken(self, node: yaml.Node, path: Path, message: str) -> InvalidValue:
         line, column = _mark(node)
         self.unsure.add(str(path[0]) if path else "")
         self.problems.append(Problem(self.document.file, line, column, path_text(path), message))
-        return Broken()
+        return InvalidValue()

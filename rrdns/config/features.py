@@ -7,17 +7,17 @@ otherwise returns the feature's defaults.
 import posixpath
 from collections.abc import Collection, Mapping, Sequence
 
-from rrdns.config.lint import World
+from rrdns.config.lint import ServedNames
 from rrdns.config.report import Report
 from rrdns.config.schema import RootModel
 from rrdns.config.sources import SourceFile
-from rrdns.config.zones import Made
+from rrdns.config.zones import BuiltContents
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
 from rrdns.features.mta_sts.model import MtaSts
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import Transfers, TsigKey
-from rrdns.features.whole_zones.model import Earlier, FindFiles, HostedZones
+from rrdns.features.whole_zones.model import FindFiles, HostedZones, PreviousLoad
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
 from rrdns.model.settings import ClusterSettings, DnssecSettings
@@ -28,7 +28,9 @@ from rrdns.model.zones import Profile
 _TsigKeys = Mapping[str, TsigKey | None]
 
 
-def read_alerts(report: Report, root: RootModel, config_path: str, world: World) -> AlertSettings:
+def read_alerts(
+    report: Report, root: RootModel, config_path: str, world: ServedNames
+) -> AlertSettings:
     """Return the settings of the section `alerts`."""
     if "alerts" not in root.model_fields_set:
         return AlertSettings()
@@ -45,7 +47,9 @@ def read_cluster(
         return None
     from rrdns.features.cluster.config import cluster_settings
 
-    return cluster_settings(report, root.cluster, config_path, tells=alerts != AlertSettings())
+    return cluster_settings(
+        report, root.cluster, config_path, sends_alerts=alerts != AlertSettings()
+    )
 
 
 def read_peer_secret(
@@ -75,7 +79,7 @@ def read_tlsa(
 
 
 def read_mta_sts(
-    report: Report, root: RootModel, profiles: list[Made], zones: dict[Name, Made]
+    report: Report, root: RootModel, profiles: list[BuiltContents], zones: dict[Name, BuiltContents]
 ) -> dict[str, MtaSts]:
     """Return the MTA-STS policies by profile, and add their records to `profiles` and `zones`."""
     if all(profile.mta_sts is None for profile in root.profiles.values()):
@@ -97,11 +101,11 @@ def read_domain_sources(report: Report, root: RootModel, directory: str) -> tupl
 def read_signed(
     report: Report,
     root: RootModel,
-    zones: Mapping[Name, Made],
+    zones: Mapping[Name, BuiltContents],
     signed_before: Collection[Name | str],
 ) -> tuple[Collection[Name | str], list[Problem]]:
     """Return the zones and profiles to sign, and errors for those that would become unsigned."""
-    if not signed_before and not _asks_for_signing(root):
+    if not signed_before and not _requests_signing(root):
         return (), []
     from rrdns.features.dnssec.config import still_signed
 
@@ -113,14 +117,14 @@ def read_dnssec(
 ) -> DnssecSettings:
     """Return the settings of the section `dnssec`; paths are relative to `directory`."""
     default_keys = None if state_directory is None else posixpath.join(state_directory, "keys")
-    if "dnssec" not in root.model_fields_set and not _asks_for_signing(root):
+    if "dnssec" not in root.model_fields_set and not _requests_signing(root):
         return DnssecSettings(keys=default_keys)
     from rrdns.features.dnssec.config import read_settings
 
     return read_settings(report, root, directory, default_keys)
 
 
-def _asks_for_signing(root: RootModel) -> bool:
+def _requests_signing(root: RootModel) -> bool:
     return any(zone.dnssec for zone in root.zones.values()) or any(
         profile.dnssec for profile in root.profiles.values()
     )
@@ -129,7 +133,7 @@ def _asks_for_signing(root: RootModel) -> bool:
 def lint_signature_lifetime(
     report: Report,
     settings: DnssecSettings,
-    contents: Sequence[Made],
+    contents: Sequence[BuiltContents],
     signed: Collection[Name | str],
 ) -> None:
     """Warn if a secondary could go on serving signatures after they have expired."""
@@ -149,7 +153,11 @@ def read_tsig_keys(report: Report, root: RootModel, files: Mapping[str, SourceFi
 
 
 def read_secondaries(
-    report: Report, root: RootModel, keys: _TsigKeys, world: World, zones: Sequence[Made]
+    report: Report,
+    root: RootModel,
+    keys: _TsigKeys,
+    world: ServedNames,
+    zones: Sequence[BuiltContents],
 ) -> Transfers | None:
     """Return the settings of the sections `transfers` and `acme`, or None if they are unused."""
     if "transfers" not in root.model_fields_set and root.acme is None:
@@ -190,7 +198,7 @@ def read_hosted_zones(
     signed: Collection[Name | str],
     taken: Mapping[Name, str],
     listed: Collection[Name],
-    earlier: Earlier,
+    earlier: PreviousLoad,
 ) -> HostedZones:
     """Return the zones from `zone_files`, plus a placeholder for each zone to be transferred."""
     if not primaries.feeds and all(entry.zone_files is None for entry in root.domains):

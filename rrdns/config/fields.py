@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Annotated, Any
 
 from rrdns.config import scalars
-from rrdns.config.document import Broken
+from rrdns.config.document import InvalidValue
 from rrdns.config.scalars import DAY_SECONDS
 from rrdns.config.schema_reader import BeforeValidator, PlainValidator, Read, reshapes
 from rrdns.model.settings import Endpoint
@@ -20,12 +20,12 @@ def listed(value: Any) -> Any:
 def some(empty: Any, what: str = "name server") -> Callable[[Any, Read], Any]:
     """Return a validator that rejects an empty collection.
 
-    A value that was already reported as invalid (`Broken`) is replaced by `empty`.
+    A value that was already reported as invalid (`InvalidValue`) is replaced by `empty`.
     """
 
     @reshapes(lambda schema: schema)
     def validate(value: Any, handler: Read) -> Any:
-        if isinstance(value, Broken):
+        if isinstance(value, InvalidValue):
             return empty
         items = handler(value)
         if not items:

@@ -8,7 +8,7 @@ import re
 from rrdns.config.document import Tree
 from rrdns.config.scalars import any_address, shown, text
 from rrdns.model.names import (
-    MAX_LABEL_OCTETS,
+    MAX_LABEL_BYTES,
     ROOT,
     Name,
     Prefix,
@@ -23,7 +23,7 @@ from rrdns.model.names import (
 _DOTS = str.maketrans("\u3002\uff0e\uff61", "...")
 # Matches the unquoted local part of a mail address (Dot-string in RFC 5321, section 4.1.2).
 _LOCAL_PART = re.compile(r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+(?:\.[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+)*")
-_MAX_LOCAL_PART_OCTETS = 64
+_MAX_LOCAL_PART_BYTES = 64
 _IPV6 = re.compile(r"[0-9a-fA-F]*(?::[0-9a-fA-F]*){2,7}")
 _NAME_IT = "write the host's name instead"
 _LABEL = re.compile(rb"[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?", re.IGNORECASE)
@@ -47,8 +47,8 @@ def to_ascii(written: str) -> str:
         if label.isascii():
             ascii_labels.append(label)
             continue
-        if len(label) > MAX_LABEL_OCTETS:
-            raise ValueError(f"{shown(written)} has a label longer than {MAX_LABEL_OCTETS} bytes")
+        if len(label) > MAX_LABEL_BYTES:
+            raise ValueError(f"{shown(written)} has a label longer than {MAX_LABEL_BYTES} bytes")
         try:
             ascii_labels.append(idna.encode(label, uts46=True).decode())
         except (idna.IDNAError, UnicodeError) as error:
@@ -136,7 +136,7 @@ def recipient(value: Tree) -> str:
     if written.lower() == "postmaster":
         return written
     local, at, domain = written.rpartition("@")
-    if not at or not _LOCAL_PART.fullmatch(local) or len(local) > _MAX_LOCAL_PART_OCTETS:
+    if not at or not _LOCAL_PART.fullmatch(local) or len(local) > _MAX_LOCAL_PART_BYTES:
         raise ValueError(f"{shown(written)} is not a mail address such as postmaster@example.com")
     return f"{local}@{_host_or_literal(domain)}"
 

@@ -22,7 +22,7 @@ RdataText = Callable[[int, bytes], str]
 
 _ROLES = ("primary", "secondary")
 _DEFAULT_MAX_ANSWERS = 8
-_STRING_OCTETS = 255
+_STRING_BYTES = 255
 # Types whose values a configuration writes as plain text.
 _TEXTS = frozenset({TYPE_NUMBERS["TXT"], TYPE_NUMBERS["SPF"]})
 _TIMERS = ("serial", "refresh", "retry", "expire", "minimum")
@@ -252,7 +252,7 @@ def joined(rrtype: int, rdata: bytes) -> bytes:
     if rrtype not in _TEXTS or rdata[1:3] != b"v=":
         return rdata
     text = b"".join(_strings(rdata))
-    parts = (text[at : at + _STRING_OCTETS] for at in range(0, len(text), _STRING_OCTETS))
+    parts = (text[at : at + _STRING_BYTES] for at in range(0, len(text), _STRING_BYTES))
     return b"".join(bytes([len(part)]) + part for part in parts)
 
 
@@ -276,7 +276,7 @@ def _plain_text(rdata: bytes) -> str | None:
     """Return TXT RDATA as plain text, or None if that text would not parse to the same RDATA."""
     text = b""
     for string in _strings(rdata):
-        if len(text) % _STRING_OCTETS or (text and not string):
+        if len(text) % _STRING_BYTES or (text and not string):
             return None
         text += string
     odd = not text.isascii() or set(text) & set(b'"\\')

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from rrdns.config.report import Place, Report
-from rrdns.config.zones import Made
+from rrdns.config.zones import BuiltContents
 from rrdns.model.hosts import Node
 from rrdns.model.names import ROOT, WILDCARD, Name, is_below, labels, suffix_offsets, to_text
 from rrdns.model.rrtypes import AAAA, CNAME, DNAME, MX, NS, A
@@ -21,7 +21,7 @@ UNKNOWN = "unknown"
 
 
 @dataclass(frozen=True)
-class World:
+class ServedNames:
     """All zones and domains that this server serves, for looking up MX and NS targets.
 
     `whole` holds the hosted zones, which come from zone files or zone transfers.
@@ -44,13 +44,13 @@ class World:
         found = self.whole.get(apex) or self.domains.get(apex)
         return None if found is None else found.contents
 
-    def look(self, name: Name) -> str:
+    def classify(self, name: Name) -> str:
         """Classify an address query for `name`: OUTSIDE, ADDRESS, ALIAS, NOTHING or UNKNOWN."""
         apex = self._apex_of(name)
         contents = None if apex is None else self.contents(apex)
         if apex is None or contents is None:
             return OUTSIDE
-        outcome = _look(contents, name[: len(name) - len(apex)])
+        outcome = _classify(contents, name[: len(name) - len(apex)])
         return UNKNOWN if outcome == NOTHING and contents.is_partial else outcome
 
     def is_written(self, name: Name) -> bool:
@@ -69,7 +69,7 @@ class World:
         return next((apex for apex in names if apex in self), None)
 
 
-def _look(contents: Contents, owner: bytes) -> str:
+def _classify(contents: Contents, owner: bytes) -> str:
     if owner in contents.hosts:
         return ADDRESS
     ancestors = [owner[offset:] for offset in suffix_offsets(owner + ROOT)]
@@ -87,9 +87,9 @@ def _look(contents: Contents, owner: bytes) -> str:
 
 def lint(
     report: Report,
-    world: World,
-    zones: Sequence[Made],
-    profiles: Sequence[Made],
+    world: ServedNames,
+    zones: Sequence[BuiltContents],
+    profiles: Sequence[BuiltContents],
     nodes: Sequence[Node],
 ) -> None:
     """Report all findings in zones, profiles and nodes."""
@@ -112,7 +112,9 @@ def lint(
             report.info(made.places[b"", A], message)
 
 
-def _exchanges(report: Report, made: Made) -> Iterator[tuple[list[Place], tuple[bytes, ...]]]:
+def _exchanges(
+    report: Report, made: BuiltContents
+) -> Iterator[tuple[list[Place], tuple[bytes, ...]]]:
     for owner, types in made.contents.rrsets.items():
         if MX in types:
             rdatas = types[MX].rdatas
@@ -125,7 +127,7 @@ def _exchanges(report: Report, made: Made) -> Iterator[tuple[list[Place], tuple[
 
 def _lint_mx(
     report: Report,
-    world: World,
+    world: ServedNames,
     node_names: set[bytes],
     places: list[Place],
     rdatas: tuple[bytes, ...],
@@ -145,7 +147,7 @@ def _lint_mx(
             message = f"an MX must name a host, not the address {shown.removesuffix('.')}"
             report.error(place, message)
             continue
-        outcome = world.look(name)
+        outcome = world.classify(name)
         add_problem = report.error if world.is_written(name) else report.warning
         if outcome == OUTSIDE:
             message = f"{shown} is outside the zones of this server: mail to it bypasses the filter"
@@ -170,7 +172,9 @@ def _count_exchanges(report: Report, places: list[Place], rdatas: tuple[bytes, .
         report.warning(places[0], "fewer than two MX hosts: mail waits while this one is down")
 
 
-def _lint_nameservers(report: Report, world: World, made: Made, *, complete: bool) -> None:
+def _lint_nameservers(
+    report: Report, world: ServedNames, made: BuiltContents, *, complete: bool
+) -> None:
     rrset = made.contents.rrsets.get(b"", {}).get(NS)
     if rrset is None:
         return
@@ -180,12 +184,12 @@ def _lint_nameservers(report: Report, world: World, made: Made, *, complete: boo
             place, "there is only one name server: while it is down, these names do not resolve"
         )
     for name in rrset.rdatas:
-        if world.look(name.lower()) == NOTHING:
+        if world.classify(name.lower()) == NOTHING:
             message = f"NS without glue: {to_text(name)} has no address in this server's zones"
             report.warning(place, message, needs=_ALL)
 
 
-def _lint_delegations(report: Report, made: Made) -> None:
+def _lint_delegations(report: Report, made: BuiltContents) -> None:
     apex = made.apex or ROOT
     contents = made.contents
     for owner in contents.cuts:

@@ -45,7 +45,7 @@ _PASTED_KEY = re.compile(
     rf'[^"]*+(?="v=DKIM1)(?P<strings>(?:{_STRING.pattern}[\s,]*+)++)[^"]*+', re.DOTALL
 )
 _SEAM = re.compile(r'\\?"\s*\\?"')
-_CHUNK_OCTETS = 255
+_CHUNK_BYTES = 255
 _PREFERENCE = whole_number(0, 0xFFFF)
 
 Apex = Name | None
@@ -66,15 +66,15 @@ def exchange(written: str, apex: Apex) -> bytes:
     return name if name == ROOT else check_hostname(name)
 
 
-def quoted(octets: bytes) -> str:
+def quoted(data: bytes) -> str:
     """Return a character-string in quotes, with special bytes escaped."""
     return '"' + "".join(
-        f"\\{octet:03d}"
-        if not 0x20 <= octet < 0x7F
-        else "\\" + chr(octet)
-        if octet in b'"\\'
-        else chr(octet)
-        for octet in octets
+        f"\\{byte:03d}"
+        if not 0x20 <= byte < 0x7F
+        else "\\" + chr(byte)
+        if byte in b'"\\'
+        else chr(byte)
+        for byte in data
     ) + '"'  # fmt: skip
 
 
@@ -278,8 +278,8 @@ def _of_text(written: str) -> str:
         written = _SEAM.sub("", written.translate(_TYPED))
         # Some servers export a semicolon in decimal form, and Route 53 in octal form.
         written = written.replace("\\059", ";").replace("\\073", ";")
-    octets = written.replace("\\;", ";").encode()
+    data = written.replace("\\;", ";").encode()
     return " ".join(
-        quoted(octets[start : start + _CHUNK_OCTETS])
-        for start in range(0, max(len(octets), 1), _CHUNK_OCTETS)
+        quoted(data[start : start + _CHUNK_BYTES])
+        for start in range(0, max(len(data), 1), _CHUNK_BYTES)
     )

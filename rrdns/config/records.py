@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from rrdns.config.document import Broken, Tree
+from rrdns.config.document import InvalidValue, Tree
 from rrdns.config.hostnames import from_key, prefix
 from rrdns.config.record_values import Apex, presentation, same_key
 from rrdns.config.report import Place, Report
@@ -149,7 +149,7 @@ class RecordReader:
             return None
         rdatas: dict[str, bytes] = {}
         for where, value in _values(here, model):
-            if isinstance(value, Broken):
+            if isinstance(value, InvalidValue):
                 continue
             try:
                 text = presentation(type_text(rrtype), value, apex)

@@ -12,11 +12,11 @@ from rrdns.config.cookie_secrets import read_secrets
 from rrdns.config.delegated import with_delegated_zones
 from rrdns.config.hostnames import absolute, check_hostname
 from rrdns.config.hosts import HostMaker
-from rrdns.config.lint import World, lint
+from rrdns.config.lint import ServedNames, lint
 from rrdns.config.listen_conflicts import check_families, check_overlaps
 from rrdns.config.lists.domain_set import CONFIGURATION, DomainSet
 from rrdns.config.lists.domains import count_lines
-from rrdns.config.lists.reserved_names import MAX_DOMAIN_OCTETS, hiding_names, taken_names
+from rrdns.config.lists.reserved_names import MAX_DOMAIN_BYTES, hiding_names, taken_names
 from rrdns.config.nodes import Targets
 from rrdns.config.records import RdataParser
 from rrdns.config.report import Report
@@ -24,12 +24,12 @@ from rrdns.config.scalars import is_word, shown
 from rrdns.config.schema import RootModel, ZoneModel
 from rrdns.config.server_names import name_targets
 from rrdns.config.sources import SourceFile
-from rrdns.config.validation import Checked
-from rrdns.config.zones import Made, ZoneFile, ZoneFileParser, ZoneMaker
+from rrdns.config.validation import ValidatedConfig
+from rrdns.config.zones import BuiltContents, ZoneFile, ZoneFileParser, ZoneMaker
 from rrdns.features.audit.schema import audit_settings
 from rrdns.features.dane.schema import CertificateFile, KeyDigest
 from rrdns.features.delegation.schema import monitor_settings
-from rrdns.features.whole_zones.model import Earlier, FindFiles
+from rrdns.features.whole_zones.model import FindFiles, PreviousLoad
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import Problem
 from rrdns.model.hosts import Host
@@ -61,11 +61,11 @@ class Inputs:
     key_digest: KeyDigest
     signed_before: Collection[Name | str] = ()
     zone_files: FindFiles = lambda _: ()
-    earlier: Earlier = field(default_factory=Earlier)
+    earlier: PreviousLoad = field(default_factory=PreviousLoad)
 
 
 @dataclass(frozen=True, slots=True)
-class Resolved:
+class ResolveResult:
     """A resolved configuration and its problems; `config` is None if there is any error.
 
     - `bad_lines` holds the errors in domain list files and hosted zones.
@@ -86,7 +86,7 @@ class Resolved:
     lists: Mapping[str, DomainMap] = field(default_factory=dict)
     unsigned: tuple[Problem, ...] = ()
     broken_zones: Mapping[str, str] = field(default_factory=dict)
-    earlier: Earlier = field(default_factory=Earlier)
+    earlier: PreviousLoad = field(default_factory=PreviousLoad)
     zone_files: Mapping[str, SourceState] = field(default_factory=dict)
 
     @property
@@ -108,7 +108,7 @@ def referenced_files(root: RootModel) -> list[str]:
     return list(dict.fromkeys(file for file in names if file is not None))
 
 
-def resolve(checked: Checked, inputs: Inputs) -> Resolved:
+def resolve(checked: ValidatedConfig, inputs: Inputs) -> ResolveResult:
     """Check that the sections of a configuration are consistent, and build the Config."""
     report = Report(checked.document, checked.unsure)
     report.problems.extend(checked.problems)
@@ -147,7 +147,7 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
         inputs.earlier,
     )
     own = {apex: made.contents for apex, made in zones.items()}
-    world = World(own, read.domains, whole.zones, listed)
+    world = ServedNames(own, read.domains, whole.zones, listed)
     lint(report, world, list(zones.values()), profiles, nodes)
     server = _server(report, root, inputs)
     transfers = features.read_secondaries(report, root, keys, world, list(zones.values()))
@@ -184,7 +184,7 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
     advice = () if report.failed else advise(checked.document, root, nodes, _hosts(zones), config)
     bad_lines = (*domains.bad_lines, *whole.errors)
     report.problems.extend((*bad_lines, *unsigned))
-    return Resolved(
+    return ResolveResult(
         lenient,
         tuple(report.sorted()),
         bad_lines,
@@ -197,16 +197,18 @@ def resolve(checked: Checked, inputs: Inputs) -> Resolved:
     )
 
 
-def _zones(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) -> dict[Name, Made]:
-    zones: dict[Name, Made] = {}
+def _zones(
+    report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs
+) -> dict[Name, BuiltContents]:
+    zones: dict[Name, BuiltContents] = {}
     for key, model in root.zones.items():
         place = report.at_key("zones", key)
         try:
             apex = absolute(key)
             # A classless reverse zone may have a label such as 0/25 (RFC 2317, section 4).
             check_hostname(apex.replace(b"/", b"-"))
-            if len(apex) > MAX_DOMAIN_OCTETS:
-                raise ValueError(f"the zone's name is longer than {MAX_DOMAIN_OCTETS} bytes")
+            if len(apex) > MAX_DOMAIN_BYTES:
+                raise ValueError(f"the zone's name is longer than {MAX_DOMAIN_BYTES} bytes")
         except ValueError as error:
             report.error(place, str(error))
             continue
@@ -220,7 +222,7 @@ def _zones(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) ->
     return zones
 
 
-def _hosts(zones: Mapping[Name, Made]) -> list[Host]:
+def _hosts(zones: Mapping[Name, BuiltContents]) -> list[Host]:
     return [host for made in zones.values() for host in made.contents.hosts.values()]
 
 
@@ -242,7 +244,9 @@ def _zone_file(
         return None, 0.0
 
 
-def _profiles(report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs) -> list[Made]:
+def _profiles(
+    report: Report, maker: ZoneMaker, root: RootModel, inputs: Inputs
+) -> list[BuiltContents]:
     mtimes: dict[str, list[float]] = {}
     for entry in root.domains:
         if entry.file is not None:
@@ -267,7 +271,7 @@ def _serial(*mtimes: float) -> int:
     return int(max(mtimes)) & 0xFFFFFFFF
 
 
-def _taken(report: Report, zones: Mapping[Name, Made]) -> dict[Name, str]:
+def _taken(report: Report, zones: Mapping[Name, BuiltContents]) -> dict[Name, str]:
     """Map each name that cannot be a filtered domain to the reason why."""
     contents = {apex: made.contents for apex, made in zones.items()}
     for name, why in hiding_names(contents).items():

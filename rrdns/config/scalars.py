@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from rrdns.config.document import Broken, Scalar, Tree
+from rrdns.config.document import InvalidValue, Scalar, Tree
 from rrdns.config.schema_reader import JsonSchema, accepts
 from rrdns.config.yaml_hints import lone_address
 from rrdns.model.hosts import MinHealthy
@@ -50,7 +50,7 @@ def number_or_text(low: float, high: float, pattern: re.Pattern[str]) -> JsonSch
 
 
 def _wanted(what: str, value: Tree) -> ValueError:
-    if isinstance(value, Broken):
+    if isinstance(value, InvalidValue):
         return ValueError("")
     if value is None:
         return ValueError(f"must be {what}; it is empty")
@@ -76,13 +76,13 @@ def text(value: Tree) -> str:
     return value.text
 
 
-def bounded_text(octets: int) -> Reader:
-    """Return a reader of non-empty text of at most `octets` bytes in UTF-8."""
+def bounded_text(size_bytes: int) -> Reader:
+    """Return a reader of non-empty text of at most `size_bytes` bytes in UTF-8."""
 
     def read(value: Tree) -> str:
         written = text(value)
-        if not 1 <= len(written.encode()) <= octets:
-            raise ValueError(f"must be text of 1 to {octets} bytes")
+        if not 1 <= len(written.encode()) <= size_bytes:
+            raise ValueError(f"must be text of 1 to {size_bytes} bytes")
         return written
 
     return read

@@ -7,7 +7,7 @@ checks use the paths of the long form. `WrittenPaths` maps those paths back to t
 from typing import Any
 
 from rrdns.config import scalars
-from rrdns.config.document import Broken, Path, Scalar, Tree
+from rrdns.config.document import InvalidValue, Path, Scalar, Tree
 from rrdns.config.schema_reader import Finding, JsonSchema, Read, ValidationError, reshapes
 
 DEFAULT_ROLE = "primary"
@@ -38,7 +38,7 @@ def node_forms(value: Any, read: Read) -> Any:
 @reshapes(_hosts_schema)
 def host_forms(value: Any, read: Read) -> Any:
     """Read `delegated.hosts`: a name, a list of names, or a mapping of names to host keys."""
-    if isinstance(value, Broken):
+    if isinstance(value, InvalidValue):
         return read(value)
     if not value:
         raise ValueError("the list is empty: write the MX host names, such as [mx1.example.com]")

@@ -10,7 +10,7 @@ _SIZE = re.compile(r"(0|[1-9][0-9]{0,14})(KiB|MiB|GiB)?")
 _SHIFTS = {None: 0, "KiB": 10, "MiB": 20, "GiB": 30}
 
 
-def octets(low: int, high: int) -> Reader:
+def byte_size(low: int, high: int) -> Reader:
     """Return a reader of sizes from `low` to `high` bytes."""
 
     @accepts(number_or_text(low, high, _SIZE))

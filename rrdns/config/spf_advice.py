@@ -130,7 +130,7 @@ class _Records:
         for name in self._names(mechanism):
             rdatas = (*self._rdatas(name, A), *self._rdatas(name, AAAA))
             yield from (mechanism.around(str(ip_address(rdata))) for rdata in rdatas)
-        is_new = mechanism.name not in seen and len(seen) <= spf.MOST_LOOKUPS
+        is_new = mechanism.name not in seen and len(seen) <= spf.MAX_LOOKUPS
         if mechanism.kind == "include" and is_new:
             for record in self.spf_records(mechanism.name):
                 yield from self._allowed(record, mechanism.name, seen)

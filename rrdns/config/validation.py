@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
-from rrdns.config.document import Broken, Document, Path, Scalar, path_text, read_document
+from rrdns.config.document import Document, InvalidValue, Path, Scalar, path_text, read_document
 from rrdns.config.schema import DomainsModel, NodeModel, RootModel, root_model
 from rrdns.config.schema_reader import Finding, Model, ValidationError
 from rrdns.config.template_leftovers import blank_switches, template_leftovers
@@ -17,13 +17,13 @@ from rrdns.model.errors import Problem
 from rrdns.model.similar_names import near_names
 
 _CONTAINERS = {"mapping": "a mapping of keys and values", "list": "a list"}
-# If one of these required keys is missing, it is set to Broken, so that its sibling keys are still
-# validated.
+# If one of these required keys is missing, it is set to InvalidValue, so that its sibling keys are
+# still validated.
 _FILLED = ("nameservers", "mx")
 
 
 @dataclass(frozen=True)
-class Checked:
+class ValidatedConfig:
     """A configuration after schema validation; invalid values are omitted from `root`."""
 
     document: Document
@@ -32,7 +32,7 @@ class Checked:
     unsure: frozenset[str]
 
 
-def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Checked:
+def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> ValidatedConfig:
     """Parse a configuration's text and validate it against the schema.
 
     `item` is the schema for the items of `domains`; it defines the available kinds of sources.
@@ -61,13 +61,13 @@ def check(file: str, text: str, item: type[DomainsModel] = DomainsModel) -> Chec
             if finding.kind != "missing":
                 tree = _without(tree, path)
             elif path[-1] in _FILLED:
-                tree = _changed(tree, path, Broken())
+                tree = _changed(tree, path, InvalidValue())
             else:
                 tree = _without(tree, path[:-1])
         is_reported = True
     problems += template_leftovers(document)
     problems += blank_switches(document)
-    return Checked(document, root, problems, frozenset(unsure))
+    return ValidatedConfig(document, root, problems, frozenset(unsure))
 
 
 def _unsure(path: Path, kind: str) -> set[str]:
@@ -120,7 +120,7 @@ def _changed(tree: Any, path: Path, filler: Any) -> Any:
 
 def _problem(schema: type[RootModel], document: Document, finding: Finding) -> Problem | None:
     path = finding.path
-    if isinstance(finding.value, Broken):
+    if isinstance(finding.value, InvalidValue):
         return None
     if finding.kind == "unknown":
         line, column = document.locate_key(path)

@@ -80,7 +80,7 @@ def advice(text: str, loader: type, problem: str, line: int, column: int) -> str
     sign = here if here and here in "@`%" else source[column - 1 : column]
     if sign and sign in "@`%*&":
         return f": put a value that starts with {sign} in quotes"
-    return next((words for said, words in _MISSED if said in problem), "")
+    return next((words for fragment, words in _MISSED if fragment in problem), "")
 
 
 def join_surrogates(text: str) -> str:

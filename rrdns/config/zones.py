@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from rrdns.config.document import Broken
+from rrdns.config.document import InvalidValue
 from rrdns.config.hostnames import check_hostname, prefix, to_ascii, value_as_written
 from rrdns.config.hosts import HostMaker
 from rrdns.config.record_values import Apex, presentation
@@ -49,7 +49,7 @@ class ZoneFile:
 
 
 @dataclass(frozen=True)
-class Made:
+class BuiltContents:
     """The contents of a zone or profile, and each RRset's position in the file for messages."""
 
     path: tuple[str, ...]
@@ -69,7 +69,7 @@ class ZoneMaker:
 
     def zone(
         self, key: str, apex: Name, model: ZoneModel, file: ZoneFile | None, serial: int
-    ) -> Made:
+    ) -> BuiltContents:
         """Build the contents of one configured zone."""
         path = ("zones", key)
         rrsets = Rrsets(self.report)
@@ -88,9 +88,9 @@ class ZoneMaker:
         self._tlsa(path, model, hosts, rrsets)
         rrsets.check(hosts)
         soa = self._soa(path, apex, _lasting(model), servers, model.ttl, serial)
-        return Made(path, apex, Contents(soa, rrsets.sets, hosts), rrsets.places)
+        return BuiltContents(path, apex, Contents(soa, rrsets.sets, hosts), rrsets.places)
 
-    def profile(self, key: str, model: ProfileModel, serial: int) -> Made:
+    def profile(self, key: str, model: ProfileModel, serial: int) -> BuiltContents:
         """Build the contents of one profile: the records that its domains share."""
         path = ("profiles", key)
         rrsets = Rrsets(self.report)
@@ -109,7 +109,7 @@ class ZoneMaker:
         no_hosts: Mapping[bytes, Host] = {}
         rrsets.check(no_hosts)
         soa = self._soa(path, None, _lasting(model), servers, model.ttl, serial)
-        return Made(path, None, Contents(soa, rrsets.sets), rrsets.places)
+        return BuiltContents(path, None, Contents(soa, rrsets.sets), rrsets.places)
 
     def _records(
         self, path: tuple[str, ...], apex: Apex, model: ZoneModel | ProfileModel, rrsets: Rrsets
@@ -211,7 +211,7 @@ class ZoneMaker:
             value = [value]
         rdatas: list[bytes] = []
         for index, item in enumerate(value):
-            if isinstance(item, Broken):
+            if isinstance(item, InvalidValue):
                 continue
             place = self.report.at(*here, index)
             try:

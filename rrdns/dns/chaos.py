@@ -7,7 +7,7 @@ from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import AAAA, ANY, CLASS_CH, NOERROR, REFUSED, TXT, A
 from rrdns.model.snapshot import Snapshot
 
-_MAX_STRING_OCTETS = 255
+_MAX_STRING_BYTES = 255
 _IDENTITY_NAMES = frozenset(map(from_text, ("id.server", "hostname.bind")))
 _VERSION_NAMES = frozenset(map(from_text, ("version.server", "version.bind")))
 _STATUS_NAME = from_text("status.rrdns")
@@ -34,7 +34,7 @@ def _texts(name: Name, snapshot: Snapshot, asker: Asker) -> list[bytes] | None:
         return [snapshot.identity]
     if name in _VERSION_NAMES and snapshot.version is not None:
         return [snapshot.version]
-    if name == _STATUS_NAME and snapshot.tells_states and _is_loopback(asker.client):
+    if name == _STATUS_NAME and snapshot.exposes_states and _is_loopback(asker.client):
         return _states(snapshot)
     return _rotation(name, snapshot)
 
@@ -91,7 +91,6 @@ def joined_strings(rdata: bytes) -> bytes:
 def character_strings(text: bytes) -> bytes:
     """Return the RDATA of a TXT record for a text of any length."""
     chunks = [
-        text[start : start + _MAX_STRING_OCTETS]
-        for start in range(0, len(text), _MAX_STRING_OCTETS)
+        text[start : start + _MAX_STRING_BYTES] for start in range(0, len(text), _MAX_STRING_BYTES)
     ]
     return b"".join(bytes([len(chunk)]) + chunk for chunk in chunks or [b""])

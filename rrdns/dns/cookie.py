@@ -3,9 +3,9 @@
 import struct
 from collections.abc import Sequence
 
-CLIENT_OCTETS = 8
-SECRET_OCTETS = 16
-_SERVER_OCTETS = 16
+CLIENT_BYTES = 8
+SECRET_BYTES = 16
+_SERVER_BYTES = 16
 _MAX_AGE_SECONDS = 3600
 _RENEWAL_SECONDS = 1800
 _MAX_AHEAD_SECONDS = 300
@@ -26,12 +26,12 @@ def is_valid(cookie: bytes, client: bytes, unix_now: int, secrets: Sequence[byte
 
     It may be up to one hour old, or five minutes in the future (RFC 9018, section 4.3).
     """
-    server = cookie[CLIENT_OCTETS:]
-    if len(server) != _SERVER_OCTETS or server[0] != 1:
+    server = cookie[CLIENT_BYTES:]
+    if len(server) != _SERVER_BYTES or server[0] != 1:
         return False
     if not -_MAX_AHEAD_SECONDS <= _age_seconds(server, unix_now) <= _MAX_AGE_SECONDS:
         return False
-    signed = cookie[:CLIENT_OCTETS] + server[:8] + client
+    signed = cookie[:CLIENT_BYTES] + server[:8] + client
     return any(siphash24(secret, signed) == server[8:] for secret in secrets)
 
 
@@ -41,10 +41,10 @@ def reply_option(cookie: bytes, client: bytes, unix_now: int, secrets: Sequence[
     A valid cookie that is younger than half an hour and made with the first secret is returned
     unchanged; otherwise a new one is made (RFC 9018, section 4.3).
     """
-    fresh = _age_seconds(cookie[CLIENT_OCTETS:].ljust(8, b"\0"), unix_now) <= _RENEWAL_SECONDS
+    fresh = _age_seconds(cookie[CLIENT_BYTES:].ljust(8, b"\0"), unix_now) <= _RENEWAL_SECONDS
     if fresh and is_valid(cookie, client, unix_now, secrets[:1]):
         return cookie
-    client_cookie = cookie[:CLIENT_OCTETS]
+    client_cookie = cookie[:CLIENT_BYTES]
     return client_cookie + server_cookie(client_cookie, client, unix_now, secrets[0])
 
 

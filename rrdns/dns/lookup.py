@@ -20,7 +20,7 @@ from rrdns.dns.places import (
 )
 from rrdns.features.dnssec.model import Signed
 from rrdns.model.hosts import Host
-from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix, is_below
+from rrdns.model.names import MAX_NAME_BYTES, Name, Prefix, is_below
 from rrdns.model.rrtypes import (
     AAAA,
     ANY,
@@ -193,7 +193,7 @@ def _redirected(place: Place, name: Name, owner: Prefix) -> Outcome:
     rrset = place.contents.rrsets[owner][DNAME]
     dname = tuple(records_of(place, owner + place.apex, rrset))
     target = name[: len(name) - len(owner) - len(place.apex)] + dname[0].rdata
-    if len(target) > MAX_NAME_OCTETS:
+    if len(target) > MAX_NAME_BYTES:
         return Outcome(Kind.YXDOMAIN, place.apex, dname)
     cname = Record(name, CNAME, rrset.ttl_seconds, target)
     return Outcome(Kind.ANSWER, place.apex, (*dname, cname))

@@ -10,12 +10,12 @@ from typing import Any
 
 import dnslib
 
-from rrdns.dns.query import FLAG_DO, FLAG_RD, HEADER_OCTETS, MAX_POINTER, Query, opt_of
+from rrdns.dns.query import FLAG_DO, FLAG_RD, HEADER_BYTES, MAX_POINTER, Query, opt_of
 from rrdns.model import names
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, CNAME, MX, NS, OPT, PTR, SOA
 
-MAX_MESSAGE_OCTETS = 65535
+MAX_MESSAGE_BYTES = 65535
 
 _FLAG_QR = 0x8000
 _FLAG_AA = 0x0400
@@ -73,7 +73,7 @@ class _Buffer(dnslib.DNSBuffer):  # type: ignore[misc]
             name = question[:-4].lower()
             labels = tuple(names.labels(name))
             for index, offset in enumerate(names.suffix_offsets(name)):
-                self.in_question[labels[index:]] = HEADER_OCTETS + offset
+                self.in_question[labels[index:]] = HEADER_BYTES + offset
             del self.in_question[()]
 
     def encode_owner(self, owner: Name) -> None:
@@ -115,14 +115,14 @@ class _Buffer(dnslib.DNSBuffer):  # type: ignore[misc]
 
 
 @dataclass(frozen=True, slots=True)
-class Encoded:
+class EncodedReply:
     """A complete reply in wire format, of any size, and the offsets of its pointers."""
 
     wire: bytes
     pointers: tuple[int, ...]
 
 
-def encode_records(query: Query, reply: Reply) -> Encoded:
+def encode_records(query: Query, reply: Reply) -> EncodedReply:
     """Return header, question and records of a reply, without an OPT and of any size."""
     flags = _FLAG_QR | query.opcode << 11 | reply.rcode & 15
     flags |= _FLAG_AA if reply.authoritative else 0
@@ -135,7 +135,7 @@ def encode_records(query: Query, reply: Reply) -> Encoded:
     for section in sections:
         for record in section:
             _encode_record(buffer, record)
-    return Encoded(bytes(buffer.data), tuple(buffer.pointers))
+    return EncodedReply(bytes(buffer.data), tuple(buffer.pointers))
 
 
 def _encode_record(buffer: _Buffer, record: Record) -> None:
@@ -199,7 +199,7 @@ def opt_record(
 def truncate(query: Query, encoded: bytes) -> bytes:
     """Return the reply without its records, with TC set; an OPT stays."""
     flags = int.from_bytes(encoded[2:4], "big") | _FLAG_TC
-    opt = opt_of(encoded, HEADER_OCTETS + len(query.question))
+    opt = opt_of(encoded, HEADER_BYTES + len(query.question))
     counts = encoded[4:6] + bytes(4) + (1 if opt else 0).to_bytes(2, "big")
     return encoded[:2] + flags.to_bytes(2, "big") + counts + query.question + opt
 
@@ -209,7 +209,7 @@ def finish(
 ) -> bytes:
     """Add an OPT if the query had one, and truncate a reply that is longer than `limit` bytes.
 
-    `limit` is that of the transport: `limit_octets` over UDP, 65535 over TCP.
+    `limit` is that of the transport: `limit_bytes` over UDP, 65535 over TCP.
     """
     opt = b""
     if query.edns is not None:

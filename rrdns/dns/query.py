@@ -9,11 +9,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from rrdns.model import names
-from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, Name
+from rrdns.model.names import MAX_LABEL_BYTES, MAX_NAME_BYTES, Name
 from rrdns.model.rrtypes import BADVERS, FORMERR, OPT, TSIG
 
-HEADER_OCTETS = 12
-MIN_UDP_OCTETS = 512
+HEADER_BYTES = 12
+MIN_UDP_BYTES = 512
 _MAX_IPV6_OCTETS = 1280 - 40 - 8
 OPCODE_QUERY = 0
 OPCODE_NOTIFY = 4
@@ -40,7 +40,7 @@ class Edns:
     """The OPT record of a query (RFC 6891, section 6.1)."""
 
     version: int
-    udp_octets: int
+    udp_bytes: int
     dnssec_ok: bool
     options: tuple[tuple[int, bytes], ...]
 
@@ -88,7 +88,7 @@ def scan(packet: bytes) -> Query | None:
     The first error counts, in the order that docs/conformance.md gives. Parsing continues after an
     error, so that the reply can repeat the question and include an OPT.
     """
-    if len(packet) < HEADER_OCTETS or packet[2] & 0x80:
+    if len(packet) < HEADER_BYTES or packet[2] & 0x80:
         return None
     ident, flags, qdcount, *counts = struct.unpack_from("!6H", packet)
     opcode = flags >> 11 & 15
@@ -100,12 +100,12 @@ def scan(packet: bytes) -> Query | None:
         edns = None if after is None else _scan_records(packet, after, counts)[0]
         return Query(ident, opcode, recursion_desired, edns=edns, error=FORMERR)
     question, name, rrtype, rrclass = b"", names.ROOT, 0, 0
-    position = HEADER_OCTETS
+    position = HEADER_BYTES
     if qdcount:
         end = question_end(packet)
         if end is None:
             return Query(ident, opcode, recursion_desired, error=FORMERR)
-        question = packet[HEADER_OCTETS:end]
+        question = packet[HEADER_BYTES:end]
         name = question[:-4].lower()
         rrtype, rrclass = struct.unpack_from("!2H", packet, end - 4)
         position = end
@@ -133,15 +133,15 @@ def is_self_check(packet: bytes) -> bool:
 def question_end(packet: bytes) -> int | None:
     """Return the offset after a message's question; None if it is truncated or malformed."""
     # A question has no earlier name to point to, and names end within 255 bytes (RFC 1035).
-    position = HEADER_OCTETS
+    position = HEADER_BYTES
     while position < len(packet):
         length = packet[position]
         position += 1 + length
         if not length:
             end = position + 4
-            fits = position - HEADER_OCTETS <= MAX_NAME_OCTETS and end <= len(packet)
+            fits = position - HEADER_BYTES <= MAX_NAME_BYTES and end <= len(packet)
             return end if fits else None
-        if length > MAX_LABEL_OCTETS:
+        if length > MAX_LABEL_BYTES:
             return None
     return None
 
@@ -151,7 +151,7 @@ def _skip_name(packet: bytes, position: int) -> int | None:
         length = packet[position]
         if length >= 0xC0:
             return position + 2
-        if length > MAX_LABEL_OCTETS:
+        if length > MAX_LABEL_BYTES:
             return None
         position += 1 + length
         if not length:
@@ -160,7 +160,7 @@ def _skip_name(packet: bytes, position: int) -> int | None:
 
 
 def _skip_questions(packet: bytes, count: int) -> int | None:
-    position = HEADER_OCTETS
+    position = HEADER_BYTES
     for _ in range(count):
         after = _skip_name(packet, position)
         if after is None:
@@ -214,7 +214,7 @@ def opt_of(message: bytes, position: int) -> bytes:
 
 def find_tsig(message: bytes) -> int | None:
     """Return the offset of a message's TSIG record: 0 if it has none, None if it is malformed."""
-    if len(message) < HEADER_OCTETS:
+    if len(message) < HEADER_BYTES:
         return None
     qdcount, *counts = struct.unpack_from("!4H", message, 4)
     start = _skip_questions(message, qdcount)
@@ -241,7 +241,7 @@ def read_written_name(message: bytes, position: int) -> tuple[bytes, int] | None
     Pointers lead backwards only (RFC 1035, section 4.1.4).
     """
     labels: list[bytes] = []
-    octets, end, earliest = 1, 0, position
+    size_bytes, end, earliest = 1, 0, position
     while position < len(message):
         length = message[position]
         if length >= POINTER:
@@ -251,8 +251,8 @@ def read_written_name(message: bytes, position: int) -> tuple[bytes, int] | None
                 return None
             position = earliest = target
             continue
-        octets += 1 + length if length else 0
-        if length > MAX_LABEL_OCTETS or octets > MAX_NAME_OCTETS:
+        size_bytes += 1 + length if length else 0
+        if length > MAX_LABEL_BYTES or size_bytes > MAX_NAME_BYTES:
             return None
         position += 1 + length
         if not length:
@@ -280,13 +280,13 @@ def _cookie_lengths_fit(edns: Edns) -> bool:
     return edns.cookie is None or len(edns.cookie) == 8 or 16 <= len(edns.cookie) <= 40
 
 
-def limit_octets(edns: Edns | None, udp_payload: int, *, ipv6: bool = False) -> int:
+def limit_bytes(edns: Edns | None, udp_payload: int, *, ipv6: bool = False) -> int:
     """Return the size of the largest UDP reply for a query, 512 at least (RFC 6891, 6.2.3).
 
     Over IPv6 the reply also fits into the minimum MTU of 1280 bytes (RFC 8200, section 5),
     because routers do not fragment it.
     """
     if edns is None:
-        return MIN_UDP_OCTETS
-    limit = min(max(edns.udp_octets, MIN_UDP_OCTETS), udp_payload)
+        return MIN_UDP_BYTES
+    limit = min(max(edns.udp_bytes, MIN_UDP_BYTES), udp_payload)
     return min(limit, _MAX_IPV6_OCTETS) if ipv6 else limit

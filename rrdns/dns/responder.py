@@ -11,9 +11,9 @@ from typing import Final
 from rrdns.dns import lookup
 from rrdns.dns.chaos import chaos
 from rrdns.dns.lookup import Kind, Outcome, Rotation
-from rrdns.dns.message import MAX_MESSAGE_OCTETS, Reply, encode_records, finish
+from rrdns.dns.message import MAX_MESSAGE_BYTES, Reply, encode_records, finish
 from rrdns.dns.options import EDE_NOT_AUTHORITATIVE, Asker, Transport, reply_options
-from rrdns.dns.query import OPCODE_NOTIFY, OPCODE_QUERY, OPCODE_UPDATE, Query, limit_octets, scan
+from rrdns.dns.query import OPCODE_NOTIFY, OPCODE_QUERY, OPCODE_UPDATE, Query, limit_bytes, scan
 from rrdns.model.rrtypes import (
     AXFR,
     CLASS_CH,
@@ -55,23 +55,25 @@ def respond_to(
     asker: Asker,
     *,
     rotation: Rotation,
-    reserved_octets: int = 0,
+    reserved_bytes: int = 0,
 ) -> bytes:
-    """Return the encoded reply to a parsed query; `say` describes the other arguments."""
-    return say(query, answer(query, snapshot, asker, rotation), snapshot, asker, reserved_octets)
+    """Return the encoded reply to a parsed query; see `encode_response` for the arguments."""
+    return encode_response(
+        query, answer(query, snapshot, asker, rotation), snapshot, asker, reserved_bytes
+    )
 
 
-def say(
-    query: Query, reply: Reply, snapshot: Snapshot, asker: Asker, reserved_octets: int = 0
+def encode_response(
+    query: Query, reply: Reply, snapshot: Snapshot, asker: Asker, reserved_bytes: int = 0
 ) -> bytes:
     """Encode a reply to fit the transport, with an OPT record if the query has one.
 
-    `reserved_octets` bytes are left free for a TSIG record.
+    `reserved_bytes` bytes are left free for a TSIG record.
     """
-    limit = MAX_MESSAGE_OCTETS
+    limit = MAX_MESSAGE_BYTES
     if asker.transport is Transport.UDP:
-        limit = limit_octets(query.edns, snapshot.udp_payload, ipv6=asker.is_ipv6)
-    limit -= reserved_octets
+        limit = limit_bytes(query.edns, snapshot.udp_payload, ipv6=asker.is_ipv6)
+    limit -= reserved_bytes
     options = b""
     if query.edns is not None and query.error is None:
         options = reply_options(query.edns, snapshot, asker, reply.ede)
@@ -92,7 +94,7 @@ def failure(query: Query, snapshot: Snapshot) -> bytes:
         query,
         reply,
         encode_records(query, reply).wire,
-        limit=MAX_MESSAGE_OCTETS,
+        limit=MAX_MESSAGE_BYTES,
         udp_payload=snapshot.udp_payload,
         options=b"",
     )

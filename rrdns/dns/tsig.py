@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
-from rrdns.dns.query import HEADER_OCTETS, find_tsig, read_name
+from rrdns.dns.query import HEADER_BYTES, find_tsig, read_name
 from rrdns.features.secondaries.model import TSIG_HASHES, TsigKey
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import TSIG
@@ -27,8 +27,8 @@ ERROR_MNEMONICS: Final = {
 FUDGE_SECONDS: Final = 300
 
 _WIRE_NAMES: Final = {algorithm: from_text(algorithm) for algorithm in TSIG_HASHES}
-_MAC_OCTETS: Final = {"hmac-sha256": 32, "hmac-sha384": 48, "hmac-sha512": 64}
-_LEAST_MAC_OCTETS = 10
+_MAC_BYTES: Final = {"hmac-sha256": 32, "hmac-sha384": 48, "hmac-sha512": 64}
+_MIN_MAC_BYTES = 10
 _CLASS_ANY = 255
 # A response may have at most this many unsigned messages in a row (RFC 8945, section 5.3.1).
 _MAX_UNSIGNED = 99
@@ -63,18 +63,18 @@ def _detach(message: bytes, at: int) -> tuple[bytes, Tsig] | None:
     rest = message[position:]
     if len(rest) < 16:
         return None
-    high, low, fudge, mac_octets = struct.unpack_from("!HIHH", rest)
-    if len(rest) < 16 + mac_octets:
+    high, low, fudge, mac_bytes = struct.unpack_from("!HIHH", rest)
+    if len(rest) < 16 + mac_bytes:
         return None
-    mac = rest[10 : 10 + mac_octets]
-    original_id, error, other_octets = struct.unpack_from("!3H", rest, 10 + mac_octets)
-    other = rest[16 + mac_octets :]
-    if len(other) != other_octets:
+    mac = rest[10 : 10 + mac_bytes]
+    original_id, error, other_bytes = struct.unpack_from("!3H", rest, 10 + mac_bytes)
+    other = rest[16 + mac_bytes :]
+    if len(other) != other_bytes:
         return None
     tsig = Tsig(key, algorithm, high << 32 | low, fudge, mac, original_id, error, other)
     additional = int.from_bytes(message[10:12], "big") - 1
     header = original_id.to_bytes(2, "big") + message[2:10] + additional.to_bytes(2, "big")
-    return header + message[HEADER_OCTETS:at], tsig
+    return header + message[HEADER_BYTES:at], tsig
 
 
 def _times(tsig: Tsig) -> bytes:
@@ -108,7 +108,7 @@ def _record(tsig: Tsig) -> bytes:
 def _attached(message: bytes, tsig: Tsig) -> bytes:
     additional = int.from_bytes(message[10:12], "big") + 1
     head = message[:10] + additional.to_bytes(2, "big")
-    return head + message[HEADER_OCTETS:] + _record(tsig)
+    return head + message[HEADER_BYTES:] + _record(tsig)
 
 
 def _mac(key: TsigKey, data: bytes) -> bytes:
@@ -125,7 +125,7 @@ class Chain:
     def __init__(self, key: TsigKey, mac: bytes = b"") -> None:
         self.key = key
         self._algorithm = _WIRE_NAMES[key.algorithm]
-        self.octets = len(key.name) + len(self._algorithm) + 26 + _MAC_OCTETS[key.algorithm]
+        self.octets = len(key.name) + len(self._algorithm) + 26 + _MAC_BYTES[key.algorithm]
         self._mac = mac
         self._answers = 0
         self._unsigned: list[bytes] = []
@@ -186,7 +186,7 @@ def fault(answer: bytes) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Checked:
+class TsigResult:
     """The result of verifying a request's TSIG; `chain` signs the response if the key is known.
 
     `error` is 0 or one of BADSIG, BADKEY, BADTIME and BADTRUNC.
@@ -197,7 +197,9 @@ class Checked:
     chain: Chain | None = None
 
 
-def check(message: bytes, at: int, keys: Mapping[Name, TsigKey], unix_now: int) -> Checked | None:
+def check(
+    message: bytes, at: int, keys: Mapping[Name, TsigKey], unix_now: int
+) -> TsigResult | None:
     """Verify a request whose TSIG begins at `at` (RFC 8945, section 5.2); None means FORMERR."""
     found = _detach(message, at)
     if found is None:
@@ -205,20 +207,20 @@ def check(message: bytes, at: int, keys: Mapping[Name, TsigKey], unix_now: int) 
     plain, tsig = found
     key = keys.get(tsig.key)
     if key is None or tsig.algorithm != _WIRE_NAMES[key.algorithm]:
-        return Checked(tsig, BADKEY)
-    whole = _MAC_OCTETS[key.algorithm]
-    if not max(_LEAST_MAC_OCTETS, whole // 2) <= len(tsig.mac) <= whole:
+        return TsigResult(tsig, BADKEY)
+    whole = _MAC_BYTES[key.algorithm]
+    if not max(_MIN_MAC_BYTES, whole // 2) <= len(tsig.mac) <= whole:
         return None
     mac = _mac(key, plain + _variables(tsig))
     if not hmac.compare_digest(mac[: len(tsig.mac)], tsig.mac):
-        return Checked(tsig, BADSIG)
+        return TsigResult(tsig, BADSIG)
     chain = Chain(key, tsig.mac)
     if abs(unix_now - tsig.signed_at) > tsig.fudge_seconds:
-        return Checked(tsig, BADTIME, chain)
-    return Checked(tsig, BADTRUNC if len(tsig.mac) < whole else 0, chain)
+        return TsigResult(tsig, BADTIME, chain)
+    return TsigResult(tsig, BADTRUNC if len(tsig.mac) < whole else 0, chain)
 
 
-def refuse(reply: bytes, checked: Checked, unix_now: int) -> bytes:
+def refuse(reply: bytes, checked: TsigResult, unix_now: int) -> bytes:
     """Return the reply to a request whose TSIG has an error (RFC 8945, section 5.3.2).
 
     The reply is signed unless the key or the MAC was wrong.

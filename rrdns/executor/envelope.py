@@ -8,7 +8,7 @@ their rate is limited, and queries over the limit are treated as misses.
 from dataclasses import dataclass
 from typing import TypeVar
 
-from rrdns.dns.message import MAX_MESSAGE_OCTETS, opt_record
+from rrdns.dns.message import MAX_MESSAGE_BYTES, opt_record
 from rrdns.dns.options import (
     EDE_NOT_AUTHORITATIVE,
     Asker,
@@ -17,12 +17,12 @@ from rrdns.dns.options import (
     extended_error,
     reply_options,
 )
-from rrdns.dns.query import HEADER_OCTETS, Edns, is_self_check, limit_octets, scan
+from rrdns.dns.query import HEADER_BYTES, Edns, is_self_check, limit_bytes, scan
 from rrdns.model.snapshot import Snapshot
 
 _MAX_PLANS = 8192
-_MAX_TAIL_OCTETS = 64
-_PLAIN_OPT_OCTETS = 11
+_MAX_TAIL_BYTES = 64
+_PLAIN_OPT_BYTES = 11
 _UNBOUNDED = 1 << 62
 
 Key = TypeVar("Key")
@@ -73,21 +73,21 @@ class Planner:
 
     def make(self, packet: bytes, end: int, client: bytes) -> Plan | None:
         """Return the plan for a query whose question ends at `end`, None for a miss."""
-        around = packet[2:HEADER_OCTETS] + packet[end:]
+        around = packet[2:HEADER_BYTES] + packet[end:]
         plan = self._personal.get((around, client))
         if plan is not None:
             return plan
-        if len(packet) - end > _PLAIN_OPT_OCTETS:
+        if len(packet) - end > _PLAIN_OPT_BYTES:
             if self.allowance <= 0:
                 return None
             self.allowance -= 1
         query = scan(packet)
         if query is None or query.opcode or query.error is not None or query.tsig_at:
             return None
-        if len(query.question) != end - HEADER_OCTETS or is_self_check(packet):
+        if len(query.question) != end - HEADER_BYTES or is_self_check(packet):
             return None
         plan = self._plan(query.edns, client, query.recursion_desired)
-        if len(packet) - end <= _MAX_TAIL_OCTETS:
+        if len(packet) - end <= _MAX_TAIL_BYTES:
             # Only plans with a short key are cached, which bounds the cache's memory.
             if query.edns is None or not query.edns.options:
                 _keep(self.common, around, plan)
@@ -99,9 +99,9 @@ class Planner:
         head = int(recursion_desired) + 2 * int(edns is not None)
         snapshot = self._snapshot
         asker = Asker(self._transport, client, self.unix_now)
-        limit = MAX_MESSAGE_OCTETS
+        limit = MAX_MESSAGE_BYTES
         if self._transport is Transport.UDP:
-            limit = limit_octets(edns, snapshot.udp_payload, ipv6=asker.is_ipv6)
+            limit = limit_bytes(edns, snapshot.udp_payload, ipv6=asker.is_ipv6)
         if edns is None:
             return Plan(head, b"", b"", limit)
         options = reply_options(edns, snapshot, asker)

@@ -10,18 +10,18 @@ from collections import Counter
 from collections.abc import Mapping
 
 from rrdns.dns.options import Transport
-from rrdns.dns.query import HEADER_OCTETS
+from rrdns.dns.query import HEADER_BYTES
 from rrdns.executor.envelope import Plan, Planner
 from rrdns.executor.rate_limit_keys import encloser_of
 from rrdns.executor.rotation import Rotation
-from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, Name, Prefix
+from rrdns.model.names import MAX_LABEL_BYTES, MAX_NAME_BYTES, Name, Prefix
 from rrdns.model.rrtypes import CDNSKEY, CDS, CLASS_IN, DNSKEY, DS, META_TYPES, NSEC, RRSIG
 from rrdns.model.zone_map import packed_zones
 from rrdns.table.table import NO_DOMAIN, SLOTS, TALLY_KEYS, Branch, Entry, Node, Table, Template
 
 _MAX_MOVED = 4096
 _MAX_KEPT = 8192
-_MAX_KEPT_OCTETS = 2048
+_MAX_KEPT_BYTES = 2048
 _IN = CLASS_IN.to_bytes(2, "big")
 # QTYPEs that need special handling, because they do not simply request one RRset.
 _SPECIAL = frozenset(number.to_bytes(2, "big") for number in (DS, *META_TYPES))
@@ -103,20 +103,20 @@ class PythonExecutor:
                 tail = tails[turn % len(tails)]
             self._counts[counter + slot] += 1
             return packet[:2] + tail
-        name_end = packet.find(0, HEADER_OCTETS) + 1
+        name_end = packet.find(0, HEADER_BYTES) + 1
         end = name_end + 4
-        plan = self._plans[slot].get(packet[2:HEADER_OCTETS] + packet[end:])
+        plan = self._plans[slot].get(packet[2:HEADER_BYTES] + packet[end:])
         is_common = plan is not None
         if plan is None:
             plan = self._planners[slot].make(packet, end, client)
             if plan is None:
                 return None
-        name = packet[HEADER_OCTETS:name_end].lower()
+        name = packet[HEADER_BYTES:name_end].lower()
         node = self._names[hash(name) & self._names_mask].get(name)
         if node is None:
             profile = self._domains.get(name)
             if profile is None or name in self._packed:
-                return self._beside_names(packet, slot, plan, name, end)
+                return self._answer_without_node(packet, slot, plan, name, end)
             node = self._profiles[profile.name]
         if plan.dnssec_ok and node.signed is not None:
             node = node.signed
@@ -140,7 +140,7 @@ class PythonExecutor:
         reply = packet[:2] + head + packet[12:end] + body + plan.opt
         if len(reply) > plan.limit:
             return self._large(packet, slot, plan, entry, end)
-        if is_common and packet[HEADER_OCTETS:name_end] == name:
+        if is_common and packet[HEADER_BYTES:name_end] == name:
             self._keep(packet, slot, plan, entry, body, end)
         self._counts[entry.tally + slot] += 1
         return reply
@@ -157,9 +157,9 @@ class PythonExecutor:
         # The reply for another address order may be longer than the one just sent, and need
         # truncation.
         longest = max(map(len, bodies)) if entry.answer_counts else len(body)
-        if len(bodies) * longest > _MAX_KEPT_OCTETS or end + longest + len(plan.opt) > plan.limit:
+        if len(bodies) * longest > _MAX_KEPT_BYTES or end + longest + len(plan.opt) > plan.limit:
             return
-        question = packet[HEADER_OCTETS:end]
+        question = packet[HEADER_BYTES:end]
         tails = tuple(
             entry.head_of(plan.head, number) + question + variant + plan.opt
             for number, variant in enumerate(bodies)
@@ -174,7 +174,7 @@ class PythonExecutor:
     ) -> bytes | None:
         """Answer for a name that exists, but has no records of the type."""
         if node is NO_DOMAIN:
-            return self._beside_names(packet, slot, plan, name, end)
+            return self._answer_without_node(packet, slot, plan, name, end)
         type_and_class = packet[end - 4 : end]
         entry = None if self._is_of_signing(type_and_class) else _nodata(node, type_and_class)
         if entry is None:
@@ -182,7 +182,7 @@ class PythonExecutor:
         body = entry.bodies[0] if entry.bodies else self._shared_body(entry, name, len(name))
         return self._shared(packet, slot, plan, entry, body, end)
 
-    def _beside_names(
+    def _answer_without_node(
         self, packet: bytes, slot: int, plan: Plan, name: Name, end: int
     ) -> bytes | None:
         """Answer a name that has no node, using its enclosing apex: wildcard, NXDOMAIN, REFUSED."""
@@ -191,11 +191,11 @@ class PythonExecutor:
             return None
         if self._is_of_signing(type_and_class):
             return None
-        located = self._entry_beside_names(name, type_and_class, plan)
+        located = self._entry_without_node(name, type_and_class, plan)
         if located is None:
             return None
-        entry, apex_octets = located
-        body = self._shared_body(entry, name, apex_octets)
+        entry, apex_bytes = located
+        body = self._shared_body(entry, name, apex_bytes)
         return self._shared(packet, slot, plan, entry, body, end)
 
     def _is_of_signing(self, type_and_class: bytes) -> bool:
@@ -215,15 +215,15 @@ class PythonExecutor:
         self._counts[entry.tally_of(packet[end - 4 : end - 2]) + slot] += 1
         return reply
 
-    def _entry_beside_names(
+    def _entry_without_node(
         self, name: Name, type_and_class: bytes, plan: Plan
     ) -> tuple[Entry, int] | None:
-        if len(name) > MAX_NAME_OCTETS or name in self._packed:
+        if len(name) > MAX_NAME_BYTES or name in self._packed:
             return None
         # The caller already looked up the full name, so start at its parent. The loop also rejects
         # a name that was cut at a zero byte inside a label, or that contains a compression pointer.
-        offset, octets = 0, len(name)
-        while offset < octets and (length := name[offset]) <= MAX_LABEL_OCTETS:
+        offset, size_bytes = 0, len(name)
+        while offset < size_bytes and (length := name[offset]) <= MAX_LABEL_BYTES:
             entry: Entry | None = None
             if length:
                 offset += 1 + length
@@ -242,14 +242,14 @@ class PythonExecutor:
                 entry = self.table.refused
             # An answer that is not a template is valid only for its own name, so leave this query
             # to the responder.
-            return None if entry is None or entry.bodies else (entry, octets - offset)
+            return None if entry is None or entry.bodies else (entry, size_bytes - offset)
         return None
 
-    def _shared_body(self, entry: Entry, name: Name, apex_octets: int) -> bytes | None:
+    def _shared_body(self, entry: Entry, name: Name, apex_bytes: int) -> bytes | None:
         """Fill in a templated or presigned answer; None if the domain has no signatures yet."""
         if entry.template is not None:
-            return self._moved_body(entry.template, len(name), apex_octets)
-        apex, presigned = name[len(name) - apex_octets :], entry.presigned
+            return self._moved_body(entry.template, len(name), apex_bytes)
+        apex, presigned = name[len(name) - apex_bytes :], entry.presigned
         presignature = self._presignatures.get(apex)
         return (
             None
@@ -257,15 +257,15 @@ class PythonExecutor:
             else presigned.at(len(name), apex, presignature)
         )
 
-    def _moved_body(self, template: Template, name_octets: int, apex_octets: int) -> bytes:
+    def _moved_body(self, template: Template, name_bytes: int, apex_bytes: int) -> bytes:
         # id() is a safe key: the cache is cleared whenever the table and its templates are
         # replaced.
-        key = id(template) << 16 | name_octets << 8 | apex_octets
+        key = id(template) << 16 | name_bytes << 8 | apex_bytes
         body = self._moved.get(key)
         if body is None:
             if len(self._moved) >= _MAX_MOVED:
                 self._moved.clear()
-            body = self._moved[key] = template.at(name_octets, apex_octets)
+            body = self._moved[key] = template.at(name_bytes, apex_bytes)
         return body
 
     def _opt(self, plan: Plan, entry: Entry) -> bytes:

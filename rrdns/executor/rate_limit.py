@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 
 from rrdns.dns.message import truncate
-from rrdns.dns.query import HEADER_OCTETS, Query, question_end, scan
+from rrdns.dns.query import HEADER_BYTES, Query, question_end, scan
 from rrdns.executor.rate_limit_keys import RateLimitKeys
 from rrdns.features.secondaries.model import Network
 from rrdns.model.rrtypes import NOERROR, NXDOMAIN
@@ -23,7 +23,7 @@ from rrdns.table.table import Table
 PLACES = 1 << 16
 WINDOW_SECONDS = 15
 _MAX_CLIENTS = 1 << 15
-_PREFIX_OCTETS = {4: 3, 16: 7}  # clients are grouped by /24 (IPv4) and /56 (IPv6)
+_PREFIX_BYTES = {4: 3, 16: 7}  # clients are grouped by /24 (IPv4) and /56 (IPv6)
 
 
 class Accounts:
@@ -122,7 +122,7 @@ class RateLimiter:
             self._prefixes.clear()
         address = ipaddress.ip_address(client)
         exempt = any(address in network for network in self._exempt)
-        prefix = None if exempt else client[: _PREFIX_OCTETS[len(client)]]
+        prefix = None if exempt else client[: _PREFIX_BYTES[len(client)]]
         self._prefixes[client] = prefix
         return prefix
 
@@ -156,6 +156,6 @@ def account(reply: bytes, rate_limit_keys: RateLimitKeys) -> bytes | str | int:
     if reply[6:8] == b"\0\0" and reply[8:10] != b"\0\0" and reply[end] >= 0xC0:
         start = int.from_bytes(reply[end : end + 2], "big") & 0x3FFF
         return rate_limit_keys.zone_of(reply[start : end - 4].lower())
-    question = reply[HEADER_OCTETS:end].lower()
+    question = reply[HEADER_BYTES:end].lower()
     wildcard = rate_limit_keys.wildcard_of(question[:-4])
     return question if wildcard is None else wildcard + question[-4:]

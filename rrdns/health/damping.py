@@ -12,7 +12,7 @@ from rrdns.model.targets import ProbeSettings
 # this many check intervals, but no longer than the default TTL.
 _HOLD_INTERVALS: Final = 20
 _FIRST_HOLD_SECONDS: Final = 60.0
-_MOST_DOUBLINGS: Final = 3
+_MAX_DOUBLINGS: Final = 3
 # A recovered target is on probation for this many times the shortest damping period. If it goes
 # down again during that time, flap damping keeps it out of DNS.
 _SOON_HOLDS: Final = 10
@@ -95,7 +95,7 @@ def _first_hold_seconds(settings: ProbeSettings) -> float:
 def _hold(flaps: Flaps, now: float, settings: ProbeSettings) -> Flaps:
     """Start a damping period twice as long as the previous one, or restart the current one."""
     holds = flaps.holds + (flaps.held_until is None)
-    seconds = _first_hold_seconds(settings) * 2 ** min(holds - 1, _MOST_DOUBLINGS)
+    seconds = _first_hold_seconds(settings) * 2 ** min(holds - 1, _MAX_DOUBLINGS)
     return flaps._replace(holds=holds, held_until=now + seconds)
 
 

@@ -18,7 +18,7 @@ from rrdns.model.targets import Reason, Verdict
 _CALM_SECONDS = 3.0
 
 
-class Light(Enum):
+class RecoveryStage(Enum):
     """The stage of recovery from a possible network outage.
 
     - DARK: all targets are down.
@@ -26,19 +26,19 @@ class Light(Enum):
     - DAY: all verdicts are confirmed.
     """
 
-    DARK = auto()
-    DAWN = auto()
-    DAY = auto()
+    ISOLATED = auto()
+    RECOVERING = auto()
+    NORMAL = auto()
 
 
-class Sight(NamedTuple):
+class RecoveryState(NamedTuple):
     """The stage of recovery from an outage, with a time on the monotonic clock.
 
-    For DARK, `since` is when the last failed check ended. Otherwise it is when the first check
+    For ISOLATED, `since` is when the last failed check ended. Otherwise it is when the first check
     passed again.
     """
 
-    light: Light
+    stage: RecoveryStage
     since: float
 
 
@@ -64,24 +64,28 @@ def blindness(before: Blindness | None, states: Collection[TargetState]) -> Blin
     return Blindness(since, reasons.most_common(1)[0][0])
 
 
-def look(before: Sight, states: Collection[TargetState]) -> Sight:
+def recovery_state(before: RecoveryState, states: Collection[TargetState]) -> RecoveryState:
     """Return the stage of recovery from a network outage, updated with the current states.
 
     Recovery is complete (DAY) once every target's state is confirmed by a health check that started
     at least _CALM_SECONDS after the first passing check (DAWN).
     """
     if is_nothing_up(states):
-        return Sight(Light.DARK, max((state.last_at or 0.0 for state in states), default=0.0))
-    sight = before
-    if sight.light is Light.DARK:
-        passed = [at for state in states if (at := _passed_at(state)) > sight.since]
+        return RecoveryState(
+            RecoveryStage.ISOLATED, max((state.last_at or 0.0 for state in states), default=0.0)
+        )
+    recovery = before
+    if recovery.stage is RecoveryStage.ISOLATED:
+        passed = [at for state in states if (at := _passed_at(state)) > recovery.since]
         if not passed:
-            return sight
-        sight = Sight(Light.DAWN, min(passed))
-    calm = sight.since + _CALM_SECONDS
-    if sight.light is Light.DAWN and not any(_is_open(state, calm) for state in states):
-        return Sight(Light.DAY, sight.since)
-    return sight
+            return recovery
+        recovery = RecoveryState(RecoveryStage.RECOVERING, min(passed))
+    calm = recovery.since + _CALM_SECONDS
+    if recovery.stage is RecoveryStage.RECOVERING and not any(
+        _is_open(state, calm) for state in states
+    ):
+        return RecoveryState(RecoveryStage.NORMAL, recovery.since)
+    return recovery
 
 
 def is_nothing_up(states: Collection[TargetState]) -> bool:

@@ -11,7 +11,7 @@ BEAT_SECONDS: Final = 0.05
 LATE_SECONDS: Final = 0.25
 
 
-class Pulse:
+class StallDetector:
     """Detects event loop stalls from a heartbeat that is due every BEAT_SECONDS."""
 
     def __init__(self, now: float) -> None:

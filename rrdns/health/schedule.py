@@ -24,7 +24,7 @@ class _Plan(NamedTuple, Generic[Key]):
     key: Key
 
 
-class Agenda(Generic[Key]):
+class ProbeSchedule(Generic[Key]):
     """The time of the next probe of every target.
 
     Among due targets, urgent ones come first, then those that have waited longest. No target

@@ -38,7 +38,7 @@ _RATE_LIMIT_SECONDS = 90.0
 
 
 @dataclass(frozen=True, slots=True)
-class Fit:
+class CertificateMatches:
     """Counts consecutive certificate matches or mismatches for one host (name and TLSA records).
 
     `is_out` means that the target is removed from this host's DNS answers.
@@ -95,7 +95,7 @@ class TargetState:
     last_at: float | None = None
     added_by_reload: bool = False
     renewed_at: float | None = None
-    fits: Mapping[str, Fit] = field(default_factory=dict)
+    fits: Mapping[str, CertificateMatches] = field(default_factory=dict)
     slowdown: Slowdown | None = None
     fast: Verdict | None = None
     refused_samples: frozenset[Sample] = frozenset()
@@ -172,8 +172,8 @@ def step(
 
 
 def _fits(
-    before: Mapping[str, Fit], result: ProbeResult, settings: ProbeSettings
-) -> Mapping[str, Fit]:
+    before: Mapping[str, CertificateMatches], result: ProbeResult, settings: ProbeSettings
+) -> Mapping[str, CertificateMatches]:
     validity = dict(result.verified)
     if settings.dane is Dane.REQUIRE:
         # Without `verify`, a probe result may omit some host names. Those hosts keep their previous
@@ -183,15 +183,17 @@ def _fits(
             validity[host] = bool(records) and validity.get(host) is not False
     fits = {}
     for host, is_valid in validity.items():
-        fit = before.get(host, Fit())
+        fit = before.get(host, CertificateMatches())
         if is_valid is None:
             fits[host] = fit
         elif is_valid:
             matches = fit.matches + 1
-            fits[host] = Fit(matches, 0, fit.is_out and matches < settings.rise)
+            fits[host] = CertificateMatches(matches, 0, fit.is_out and matches < settings.rise)
         else:
             mismatches = fit.mismatches + 1
-            fits[host] = Fit(0, mismatches, fit.is_out or mismatches >= settings.fall)
+            fits[host] = CertificateMatches(
+                0, mismatches, fit.is_out or mismatches >= settings.fall
+            )
     return fits
 
 

@@ -32,7 +32,7 @@ Passed = dict[bool, float]
 
 
 @dataclass(slots=True, eq=False)
-class Watched:
+class WatchedTarget:
     """A target, the nodes that use it (as log text), and its state.
 
     - `quiet_since` is the time of the last probe result, moved forward by any time spent queued.
@@ -154,10 +154,10 @@ class Watched:
             self.state = replace(self.state, renewed_at=min(now, renewed_at + stall_seconds))
 
 
-def watch(target: Target, used_by: str, fresh: TargetState, now: float) -> Watched:
+def watch(target: Target, used_by: str, fresh: TargetState, now: float) -> WatchedTarget:
     """Create the scheduler's record of a target; `fresh` is its state if it has a fast check."""
     state = configured(fresh if is_probed(target) else unprobed_state(now), target.settings, now)
-    return Watched(target, used_by, state, now, lapse_seconds(target.settings))
+    return WatchedTarget(target, used_by, state, now, lapse_seconds(target.settings))
 
 
 def is_probed(target: Target) -> bool:

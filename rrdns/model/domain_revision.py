@@ -16,15 +16,15 @@ with suppress(ImportError):
     from rrdns.model._domain_loops import tick, unticked
 
 
-class FarError(Exception):
+class DiffTooLargeError(Exception):
     """The new list differs too much from the old map to be stored as a diff against it."""
 
 
 class Revision:
     """Builds a map that shares the blocks of `known`; used like a `DomainMapBuilder`.
 
-    `add` and `build` raise FarError if too many domains differ. The caller must then start over
-    with a `DomainMapBuilder`.
+    `add` and `build` raise DiffTooLargeError if too many domains differ. The caller must then start
+    over with a `DomainMapBuilder`.
     """
 
     def __init__(self, known: DomainMap) -> None:
@@ -79,4 +79,4 @@ class Revision:
 
     def _require_few_changes(self, differing: int) -> None:
         if not self._known or not self._known.has_space(differing):
-            raise FarError
+            raise DiffTooLargeError

@@ -46,8 +46,8 @@ _Default = TypeVar("_Default")
 Newer: TypeAlias = Shards[Profile | None]
 
 MAX_PROFILES = 1 << 16
-MAX_BLOB_OCTETS = (1 << 32) - 1
-_FEWEST_SLOTS = 8
+MAX_BLOB_BYTES = (1 << 32) - 1
+_MIN_SLOTS = 8
 _BLOCK_SLOTS = 1 << 13
 # The overlay (`newer`) may hold this many domains plus 1/32 of the map's size.
 _FEW_NEWER = 256
@@ -256,8 +256,8 @@ class DomainMapBuilder:
         blob += prefix + prefix.join(names)
         if blob.count(0, end) != len(names) * (1 + prefix.count(0)):
             raise ValueError("a domain name must not contain a zero byte")
-        if len(blob) > MAX_BLOB_OCTETS:
-            raise ValueError(f"more than {MAX_BLOB_OCTETS} bytes of domain names")
+        if len(blob) > MAX_BLOB_BYTES:
+            raise ValueError(f"more than {MAX_BLOB_BYTES} bytes of domain names")
         needed = _slots_for(self._count + len(names))
         if needed > len(self._slots):
             self._resize(needed, end)
@@ -296,7 +296,7 @@ class DomainMapBuilder:
 
 
 def _slots_for(count: int) -> int:
-    return max(_FEWEST_SLOTS, 1 << (count * 3 // 2).bit_length())
+    return max(_MIN_SLOTS, 1 << (count * 3 // 2).bit_length())
 
 
 def _empty(count: int) -> Slots:

@@ -76,7 +76,7 @@ class RefusedError(ControlError):
     """The running server refused a request, and said why."""
 
 
-class UnfitChangeError(RrdnsError):
+class ConflictingChangeError(RrdnsError):
     """A request to add or remove domains conflicts with the configuration."""
 
 
@@ -84,5 +84,5 @@ class NoListError(RrdnsError):
     """The configuration has no domain list that the CLI or the API may edit."""
 
 
-class NotKeptError(RrdnsError):
+class NotSavedError(RrdnsError):
     """A change could not be saved, and was therefore not applied."""

@@ -14,8 +14,8 @@ Name = bytes
 Prefix = bytes
 
 ROOT: Name = b"\x00"
-MAX_NAME_OCTETS = 255
-MAX_LABEL_OCTETS = 63
+MAX_NAME_BYTES = 255
+MAX_LABEL_BYTES = 63
 _MAIL_LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 _MAIL_DOMAIN = re.compile(rf"{_MAIL_LABEL}(?:\.{_MAIL_LABEL})+")
 # The label of a wildcard, the leftmost one of its owner (RFC 4592, section 2.1.1).
@@ -23,7 +23,7 @@ WILDCARD: Prefix = b"\x01*"
 # Matches valid names without escapes, which can take the fast path.
 _COMMON = re.compile(r"(?:[A-Za-z0-9_*-]{1,63}\.)*[A-Za-z0-9_*-]{1,63}\.?")
 _PLAIN = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_*/+")
-_PLAIN_OCTETS = bytes(sorted(_PLAIN))
+_PLAIN_BYTES = bytes(sorted(_PLAIN))
 
 
 def from_text(text: str, origin: Name | None = None) -> Name:
@@ -51,8 +51,8 @@ def as_written(text: str, origin: Name | None = None) -> bytes:
         labels, absolute = _split(text)
     wire = b"".join(bytes([len(label)]) + label for label in labels)
     wire += ROOT if absolute or origin is None else origin
-    if len(wire) > MAX_NAME_OCTETS:
-        raise ValueError(f"{shortened(text)!r} is longer than {MAX_NAME_OCTETS} bytes")
+    if len(wire) > MAX_NAME_BYTES:
+        raise ValueError(f"{shortened(text)!r} is longer than {MAX_NAME_BYTES} bytes")
     return wire
 
 
@@ -70,8 +70,8 @@ def _split(text: str) -> tuple[list[bytes], bool]:
             label = bytearray()
             ended = True
         elif char == "\\":
-            octet, index = _escape(text, index)
-            label.append(octet)
+            byte, index = _escape(text, index)
+            label.append(byte)
         elif char.isascii() and char.isprintable() and char != " ":
             label.append(ord(char))
         else:
@@ -97,8 +97,8 @@ def _escape(text: str, index: int) -> tuple[int, int]:
 def _checked(label: bytearray, text: str) -> bytes:
     if not label:
         raise ValueError(f"{shortened(text)!r} has an empty label")
-    if len(label) > MAX_LABEL_OCTETS:
-        raise ValueError(f"{shortened(text)!r} has a label longer than {MAX_LABEL_OCTETS} bytes")
+    if len(label) > MAX_LABEL_BYTES:
+        raise ValueError(f"{shortened(text)!r} has a label longer than {MAX_LABEL_BYTES} bytes")
     return bytes(label)
 
 
@@ -107,7 +107,7 @@ def to_text(name: Name) -> str:
     if name == ROOT:
         return "."
     name_labels = labels(name)
-    if not b"".join(name_labels).translate(None, _PLAIN_OCTETS):
+    if not b"".join(name_labels).translate(None, _PLAIN_BYTES):
         # Fast path without escapes: one message may list a hundred thousand names.
         return b".".join(name_labels).decode() + "."
     return "".join(_label_text(label) + "." for label in name_labels)
@@ -120,12 +120,12 @@ def prefix_to_text(prefix: Prefix) -> str:
 
 def _label_text(label: bytes) -> str:
     return "".join(
-        chr(octet)
-        if octet in _PLAIN
-        else "\\" + chr(octet)
-        if 0x21 <= octet <= 0x7E
-        else f"\\{octet:03d}"
-        for octet in label
+        chr(byte)
+        if byte in _PLAIN
+        else "\\" + chr(byte)
+        if 0x21 <= byte <= 0x7E
+        else f"\\{byte:03d}"
+        for byte in label
     )
 
 
@@ -170,4 +170,4 @@ def is_below(name: Name, ancestor: Name) -> bool:
 
 def is_mail_domain(text: str) -> bool:
     """Return whether a name is valid in EHLO (RFC 5321, section 4.1.2) and has a dot."""
-    return len(text) < MAX_NAME_OCTETS and _MAIL_DOMAIN.fullmatch(text) is not None
+    return len(text) < MAX_NAME_BYTES and _MAIL_DOMAIN.fullmatch(text) is not None

@@ -3,12 +3,12 @@
 from rrdns.model.packed_zones import HEAD, IS_PARTIAL, IS_SERIAL_GIVEN, soa_end
 
 # A SOA ends in five 4-byte numbers, of which the serial is the first.
-_NUMBERS_OCTETS = 20
+_NUMBERS_BYTES = 20
 
 
 def serial_in(data: bytes) -> int:
     """Return the serial of a zone."""
-    at = soa_end(data) - _NUMBERS_OCTETS
+    at = soa_end(data) - _NUMBERS_BYTES
     return int.from_bytes(data[at : at + 4], "big")
 
 
@@ -17,9 +17,9 @@ def serial_of(data: bytes) -> tuple[int, bool] | None:
     return None if data[0] & IS_PARTIAL else (serial_in(data), bool(data[0] & IS_SERIAL_GIVEN))
 
 
-def say_the_same(one: bytes, other: bytes) -> bool:
+def have_same_records(one: bytes, other: bytes) -> bool:
     """Return whether two packed zones have the same records, whatever their serials are."""
-    at, end = soa_end(one) - _NUMBERS_OCTETS, HEAD.unpack_from(one)[3]
+    at, end = soa_end(one) - _NUMBERS_BYTES, HEAD.unpack_from(one)[3]
     return (
         not (one[0] ^ other[0]) & ~IS_SERIAL_GIVEN
         and one[1:at] == other[1:at]

@@ -25,7 +25,7 @@ from typing import Final
 
 from rrdns.model.names import Prefix, suffix_offsets
 from rrdns.model.rrtypes import DNAME, NS, SOA
-from rrdns.model.zones import Contents, Described, RRset, Soa, Whole
+from rrdns.model.zones import Contents, HostedZoneInfo, IndexedRRsets, RRset, Soa
 
 Sets = dict[tuple[Prefix, int], RRset]
 
@@ -44,13 +44,13 @@ _OFFSET = struct.Struct("!I")
 _SHORT = struct.Struct("!H")
 _TIMERS = struct.Struct("!5I")
 # The bytes of the apex entry before its first RRset: name length, cut flag, and RRset count.
-_APEX_HEAD_OCTETS: Final = 4
+_APEX_HEAD_BYTES: Final = 4
 
 
 # --- Serializing a zone to the packed format --------------------------------------------------
 
 
-def pack(contents: Contents, whole: Whole) -> bytes:
+def pack(contents: Contents, whole: HostedZoneInfo) -> bytes:
     """Serialize a hosted zone, which cannot contain health-checked hosts."""
     soa, rrsets = contents.soa, contents.rrsets
     owners = sorted(contents.prefixes)
@@ -90,7 +90,7 @@ def packed_set(rrset: RRset) -> bytes:
     return _SET.pack(rrset.rrtype, rrset.ttl_seconds, count, len(records)) + records
 
 
-def _packed_whole(whole: Whole) -> bytes:
+def _packed_whole(whole: HostedZoneInfo) -> bytes:
     found = packed_origin(whole.profile, whole.file)
     for (owner, _), rrset in whole.covered.items():
         found += bytes([len(owner)]) + owner + packed_set(rrset)
@@ -121,14 +121,14 @@ def digest(data: bytes) -> str:
 
 def soa_end(data: bytes) -> int:
     """Return the offset after the SOA, whose last 20 bytes are the serial and the timers."""
-    at = _OFFSET.unpack_from(data, HEAD.size)[0] + _APEX_HEAD_OCTETS
+    at = _OFFSET.unpack_from(data, HEAD.size)[0] + _APEX_HEAD_BYTES
     return int(at + _SET.size + _SET.unpack_from(data, at)[3])
 
 
 # --- Reading a packed zone --------------------------------------------------------------------
 
 
-class PackedSets(Described):
+class PackedSets(IndexedRRsets):
     """The RRsets of a packed zone by owner, without the SOA, decoded on access."""
 
     __slots__ = ("data",)
@@ -213,7 +213,7 @@ class PackedNames(Set[Prefix]):
 def contents_of(data: bytes) -> Contents:
     """Return the contents of a packed zone; only the SOA is decoded now, the rest on access."""
     flags, end = data[0], soa_end(data)
-    start = _OFFSET.unpack_from(data, HEAD.size)[0] + _APEX_HEAD_OCTETS
+    start = _OFFSET.unpack_from(data, HEAD.size)[0] + _APEX_HEAD_BYTES
     rdata = data[start + _SET.size + 2 : end]
     mname_end = next(at for at in suffix_offsets(rdata) if not rdata[at]) + 1
     serial, refresh, retry, expire, minimum = _TIMERS.unpack(rdata[-_TIMERS.size :])
@@ -248,7 +248,7 @@ def trailer_contains(data: bytes, text: bytes) -> bool:
     return data.find(text, HEAD.unpack_from(data)[3]) >= 0
 
 
-def whole_of(data: bytes) -> Whole:
+def whole_of(data: bytes) -> HostedZoneInfo:
     """Decode a packed zone's trailer: its profile, its file, and the RRsets that were replaced."""
     profile, at = _text_at(data, HEAD.unpack_from(data)[3])
     file, at = _text_at(data, at)
@@ -257,7 +257,7 @@ def whole_of(data: bytes) -> Whole:
         owner = data[at + 1 : at + 1 + data[at]]
         rrset, at = _set_at(data, at + 1 + data[at])
         covered[owner, rrset.rrtype] = rrset
-    return Whole(profile, file, covered)
+    return HostedZoneInfo(profile, file, covered)
 
 
 def differing_sets(one: bytes, other: bytes) -> tuple[Sets, Sets]:
@@ -314,9 +314,9 @@ def _sets_at(data: bytes, at: int) -> dict[int, RRset]:
 
 
 def _set_at(data: bytes, at: int) -> tuple[RRset, int]:
-    rrtype, ttl_seconds, _, octets = _SET.unpack_from(data, at)
+    rrtype, ttl_seconds, _, size_bytes = _SET.unpack_from(data, at)
     at += _SET.size
-    last = at + octets
+    last = at + size_bytes
     rdatas = []
     while at < last:
         end = at + 2 + _SHORT.unpack_from(data, at)[0]

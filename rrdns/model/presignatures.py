@@ -17,10 +17,10 @@ from typing import Final
 
 from rrdns.model.names import Name
 
-LAYOUT_OCTETS: Final = 8
-TIMES_OCTETS: Final = 8
-SIGNATURE_OCTETS: Final = 64
-FIRST_SIGNATURE: Final = LAYOUT_OCTETS + TIMES_OCTETS
+LAYOUT_BYTES: Final = 8
+TIMES_BYTES: Final = 8
+SIGNATURE_BYTES: Final = 64
+FIRST_SIGNATURE: Final = LAYOUT_BYTES + TIMES_BYTES
 _UNSIGNED: Final = (1 << 64) - 1
 # Average names per block: the target when blocks are built, and the limit that forces a rebuild.
 _FEW, _MANY = 128, 1024

@@ -113,7 +113,7 @@ class EtcdSettings:
 class ClusterSettings:
     """The section `cluster`; `name` defaults to the machine's host name.
 
-    `tells` is true if this server has a notification channel for alerts.
+    `sends_alerts` is true if this server has a notification channel for alerts.
     """
 
     etcd: EtcdSettings
@@ -121,7 +121,7 @@ class ClusterSettings:
     name: str | None = None
     quorum: Quorum = MAJORITY
     lease_seconds: int = 10
-    tells: bool = False
+    sends_alerts: bool = False
 
 
 @dataclass(frozen=True, slots=True)

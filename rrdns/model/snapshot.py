@@ -60,7 +60,7 @@ class Snapshot:
     - `identity` and `version` are returned in class CH and as NSID, unless they are None.
     - `cookie_secrets` have 16 bytes each. The first signs cookies, and all of them verify cookies.
       If there are none, cookies are ignored.
-    - `tells_states` allows loopback clients to query the states of the nodes.
+    - `exposes_states` allows loopback clients to query the states of the nodes.
 
     DNSSEC:
 
@@ -97,7 +97,7 @@ class Snapshot:
     journals: Mapping[Name, Journal] = field(default_factory=dict)
     feeds: tuple[PrimarySource, ...] = ()
     left_seconds: Callable[[Name], int | None] = field(default=_no_end, compare=False)
-    tells_states: bool = True
+    exposes_states: bool = True
     healths: Mapping[TargetKey, Health] = field(default_factory=dict, compare=False)
     overrides: Mapping[tuple[str, str | None], Override] = field(
         default_factory=dict, compare=False

@@ -13,8 +13,8 @@ _EVERYWHERE = (IPv4Network("0.0.0.0/0"), IPv6Network("::/0"))
 
 # RFC 7208, section 4.6.4: a receiver gives up after 10 DNS lookups, or after more than two lookups
 # that return no record.
-MOST_LOOKUPS: Final = 10
-MOST_VOID_LOOKUPS: Final = 2
+MAX_LOOKUPS: Final = 10
+MAX_VOID_LOOKUPS: Final = 2
 # The record type that each mechanism queries. `ptr` is absent: its query depends on the sender.
 _QUERIED_TYPES = {"include": TXT, "a": A, "mx": MX, "exists": A}
 # Also matches SPF records mangled by pasting into a web form: with quotes, or a missing space.

@@ -5,7 +5,7 @@ import re
 _UTF_8_MARK = b"\xef\xbb\xbf"
 _UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
 _UTF_32_MARKS = (b"\xff\xfe\0\0", b"\0\0\xfe\xff")
-_FIRST_OCTETS = 8
+_FIRST_BYTES = 8
 # Spreadsheet error values such as #N/A, in English, German and French.
 _FAILED_CELL = re.compile(
     rb"#(?:N/?A|NV|NAME\?|NOM\?|REF!|BEZUG!|VALUE!|WERT!|VALEUR!|NULL!|DIV/0!)\s*(?:[,;|]|$)"
@@ -67,11 +67,11 @@ def _utf_16(data: bytes) -> str | None:
     if data.startswith(_UTF_16_MARKS):
         return "utf-16"
     # Without a byte-order mark, recognize UTF-16 by a NUL in every other byte at the start.
-    first = data[:_FIRST_OCTETS]
-    if len(first) == _FIRST_OCTETS and first.count(0) == _FIRST_OCTETS // 2:
+    first = data[:_FIRST_BYTES]
+    if len(first) == _FIRST_BYTES and first.count(0) == _FIRST_BYTES // 2:
         return {0: "utf-16-be", 1: "utf-16-le"}.get(_side_of_nuls(first))
     return None
 
 
-def _side_of_nuls(octets: bytes) -> int:
-    return 0 if not any(octets[::2]) else 1 if not any(octets[1::2]) else -1
+def _side_of_nuls(data: bytes) -> int:
+    return 0 if not any(data[::2]) else 1 if not any(data[1::2]) else -1

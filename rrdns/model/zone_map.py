@@ -70,8 +70,8 @@ class ZoneMap(Mapping[Name, Zone]):
     ) -> "ZoneMap":
         """Return a copy with the zones of `packed` and `own`, and without those of `drop`."""
         gone = [apex for apex in chain(drop, packed) if apex in self.own]
-        gone_octets = [apex for apex in chain(drop, own) if apex in self.packed]
-        return ZoneMap(self.own.changed(own, gone), self.packed.changed(packed, gone_octets))
+        removed_packed = [apex for apex in chain(drop, own) if apex in self.packed]
+        return ZoneMap(self.own.changed(own, gone), self.packed.changed(packed, removed_packed))
 
 
 def own_zones(zones: Mapping[Name, Zone]) -> Mapping[Name, Zone]:

@@ -67,7 +67,7 @@ class Soa:
         return self.mname + self.rname + (apex if self.rname_in_zone else b"") + numbers
 
 
-class Described(Mapping[Prefix, Mapping[int, RRset]]):
+class IndexedRRsets(Mapping[Prefix, Mapping[int, RRset]]):
     """A mapping of RRsets by owner that has precomputed name sets for `Contents` to use."""
 
     __slots__ = ()
@@ -112,7 +112,7 @@ class Contents:
     @cached_property
     def prefixes(self) -> Set[Prefix]:
         """Every name that exists, empty non-terminals included (RFC 4592, section 2.2)."""
-        if isinstance(self.rrsets, Described):
+        if isinstance(self.rrsets, IndexedRRsets):
             return self.rrsets.names
         return frozenset(
             owner[offset:]
@@ -123,27 +123,27 @@ class Contents:
     @cached_property
     def cuts(self) -> frozenset[Prefix]:
         """The owners of delegations: NS below the apex (RFC 1034, section 4.2)."""
-        if isinstance(self.rrsets, Described):
+        if isinstance(self.rrsets, IndexedRRsets):
             return self.rrsets.cuts
         return frozenset(owner for owner, types in self.rrsets.items() if owner and 2 in types)
 
     @cached_property
     def redirections(self) -> frozenset[Prefix]:
         """The owners of DNAME: every name below them is redirected (RFC 6672, section 2)."""
-        if isinstance(self.rrsets, Described):
+        if isinstance(self.rrsets, IndexedRRsets):
             return self.rrsets.redirections
         return frozenset(owner for owner, types in self.rrsets.items() if 39 in types)
 
     @cached_property
     def has_wildcards(self) -> bool:
         """Whether any owner starts with the asterisk label (RFC 4592, section 2.1.1)."""
-        if isinstance(self.rrsets, Described):
+        if isinstance(self.rrsets, IndexedRRsets):
             return self.rrsets.has_wildcards
         return any(prefix.startswith(WILDCARD) for prefix in self.prefixes)
 
 
 @dataclass(frozen=True, slots=True)
-class Whole:
+class HostedZoneInfo:
     """Describes how a hosted zone was merged from the customer's zone file and a profile.
 
     - `file` is the zone file's name, for messages.
@@ -167,7 +167,7 @@ class Zone:
 
     apex: Name
     contents: Contents
-    whole: Whole | None = None
+    whole: HostedZoneInfo | None = None
 
 
 @dataclass(frozen=True, slots=True)

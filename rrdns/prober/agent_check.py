@@ -42,7 +42,7 @@ class AgentReport:
     line: str = ""
 
 
-async def ask_agent(
+async def query_agent(
     address: str, port: int, *, timeout_seconds: float = 5.0, source_address: str | None = None
 ) -> AgentReport:
     """Return the report of the agent at an IP address. Raises nothing but CancelledError."""

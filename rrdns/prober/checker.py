@@ -17,7 +17,7 @@ from contextlib import suppress
 
 from rrdns.health.state import TargetState
 from rrdns.model.targets import CheckKind, Reason, TargetKey
-from rrdns.prober.messages import Channel, Hurry, Line, Report, Watch
+from rrdns.prober.messages import Channel, Line, ProbeNow, Report, Watch
 from rrdns.prober.scheduler import Scheduler
 from rrdns.prober.slow_checks import MAX_COMMANDS
 from rrdns.process.descriptors import allow
@@ -27,11 +27,11 @@ _REPORT_SECONDS = 0.5
 _REST_SECONDS = 0.02
 # Pause after reporting a state change. If both processes share a CPU core, finishing the probe
 # would otherwise preempt the server while it publishes the change.
-_GIVE_WAY_SECONDS = 0.002
+_YIELD_SECONDS = 0.002
 # The checker pauses after a state change at most once per this interval. The server batches further
 # changes, so they are not urgent.
 _CALM_SECONDS = 0.1
-_MOST_LINES = 1000
+_MAX_LINES = 1000
 # File descriptors reserved for the channel, the event loop and name resolution.
 _OTHER_FILES = 32
 # File descriptors per running command check: its pipes and its process handle.
@@ -47,7 +47,7 @@ class Checker:
         self._scheduler = Scheduler(
             concurrency=1, on_change=self._report_change, on_news=self._report_first
         )
-        self._lines: deque[logging.LogRecord] = deque(maxlen=_MOST_LINES)
+        self._lines: deque[logging.LogRecord] = deque(maxlen=_MAX_LINES)
         self._reported: dict[TargetKey, TargetState] = {}
         self._counted: dict[tuple[TargetKey, Reason], int] = {}
         self._voided = 0
@@ -64,9 +64,9 @@ class Checker:
                     await self.ended.wait()
         await self._scheduler.close()
 
-    def _take(self, request: Watch | Hurry) -> None:
-        if isinstance(request, Hurry):
-            self._scheduler.hurry(request.target)
+    def _take(self, request: Watch | ProbeNow) -> None:
+        if isinstance(request, ProbeNow):
+            self._scheduler.probe_now(request.target)
             return
         logging.getLogger().setLevel(request.level)
         if request.user is not None:
@@ -87,7 +87,7 @@ class Checker:
         self._report_first(key, state)
         if (now := time.monotonic()) >= self._calm_at:
             self._calm_at = now + _CALM_SECONDS
-            time.sleep(_GIVE_WAY_SECONDS)
+            time.sleep(_YIELD_SECONDS)
 
     def _report_first(self, key: TargetKey, state: TargetState) -> None:
         """Send one target's new state at once, and schedule a full report shortly afterwards.

@@ -21,7 +21,7 @@ from rrdns.health.state import TargetState, health, lapse, new_state, unprobed_s
 from rrdns.health.watched import is_probed
 from rrdns.model.snapshot import Unfit
 from rrdns.model.targets import Health, Reason, Target, TargetKey, Verdict
-from rrdns.prober.messages import Hurry, Line, Report, Watch
+from rrdns.prober.messages import Line, ProbeNow, Report, Watch
 from rrdns.prober.reports import Reports
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
 from rrdns.process.tasks import Tasks
@@ -29,12 +29,12 @@ from rrdns.process.threads import run_in_thread
 
 _log = logging.getLogger("rrdns.health")
 
-_LOOK_SECONDS = 1.0
+_POLL_SECONDS = 1.0
 # The checker is restarted after this many watchdog ticks without a report. Count ticks instead of
 # elapsed time, because this process may have been suspended.
-_SILENT_LOOKS = 6
+_SILENT_POLLS = 6
 # A new checker gets more time for its first report, because the machine may be overloaded.
-_STARTING_LOOKS = 60
+_STARTING_POLLS = 60
 _AGAIN_SECONDS = 1.0
 
 # Receives new states and failed checks; returns whether the DNS answers must be recomputed.
@@ -72,7 +72,7 @@ class Checks:
         self._reports = Reports(self._take, self._lost, self._publish_late)
         self._published_late: Mapping[TargetKey, Health] = {}
         self._troubles: tuple[str, ...] = ()
-        self._silent_looks = 0
+        self._silent_polls = 0
         self._reported = False
         self._closing = False
         self._all_judged = asyncio.Event()
@@ -141,9 +141,9 @@ class Checks:
         self._watch = request
         self._reports.send(replace(request, states=heirs))
 
-    def hurry(self, target: TargetKey) -> None:
+    def probe_now(self, target: TargetKey) -> None:
         """Ask the checker to probe a target immediately."""
-        self._reports.send(Hurry(target))
+        self._reports.send(ProbeNow(target))
 
     def restore(self, states: Mapping[TargetKey, TargetState]) -> None:
         """Set the states from before a restart; to be called before `start`."""
@@ -172,7 +172,7 @@ class Checks:
         self._process = self._spawn()
         self._reports.start()
         await self._connect()
-        self._look_later()
+        self._schedule_poll()
 
     async def close(self) -> None:
         """Stop the checker process."""
@@ -185,7 +185,7 @@ class Checks:
 
     async def _connect(self) -> None:
         await self._reports.connect(self._process.channel)
-        self._silent_looks = 0
+        self._silent_polls = 0
         self._reports.send(replace(self._watch, states=self.states))
 
     def _lost(self) -> None:
@@ -222,7 +222,7 @@ class Checks:
 
     def _take(self, report: Report) -> None:
         self._published_late = {}
-        self._silent_looks = 0
+        self._silent_polls = 0
         if not self._reported:
             self._reported = True
             _log.info("event=checker pid=%d", self._process.pid)
@@ -265,17 +265,17 @@ class Checks:
 
     # --- detecting a checker that has stopped reporting -----------------------------------------
 
-    def _look_later(self) -> None:
-        self._timer = asyncio.get_running_loop().call_later(_LOOK_SECONDS, self._look)
+    def _schedule_poll(self) -> None:
+        self._timer = asyncio.get_running_loop().call_later(_POLL_SECONDS, self._poll)
 
-    def _look(self) -> None:
-        self._look_later()
+    def _poll(self) -> None:
+        self._schedule_poll()
         self._reports.note_life()
-        self._silent_looks += 1
-        if self._silent_looks < _SILENT_LOOKS:
+        self._silent_polls += 1
+        if self._silent_polls < _SILENT_POLLS:
             return
-        patience = _SILENT_LOOKS if self._reported else _STARTING_LOOKS
-        if self._silent_looks == patience and self._reports.is_connected:
+        patience = _SILENT_POLLS if self._reported else _STARTING_POLLS
+        if self._silent_polls == patience and self._reports.is_connected:
             _log.error("event=checker_silent pid=%d", self._process.pid)
             self._reports.cut()
         self._enter(dict(self._lapsed(time.monotonic())))

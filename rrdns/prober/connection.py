@@ -18,8 +18,8 @@ from rrdns.model.targets import Target
 from rrdns.prober.local_firewall import is_held_back, keep_errors, refusal
 from rrdns.smtp.proxy_protocol import End
 
-_READ_OCTETS: Final = 16 * 1024
-_UNDER_WAY: Final = frozenset({errno.EINPROGRESS, errno.EINTR})
+_READ_BYTES: Final = 16 * 1024
+_IN_PROGRESS: Final = frozenset({errno.EINPROGRESS, errno.EINTR})
 # Makes Linux choose the source port at connect() instead of bind(), so that connections to
 # different targets can share a port and the ports do not run out.
 _IP_BIND_ADDRESS_NO_PORT: Final = 24
@@ -67,7 +67,7 @@ class Link:
         if family == socket.AF_INET6:
             keep_errors(sock, keep=True)
         error = sock.connect_ex((target.probed, target.settings.port))
-        if error and error not in _UNDER_WAY:
+        if error and error not in _IN_PROGRESS:
             raise _os_error(error)
         self._fd = sock.fileno()
         self._wait_to_write(self._connected)
@@ -192,7 +192,7 @@ class Link:
 
     def _readable(self, sock: socket.socket) -> None:
         try:
-            data = sock.recv(_READ_OCTETS)
+            data = sock.recv(_READ_BYTES)
         except (BlockingIOError, InterruptedError):
             return
         self._on_data(data)

@@ -34,7 +34,7 @@ _SENDERS: Final = {
     socket.AF_INET: slice(_ERROR.size + 4, _ERROR.size + 8),
     socket.AF_INET6: slice(_ERROR.size + 8, _ERROR.size + 24),
 }
-_ERROR_OCTETS: Final = 512
+_ERROR_BYTES: Final = 512
 # Origin, type and code of ICMP and ICMPv6 "host unreachable". The local kernel also generates these
 # when ARP or neighbor discovery fails, so they do not prove a local firewall.
 _NOBODY_THERE: Final = frozenset({(2, 3, 1), (3, 1, 3)})
@@ -71,8 +71,8 @@ def is_held_back(sock: socket.socket) -> bool:
         return False
     if len(info) < _INFO.size:
         return False
-    state, under_way, tried = _INFO.unpack(info)
-    return bool(state == _SYN_SENT and tried and not under_way)
+    state, in_progress, tried = _INFO.unpack(info)
+    return bool(state == _SYN_SENT and tried and not in_progress)
 
 
 def keep_errors(sock: socket.socket, *, keep: bool) -> None:
@@ -94,7 +94,7 @@ def refusal(sock: socket.socket, number: int, peer: tuple[str, int]) -> OSError:
     if sys.platform != "linux":
         return error
     with suppress(OSError, struct.error, ValueError):
-        _, ((_, _, queued_error), *_), *_ = sock.recvmsg(0, _ERROR_OCTETS, socket.MSG_ERRQUEUE)
+        _, ((_, _, queued_error), *_), *_ = sock.recvmsg(0, _ERROR_BYTES, socket.MSG_ERRQUEUE)
         sender = socket.inet_ntop(sock.family, queued_error[_SENDERS[sock.family]])
         is_vague = _ERROR.unpack_from(queued_error) in _NOBODY_THERE
         if is_local(sender) and (not is_vague or _is_refused_here(peer)):
@@ -117,5 +117,5 @@ def _is_refused_here(peer: tuple[str, int]) -> bool:
         sock.connect_ex(peer)
         if _NUMBERS.unpack(sock.getsockopt(socket.SOL_SOCKET, _MEMINFO, _NUMBERS.size))[8]:
             return True
-        return bool(sock.recvmsg(0, _ERROR_OCTETS, socket.MSG_ERRQUEUE)[1])
+        return bool(sock.recvmsg(0, _ERROR_BYTES, socket.MSG_ERRQUEUE)[1])
     return False

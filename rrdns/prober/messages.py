@@ -21,7 +21,7 @@ from rrdns.model import targets
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Target, TargetKey, Verdict
 
 _LENGTH: Final = struct.Struct("!I")
-_MOST_OCTETS: Final = 256 * 1024 * 1024
+_MAX_BYTES: Final = 256 * 1024 * 1024
 
 # The slow-check states last transmitted for each target, so that unchanged ones can be omitted.
 _SlowStates = dict[TargetKey, Mapping[CheckKind, CheckState]]
@@ -47,7 +47,7 @@ class Watch:
 
 
 @dataclass(frozen=True, slots=True)
-class Hurry:
+class ProbeNow:
     """The server's request: check this target now, because another server saw it fail."""
 
     target: TargetKey
@@ -99,7 +99,7 @@ class Channel(asyncio.Protocol):
         """Whether the channel is connected and its write buffer is empty."""
         return self._transport is not None and not self._transport.get_write_buffer_size()
 
-    def send(self, message: Watch | Hurry | Report) -> None:
+    def send(self, message: Watch | ProbeNow | Report) -> None:
         """Send a message; never blocks."""
         if self._transport is not None:
             plain = _plain(message, self._slow) if type(message) is Report else message
@@ -123,7 +123,7 @@ class Channel(asyncio.Protocol):
         while len(received) >= _LENGTH.size:
             [size] = _LENGTH.unpack_from(received)
             end = _LENGTH.size + size
-            if size > _MOST_OCTETS:
+            if size > _MAX_BYTES:
                 self.close()
                 return
             if len(received) < end:

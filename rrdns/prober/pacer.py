@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
-from rrdns.health.schedule import Agenda
+from rrdns.health.schedule import ProbeSchedule
 from rrdns.model.targets import TargetKey
 
 # Yield to the event loop after starting this many probes, which takes a few milliseconds.
@@ -57,7 +57,7 @@ class Pacer:
         concurrency: int,
         clock: Callable[[], float],
     ) -> None:
-        self.agenda: Agenda[TargetKey] = Agenda()
+        self.agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
         self._work = work
         self._on_end = on_end
         self.concurrency = concurrency

@@ -16,13 +16,13 @@ from rrdns.model.targets import Check, ProbeResult, ProxyProtocol, Reason, Targe
 from rrdns.prober.connection import Link
 from rrdns.smtp.dialogue import (
     Dialogue,
+    DialogueResult,
     Event,
     Finished,
     Handshake,
-    Judged,
-    Received,
-    Secured,
+    ReceivedLine,
     Send,
+    TlsEstablished,
 )
 from rrdns.smtp.proxy_protocol import End, header
 
@@ -127,7 +127,7 @@ class _Probe:
 
     async def run(self) -> ProbeResult:
         settings = self._settings
-        self._say("*", f"connecting to {self._target.probed} port {settings.port}")
+        self._transcribe("*", f"connecting to {self._target.probed} port {settings.port}")
         try:
             if settings.check is Check.STARTTLS:
                 self._tls = await asyncio.to_thread(_open_tls, self._target)
@@ -150,7 +150,7 @@ class _Probe:
         if settings.proxy_protocol is not ProxyProtocol.NONE:
             theirs = End(self._target.probed, settings.port)
             self._link.send(header(settings.proxy_protocol, self._link.own_end, theirs))
-            self._say("*", f"PROXY protocol {settings.proxy_protocol}")
+            self._transcribe("*", f"PROXY protocol {settings.proxy_protocol}")
         if settings.check is Check.TCP:
             self._judge(ProbeResult(Reason.OK))
             self._link.close()
@@ -180,12 +180,12 @@ class _Probe:
     def _act(self, events: list[Event]) -> None:
         for event in events:
             match event:
-                case Received():
+                case ReceivedLine():
                     if self._transcript is not None:
-                        self._say("<", event.text)
-                case Judged(result, detail):
+                        self._transcribe("<", event.text)
+                case DialogueResult(result, detail):
                     if detail:
-                        self._say("*", detail)
+                        self._transcribe("*", detail)
                     self._judge(result)
                 case Send(data, summary):
                     self._send(data, summary)
@@ -195,14 +195,14 @@ class _Probe:
                     self._link.compute(partial(_open_tls, self._target), self._start_tls)
                 case Handshake() if self._tls is not None:
                     self._start_tls(self._tls)
-                case Secured():
+                case TlsEstablished():
                     self._learn_session()
                 case Finished():
                     self._finish()
 
     def _send(self, data: bytes, summary: str) -> None:
         if self._transcript is not None:
-            self._say(">", summary or data.decode("ascii").rstrip())
+            self._transcribe(">", summary or data.decode("ascii").rstrip())
         timeout = self._settings.command_timeout_seconds
         if self._result is not None:
             timeout = min(timeout, _QUIT_TIMEOUT_SECONDS)
@@ -214,7 +214,7 @@ class _Probe:
             self._flush_tls()
 
     def _finish(self) -> None:
-        self._say("*", "closing")
+        self._transcribe("*", "closing")
         if self._tls is not None and self._talk is self._tls:
             self._tls.end()
             self._flush_tls()
@@ -226,7 +226,7 @@ class _Probe:
         if self._transcript is not None:
             name = self._target.server_name or "no name"
             verified = "verified" if self._settings.verify else "not verified"
-            self._say("*", f"TLS for {name}, certificates are {verified}")
+            self._transcribe("*", f"TLS for {name}, certificates are {verified}")
         self._enter(self._dialogue.phase, self._settings.command_timeout_seconds)
         self._go_on(self._tls.start(self._dialogue))
 
@@ -243,7 +243,7 @@ class _Probe:
         self._session = self._tls.session()
         if self._session is not None and self._transcript is not None:
             for remark in _remarks(self._session):
-                self._say("*", remark)
+                self._transcribe("*", remark)
 
     def _address_literal(self) -> str:
         address = self._link.own_end.address
@@ -268,13 +268,13 @@ class _Probe:
             self._on_verdict(self._result)
 
     def _fail(self, reason: Reason, detail: str) -> None:
-        self._say("*", detail)
+        self._transcribe("*", detail)
         if self._result is None:
             # Keep the error text only for local errors, where it is the only clue to the cause.
             text = detail if reason is Reason.LOCAL else None
             self._judge(ProbeResult(reason, self._phase, None, text))
 
-    def _say(self, direction: Literal["<", ">", "*"], text: str) -> None:
+    def _transcribe(self, direction: Literal["<", ">", "*"], text: str) -> None:
         if self._transcript is not None and len(self._transcript) < _MAX_TRANSCRIPT_LINES:
             seconds = self._clock() - self._started
             self._transcript.append(TranscriptLine(seconds, direction, text))

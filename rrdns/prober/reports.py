@@ -11,15 +11,15 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 
-from rrdns.prober.messages import Channel, Hurry, Report, Watch
+from rrdns.prober.messages import Channel, ProbeNow, Report, Watch
 
 # The size of one read from the checker. With a larger size, malloc would call mmap for each read
 # (see `process/memory.py`), which is ten times slower.
-_READ_OCTETS = 64 * 1024
-_LOOK_SECONDS = 0.5
+_READ_BYTES = 64 * 1024
+_POLL_SECONDS = 0.5
 # The event loop counts as hung after this many watchdog ticks without its heartbeat, which is due
 # every second. Count ticks instead of elapsed time, because the process may have been suspended.
-_PATIENT_LOOKS = 3
+_PATIENT_POLLS = 3
 
 
 class Reports:
@@ -44,7 +44,7 @@ class Reports:
         self._channel: Channel | None = None
         self._reader: socket.socket | None = None
         self._reading = threading.Lock()
-        self._looks = 0
+        self._polls = 0
         self._ended = threading.Event()
 
     def start(self) -> None:
@@ -73,7 +73,7 @@ class Reports:
         """Whether a checker process is connected."""
         return self._channel is not None
 
-    def send(self, request: Watch | Hurry) -> None:
+    def send(self, request: Watch | ProbeNow) -> None:
         """Send a request to the checker process; do nothing if none is connected."""
         if self._channel is not None:
             self._channel.send(request)
@@ -85,7 +85,7 @@ class Reports:
 
     def note_life(self) -> None:
         """Record a heartbeat of the event loop, which resets the watchdog."""
-        self._looks = 0
+        self._polls = 0
 
     def _read_on(self) -> None:
         self.note_life()
@@ -107,7 +107,7 @@ class Reports:
             if self._reader is None or self._channel is None:
                 return True
             try:
-                data = self._reader.recv(_READ_OCTETS)
+                data = self._reader.recv(_READ_BYTES)
             except BlockingIOError:
                 # The event loop and the watchdog thread both read here, and the other one got the
                 # data first.
@@ -126,9 +126,9 @@ class Reports:
         self._on_lost()
 
     def _stand_by(self, loop: asyncio.AbstractEventLoop) -> None:
-        while not self._ended.wait(_LOOK_SECONDS):
-            self._looks += 1
-            if self._looks > _PATIENT_LOOKS:
+        while not self._ended.wait(_POLL_SECONDS):
+            self._polls += 1
+            if self._polls > _PATIENT_POLLS:
                 with suppress(Exception):
                     self._read()
                 if self.waiting:

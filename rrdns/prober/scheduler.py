@@ -1,7 +1,7 @@
 """The scheduler: starts probes, processes their results, and owns the state of every target.
 
-Everything runs on one event loop. `Pacer` starts the probes on time, and `Pulse` detects stalls of
-the loop. A failure that such a stall may have caused is discarded ("void").
+Everything runs on one event loop. `Pacer` starts the probes on time, and `StallDetector` detects
+stalls of the loop. A failure that such a stall may have caused is discarded ("void").
 """
 
 import asyncio
@@ -16,10 +16,10 @@ from typing import Final
 from rrdns.health.combined import cautions, configured, step_slow
 from rrdns.health.event_counts import Tally
 from rrdns.health.events import describe_change, describe_fits, describe_result, describe_warning
-from rrdns.health.lateness import BEAT_SECONDS, Pulse, excuses
+from rrdns.health.lateness import BEAT_SECONDS, StallDetector, excuses
 from rrdns.health.state import TargetState, health, new_state, next_interval_seconds, step
 from rrdns.health.votes import is_news
-from rrdns.health.watched import Passed, Watched, is_probed, watch
+from rrdns.health.watched import Passed, WatchedTarget, is_probed, watch
 from rrdns.model.targets import (
     Caution,
     CheckKind,
@@ -43,7 +43,7 @@ _JITTER: Final = 0.1
 # The first probes start at this spacing, but all within a second, so that startup stays fast.
 _SPREAD_SECONDS: Final = 0.002
 _SPREAD_STARTS: Final = 500
-_LOOK_SECONDS: Final = 1.0
+_POLL_SECONDS: Final = 1.0
 # An event loop stall of at least this length is not counted toward the age of verdicts.
 _EXCUSED_STALL_SECONDS: Final = 1.0
 _STOPPED_SECONDS: Final = 5.0
@@ -87,12 +87,12 @@ class Scheduler:
         self._prober = prober
         self._clock = clock
         self._random = random.Random()  # noqa: S311 - spreads load, guards nothing
-        self._watched: dict[TargetKey, Watched] = {}
+        self._watched: dict[TargetKey, WatchedTarget] = {}
         self._healths: dict[TargetKey, Health] = {}
         self._pacer = Pacer(self._probe, self._ended, concurrency=concurrency, clock=clock)
-        self._pulse = Pulse(clock())
+        self._pulse = StallDetector(clock())
         self._timer: asyncio.TimerHandle | None = None
-        self._look_at = self._log_behind_at = float("-inf")
+        self._sweep_at = self._log_behind_at = float("-inf")
         self._tally = Tally()
         self._host_name = HostName()
         self._hurried: set[TargetKey] = set()
@@ -169,7 +169,7 @@ class Scheduler:
                 self._pacer.plan(key, at, urgent=watched is None)
                 starts += 1
         if self._timer is None:
-            self._pulse = Pulse(now)
+            self._pulse = StallDetector(now)
             self._arm()
 
     def _forget(self, key: TargetKey) -> None:
@@ -190,7 +190,7 @@ class Scheduler:
                 watched.state = configured(state, watched.target.settings, self._clock())
                 self._healths[key] = health(watched.state)
 
-    def hurry(self, key: TargetKey) -> None:
+    def probe_now(self, key: TargetKey) -> None:
         """Probe a target now, because another server saw it fail.
 
         A target that has already failed here keeps its schedule: a second probe right after the
@@ -259,7 +259,7 @@ class Scheduler:
             at = self._pacer.agenda.place(earliest, at, self._random.random())
         self._pacer.plan(run.key, max(at, now), urgent=pace < settings.interval_seconds)
 
-    def _take(self, run: Run, watched: Watched, result: ProbeResult) -> bool:
+    def _take(self, run: Run, watched: WatchedTarget, result: ProbeResult) -> bool:
         """Apply a probe result to the target's state; return False if it was discarded."""
         key, now = run.key, self._clock()
         if logger.isEnabledFor(logging.DEBUG):
@@ -305,7 +305,7 @@ class Scheduler:
             self._on_news(key, state)
         self._log_warnings(key, watched)
 
-    def _log_warnings(self, key: TargetKey, watched: Watched) -> None:
+    def _log_warnings(self, key: TargetKey, watched: WatchedTarget) -> None:
         """Log each health check warning of a target that has just appeared or cleared."""
         if watched.state.fast_verdict is Verdict.DOWN:
             return
@@ -322,12 +322,12 @@ class Scheduler:
         if warnings:
             self._warned[key] = set(warnings)
 
-    def _count(self, key: TargetKey, watched: Watched, reason: Reason) -> None:
+    def _count(self, key: TargetKey, watched: WatchedTarget, reason: Reason) -> None:
         self.failures[key, reason] = self.failures.get((key, reason), 0) + 1
         if reason not in watched.failed_by:
             watched.failed_by += (reason,)
 
-    def _enter(self, key: TargetKey, watched: Watched, state: TargetState) -> None:
+    def _enter(self, key: TargetKey, watched: WatchedTarget, state: TargetState) -> None:
         """Store a target's new state, and report what has changed."""
         before, watched.state = watched.state, state
         left_or_joined = "" if not (before.fits or state.fits) else describe_fits(before, state)
@@ -364,9 +364,9 @@ class Scheduler:
             self._excuse(stall, now)
         if not stall:
             self._overlap_overdue(now)
-        if now >= self._look_at:
-            self._look_at = now + _LOOK_SECONDS
-            self._look_round(now)
+        if now >= self._sweep_at:
+            self._sweep_at = now + _POLL_SECONDS
+            self._sweep_targets(now)
             if not any(is_probed(watched.target) for watched in self._watched.values()):
                 # Stop the timer while there is nothing to probe, to save CPU.
                 self._disarm()
@@ -388,7 +388,7 @@ class Scheduler:
             # Keep discarding timeouts for a while: the loop must first work off its backlog.
             run.excused_until = now + stall
 
-    def _look_round(self, now: float) -> None:
+    def _sweep_targets(self, now: float) -> None:
         for event, count, example in self._tally.take():
             logger.warning("%s probes=%d %s", event, count, example)
         self._give_up_hung(now)
@@ -418,7 +418,7 @@ class Scheduler:
                 self._pacer.plan(run.key, now)
 
 
-def _log_tlsa(watched: Watched, result: ProbeResult) -> None:
+def _log_tlsa(watched: WatchedTarget, result: ProbeResult) -> None:
     """Log when a certificate starts or stops matching TLSA; `dane: warn` changes no state."""
     hosts = tuple(host for host, matching in result.tlsa if not matching)
     if hosts != watched.tlsa_mismatches:

@@ -14,7 +14,7 @@ from typing import Final
 from rrdns.health.combined import next_slow_seconds
 from rrdns.health.lateness import excuses
 from rrdns.health.transaction import PHASES, judge_transaction
-from rrdns.health.watched import Watched, is_probed
+from rrdns.health.watched import WatchedTarget, is_probed
 from rrdns.model.targets import (
     Caution,
     CheckKind,
@@ -56,7 +56,7 @@ class SlowChecks:
 
     def __init__(
         self,
-        watched: Mapping[TargetKey, Watched],
+        watched: Mapping[TargetKey, WatchedTarget],
         on_outcome: Callable[[TargetKey, CheckKind, Outcome], None],
         *,
         is_late: Callable[[], bool],
@@ -166,11 +166,11 @@ class SlowChecks:
             outcome = Outcome(replace(result, reason=Reason.INCONCLUSIVE), Caution.SLOW, _SLOW_TEXT)
         self._report(run, kind, outcome)
 
-    async def _transact(self, watched: Watched, settings: TransactionSettings) -> ProbeResult:
+    async def _transact(self, watched: WatchedTarget, settings: TransactionSettings) -> ProbeResult:
         helo = watched.target.settings.helo or self._own_name()
         return await probe_transaction(watched.target, settings, helo)
 
-    async def _are_others_slow(self, stalled: Watched) -> bool:
+    async def _are_others_slow(self, stalled: WatchedTarget) -> bool:
         """Return whether other nodes in rotation delay a transaction too, as with a slow DNSBL."""
         others = {
             other.node: (other, settings)
@@ -191,7 +191,7 @@ class SlowChecks:
                 task.cancel()
         return bool(probes)
 
-    async def _delays(self, watched: Watched, settings: TransactionSettings) -> bool:
+    async def _delays(self, watched: WatchedTarget, settings: TransactionSettings) -> bool:
         return _is_slow(await self._transact(watched, settings), settings)
 
 

@@ -17,7 +17,7 @@ from rrdns.model.targets import (
     Target,
     TransactionSettings,
 )
-from rrdns.prober.agent_check import AgentState, ask_agent
+from rrdns.prober.agent_check import AgentState, query_agent
 from rrdns.prober.command_check import CommandRunner, CommandState, expand_arguments
 from rrdns.prober.probe import TranscriptLine, probe
 from rrdns.smtp.dialogue import Dialogue
@@ -102,7 +102,7 @@ async def probe_agent(
     """Ask the node's agent for its report."""
     is_ipv6 = ":" in target.probed
     started = time.monotonic()
-    report = await ask_agent(
+    report = await query_agent(
         target.probed,
         settings.port,
         timeout_seconds=settings.timeout_seconds,

@@ -12,16 +12,16 @@ from typing import Any, Final
 
 from rrdns.model.targets import TlsSession
 from rrdns.smtp.certificates import read_chain
-from rrdns.smtp.dialogue import MAX_REPLY_OCTETS, Dialogue, Event, Secured
+from rrdns.smtp.dialogue import MAX_REPLY_BYTES, Dialogue, Event, TlsEstablished
 
 # The size limit of one SMTP reply, including TLS overhead.
-MAX_OCTETS: Final = 4 * MAX_REPLY_OCTETS
+MAX_BYTES: Final = 4 * MAX_REPLY_BYTES
 # The size limit of a TLS handshake: large enough for a node's list of accepted CAs (15 to 20 KB),
 # and small enough to limit the CPU time spent on its certificates.
-MAX_HANDSHAKE_OCTETS: Final = 32 * 1024
+MAX_HANDSHAKE_BYTES: Final = 32 * 1024
 # X509_V_ERR_HOSTNAME_MISMATCH of OpenSSL.
 _OTHER_NAME: Final = 62
-_READ_OCTETS: Final = 16 * 1024
+_READ_BYTES: Final = 16 * 1024
 _DER: Final = 2
 # Finite-field Diffie-Hellman is excluded: the node could choose parameters that are very slow.
 _STRONG: Final = "DEFAULT:!kDHE"
@@ -56,7 +56,7 @@ class TlsDialogue:
     def receive(self, data: bytes) -> list[Event]:
         """Process bytes received from the peer; return the events in order."""
         self._octets += len(data)
-        if self._octets > (MAX_OCTETS if self.is_secured else MAX_HANDSHAKE_OCTETS):
+        if self._octets > (MAX_BYTES if self.is_secured else MAX_HANDSHAKE_BYTES):
             return self._dialogue.tls_failed("the peer sent too much")
         self._incoming.write(data)
         return self._go_on()
@@ -106,12 +106,12 @@ class TlsDialogue:
             return self._dialogue.tls_failed(_words(error))
         self.is_secured = True
         self._octets = 0
-        return [Secured(), *self._dialogue.tls_established()]
+        return [TlsEstablished(), *self._dialogue.tls_established()]
 
     def _read(self) -> list[Event]:
         events: list[Event] = []
         try:
-            while plain := self._ssl.read(_READ_OCTETS):
+            while plain := self._ssl.read(_READ_BYTES):
                 events += self._dialogue.receive(plain)
         except ssl.SSLWantReadError:
             return events

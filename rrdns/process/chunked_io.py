@@ -9,18 +9,18 @@ from math import inf
 from typing import BinaryIO
 
 # Reading or writing one chunk of this size takes the kernel about 20 microseconds.
-PIECE_OCTETS = 1 << 17
+PIECE_BYTES = 1 << 17
 
 
 def read_in_pieces(file: BinaryIO, stop_after: float = inf) -> bytes:
     """Read the rest of a file in chunks; stop early after more than `stop_after` bytes."""
     content = BytesIO()
-    while content.tell() <= stop_after and (piece := file.read(PIECE_OCTETS)):
+    while content.tell() <= stop_after and (piece := file.read(PIECE_BYTES)):
         content.write(piece)
     return content.getvalue()
 
 
-def write_in_pieces(file: BinaryIO, octets: bytes | bytearray) -> None:
+def write_in_pieces(file: BinaryIO, data: bytes | bytearray) -> None:
     """Write all data to a file, in chunks."""
-    starts = range(0, len(octets), PIECE_OCTETS)
-    file.writelines(octets[start : start + PIECE_OCTETS] for start in starts)
+    starts = range(0, len(data), PIECE_BYTES)
+    file.writelines(data[start : start + PIECE_BYTES] for start in starts)

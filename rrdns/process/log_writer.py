@@ -10,7 +10,7 @@ import select
 import threading
 from collections import deque
 
-_MAX_WAITING_OCTETS = 1024 * 1024
+_MAX_WAITING_BYTES = 1024 * 1024
 # How long `flush` waits for a slow reader when the process exits.
 _FLUSH_SECONDS = 1.0
 
@@ -36,7 +36,7 @@ class LogWriter(logging.Handler):
             self.handleError(record)
             return
         with self._changed:
-            if self._octets + len(line) > _MAX_WAITING_OCTETS:
+            if self._octets + len(line) > _MAX_WAITING_BYTES:
                 self.dropped += 1
                 self._unreported += 1
                 return

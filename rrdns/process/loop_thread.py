@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Coroutine
 from typing import Any, ParamSpec, TypeVar
 
-from rrdns.process.spare_descriptors import Spare
+from rrdns.process.spare_descriptors import SpareDescriptors
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -20,12 +20,12 @@ class EventLoopThread:
     """An event loop in its own thread; call all methods from the main event loop.
 
     `shed` is called in that thread to close idle connections when file descriptors run out; see
-    `Spare`.
+    `SpareDescriptors`.
     """
 
     def __init__(self, name: str, shed: Callable[[int], None]) -> None:
         self._name = name
-        self._spare = Spare(shed)
+        self._spare = SpareDescriptors(shed)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._is_over = False
 

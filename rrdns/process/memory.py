@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 # The mallopt(3) parameter number, from glibc's malloc.h.
 _M_MMAP_THRESHOLD = -3
-_LARGE_OCTETS = 256 * 1024
+_LARGE_BYTES = 256 * 1024
 _TIMES_BETWEEN = 32
 # The minimum pause after a full garbage collection, as a multiple of its duration.
 _REST_FACTOR = 1000
@@ -25,7 +25,7 @@ def give_back_large_blocks() -> bool:
         set_option = ctypes.CDLL(None).mallopt
     except AttributeError:
         return False
-    return bool(set_option(_M_MMAP_THRESHOLD, _LARGE_OCTETS))
+    return bool(set_option(_M_MMAP_THRESHOLD, _LARGE_BYTES))
 
 
 def give_back_free_pages() -> bool:
@@ -56,7 +56,7 @@ def uncollected() -> Iterator[None]:
         gc.enable()
 
 
-class Settling:
+class GcFreezer:
     """Excludes long-lived objects from garbage collection, now and after each reload."""
 
     def __init__(self) -> None:
@@ -72,12 +72,12 @@ class Settling:
         """
         self._times += 1
         started = time.monotonic()
-        looks_at_all = self._times >= _TIMES_BETWEEN and started >= self._rested_at
-        if looks_at_all:
+        is_full_collection = self._times >= _TIMES_BETWEEN and started >= self._rested_at
+        if is_full_collection:
             self._times = 0
             gc.unfreeze()
         gc.collect()
         gc.freeze()
-        if looks_at_all:
+        if is_full_collection:
             ended = time.monotonic()
             self._rested_at = ended + _REST_FACTOR * (ended - started)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-_FIRST_LINE_OCTETS = 1 << 16
+_FIRST_LINE_BYTES = 1 << 16
 
 
 def why_not_started(words: Sequence[str], error: Exception) -> str:
@@ -21,7 +21,7 @@ def why_not_started(words: Sequence[str], error: Exception) -> str:
         return "its first line must name an interpreter, such as #!/bin/sh"
     if code == errno.ENOENT and program.is_file():
         with suppress(OSError), program.open("rb") as file:
-            if file.readline(_FIRST_LINE_OCTETS).endswith(b"\r\n"):
+            if file.readline(_FIRST_LINE_BYTES).endswith(b"\r\n"):
                 return "it has Windows line endings (CRLF): save it with Unix line endings (LF)"
         return "the interpreter in its first line does not exist"
     return getattr(error, "strerror", None) or str(error)

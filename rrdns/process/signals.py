@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 
-_READ_OCTETS = 64
+_READ_BYTES = 64
 # The signals that stop or reload the server.
 SERVER_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
@@ -51,7 +51,7 @@ def acting_on_signals(
         # Block signals here: this thread reads their numbers from the wakeup socket.
         signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         with ours:
-            while numbers := ours.recv(_READ_OCTETS):
+            while numbers := ours.recv(_READ_BYTES):
                 for number in numbers:
                     if signal.getsignal(number) is _note:
                         hear(number)

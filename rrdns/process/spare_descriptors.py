@@ -17,12 +17,12 @@ from rrdns.process.descriptors import Reserve
 _log = logging.getLogger("rrdns")
 
 _RESERVE = 32
-_LOOK_SECONDS = 1.0
+_POLL_SECONDS = 1.0
 _LOG_AGAIN_SECONDS = 60.0
 _NONE_LEFT = {errno.EMFILE, errno.ENFILE}
 
 
-class Spare:
+class SpareDescriptors:
     """Provides spare descriptors for the event loop that starts it.
 
     `shed` closes a number of idle connections, the longest idle ones first.
@@ -72,7 +72,7 @@ class Spare:
         self._wait()
 
     def _wait(self) -> None:
-        self._timer = asyncio.get_running_loop().call_later(_LOOK_SECONDS, self._retry_reserve)
+        self._timer = asyncio.get_running_loop().call_later(_POLL_SECONDS, self._retry_reserve)
 
     def _retry_reserve(self) -> None:
         if self._reserve.hold():

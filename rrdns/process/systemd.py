@@ -22,7 +22,7 @@ class SystemdNotifier:
             # Kept open, because the watchdog needs messages even if no file descriptor is left.
             self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC)
 
-    def tell(self, state: str) -> None:
+    def send_state(self, state: str) -> None:
         """Send one state, such as ``READY=1``; a failure is only logged."""
         if self._socket is None:
             return

@@ -65,7 +65,7 @@ async def in_background(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs)
     return await run_in_thread(run)
 
 
-class Patience:
+class TimeoutRunner:
     """Runs calls one at a time in a helper thread, with a timeout for each.
 
     After a timeout the thread is abandoned, and the next call gets a new one. Otherwise the thread

@@ -14,7 +14,7 @@ Overrides = Mapping[tuple[str, str | None], Override]
 NO_OVERRIDES: Overrides = MappingProxyType({})
 
 
-class Standing(Enum):
+class Eligibility(Enum):
     """How selection treats an address, given its health state and any override.
 
     - UNVERIFIED: the address has no verdict, and counts as healthy.
@@ -32,11 +32,11 @@ class Standing(Enum):
 
 
 _STANDINGS = {
-    Health.UP: Standing.HEALTHY,
-    Health.UNKNOWN: Standing.UNVERIFIED,
-    Health.PENDING: Standing.PENDING,
-    Health.DOWN: Standing.FAILED,
-    Health.UNFIT: Standing.FAILED,
+    Health.UP: Eligibility.HEALTHY,
+    Health.UNKNOWN: Eligibility.UNVERIFIED,
+    Health.PENDING: Eligibility.PENDING,
+    Health.DOWN: Eligibility.FAILED,
+    Health.UNFIT: Eligibility.FAILED,
 }
 
 
@@ -44,7 +44,7 @@ class Candidate(NamedTuple):
     """A host's member with its state; `checked` is its health before any override applies."""
 
     member: Member
-    standing: Standing
+    standing: Eligibility
     checked: Health
     override: Override | None
     condition: Condition
@@ -63,7 +63,7 @@ class Candidate(NamedTuple):
     @property
     def is_working(self) -> bool:
         """Whether the address is known to accept mail, at least some of the time."""
-        return self.standing is Standing.HEALTHY or self.standing is Standing.FULL
+        return self.standing is Eligibility.HEALTHY or self.standing is Eligibility.FULL
 
 
 def candidate(
@@ -80,9 +80,9 @@ def candidate(
     checked, condition = healths.get(key, Health.UNKNOWN), conditions.get(key, ORDINARY)
     override = overrides.get((member.node, member.role)) or overrides.get((member.node, None))
     if override is not None:
-        standing = Standing.HEALTHY if override.state is Verdict.UP else Standing.DRAINED
+        standing = Eligibility.HEALTHY if override.state is Verdict.UP else Eligibility.DRAINED
     elif checked is Health.DOWN and condition.is_draining:
-        standing = Standing.DRAINED
+        standing = Eligibility.DRAINED
     else:
         standing = _STANDINGS[checked]
     return Candidate(member, standing, checked, override, condition)
@@ -105,13 +105,17 @@ def nodes_amid_load(candidates: Iterable[Candidate]) -> set[str]:
 def keep_full(candidates: Sequence[Candidate], amid_load: set[str]) -> list[Candidate]:
     """Return the candidates, marking as FULL (usable) those that fail only with 421 under load."""
     return [
-        each._replace(standing=Standing.FULL) if each.node in amid_load and _is_full(each) else each
+        each._replace(standing=Eligibility.FULL)
+        if each.node in amid_load and _is_full(each)
+        else each
         for each in candidates
     ]
 
 
 def _is_full(one: Candidate) -> bool:
-    return one.standing is Standing.FAILED and one.checked is Health.DOWN and one.condition.is_full
+    return (
+        one.standing is Eligibility.FAILED and one.checked is Health.DOWN and one.condition.is_full
+    )
 
 
 def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> set[str]:
@@ -126,7 +130,7 @@ def nodes_to_hold_out(candidates: Sequence[Candidate], amid_load: set[str]) -> s
     """
     busy = {each.node for each in candidates if each.condition.was_busy}
     needed = amid_load | (busy if len(busy) > 1 else set())
-    nodes = {each.node for each in candidates if each.standing is not Standing.DRAINED}
+    nodes = {each.node for each in candidates if each.standing is not Eligibility.DRAINED}
     flapping = dict.fromkeys(
         each.node
         for each in candidates

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-from rrdns.features.peers.model import OtherServer
+from rrdns.features.peers.model import PeerStatus
 from rrdns.model.abridged import abridged
 from rrdns.model.errors import RrdnsError
 from rrdns.model.hosts import Selection
@@ -75,7 +75,7 @@ class OverrideResult:
     not_kept: str | None
     warnings: tuple[str, ...]
     not_shared: str | None = None
-    unlike: tuple[OtherServer, ...] = ()
+    unlike: tuple[PeerStatus, ...] = ()
     name_servers: tuple[str, ...] = ()
 
 
@@ -261,15 +261,15 @@ def released(overrides: Overrides, old: Config, new: Config) -> Iterator[str]:
     if not any(overrides[place].state is Verdict.DOWN for place in gone):
         return
     members = {member.target.address: member for host in new.hosts() for member in host.members}
-    told = set()
+    reported = set()
     for host in old.hosts():
         for was in host.members:
             held = override_of(overrides, was.node, was.role)
             now = members.get(was.target.address)
-            if held is None or held[0] not in gone or now is None or was.target.address in told:
+            if held is None or held[0] not in gone or now is None or was.target.address in reported:
                 continue
             if held[1].state is Verdict.DOWN and override_of(overrides, now.node, now.role) is None:
-                told.add(was.target.address)
+                reported.add(was.target.address)
                 yield (
                     f"overrides: {was.target.address} is back in DNS, since the override of"
                     f" {place_text(held[0])} no longer matches it; to take it out again, run rrdns"
@@ -286,11 +286,11 @@ def troubles(before: Snapshot, after: Snapshot, nodes: Iterable[str]) -> Iterato
         if not any(choice.member.node in touched for choice in choices):
             continue
         was = before.answers.get(key)
-        if words := _trouble(selection, None if was is None else was.selection):
+        if words := _degradation(selection, None if was is None else was.selection):
             yield f"{to_text(selection.host.name)} {selection.family}: {words}"
 
 
-def _trouble(now: Selection, was: Selection | None) -> str:
+def _degradation(now: Selection, was: Selection | None) -> str:
     words = []
     if now.degraded and not (was is not None and was.degraded):
         words.append("degraded: none of its own addresses is healthy")

@@ -27,7 +27,7 @@ _SENDER_ATTEMPTS = 5
 
 
 @dataclass(frozen=True, slots=True)
-class Orders:
+class AddressOrders:
     """The address orders (`variants`) of one answer, and their rotation positions (`marks`).
 
     `rotation.continuation` uses the marks to resume the rotation after a change.
@@ -39,7 +39,7 @@ class Orders:
 
 def round_robin(
     ring: Sequence[bytes], selected: Collection[bytes], *, start: int, max_answers: int
-) -> Orders:
+) -> AddressOrders:
     """Return the list rotated by one for each order, with at most `max_answers` addresses each.
 
     Each address is listed first once per round. With more than 256 addresses, each step skips some
@@ -60,7 +60,7 @@ def round_robin(
     # neighbouring addresses, so that no address is skipped.
     offsets = [(n - n % stride) * count // size + n % stride for n in range(size)]
     twice = [ring[place] for place in places] * 2
-    return Orders(
+    return AddressOrders(
         tuple(tuple([twice[lead + offset] for offset in offsets]) for lead in leads),
         tuple(places[lead] for lead in leads),
     )
@@ -75,7 +75,7 @@ def _stride(count: int) -> int:
 
 def shuffled(
     ring: Sequence[bytes], selected: Collection[bytes], *, seed: bytes, max_answers: int
-) -> Orders:
+) -> AddressOrders:
     """Return shuffled orders of the addresses in `selected`, with at most `max_answers` each.
 
     In each round, every address is listed first once and appears equally often. A round shuffles
@@ -91,7 +91,7 @@ def shuffled(
                 lead = leads[address]
                 variants.append(tuple((around[lead:] + around[:lead])[:max_answers]))
                 marks.append(turn * ROUND + place)
-    return Orders(tuple(variants), tuple(marks))
+    return AddressOrders(tuple(variants), tuple(marks))
 
 
 def _shuffle(ring: Sequence[bytes], seed: bytes, number: int) -> list[bytes]:
@@ -104,7 +104,7 @@ def _shuffle(ring: Sequence[bytes], seed: bytes, number: int) -> list[bytes]:
 
 def weighted(
     weights: Mapping[bytes, int], selected: Collection[bytes], *, start: int, max_answers: int
-) -> Orders:
+) -> AddressOrders:
     """Return orders that list each selected address first in proportion to its weight.
 
     The keys of `weights` are the distinct addresses of a host. An address with weight 0 is listed
@@ -124,7 +124,7 @@ def weighted(
     cut = start % (len(turns) or 1)
     turns = turns[cut:] + turns[:cut]
     leads = [address for _, address in turns]
-    return Orders(tuple(_fill(around, leads, places)), tuple(mark for mark, _ in turns))
+    return AddressOrders(tuple(_fill(around, leads, places)), tuple(mark for mark, _ in turns))
 
 
 def _shares(weights: Mapping[bytes, int], selected: Sequence[bytes]) -> dict[bytes, int]:

@@ -14,20 +14,22 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 
-from rrdns.selection.policies import MAX_VARIANTS, Orders
+from rrdns.selection.policies import MAX_VARIANTS, AddressOrders
 
 _Answer = tuple[bytes, ...]
 _GOLDEN_SECTION = 0.382
 
 
-def proportional(weights: Mapping[bytes, Fraction], *, start: int, max_answers: int) -> Orders:
+def proportional(
+    weights: Mapping[bytes, Fraction], *, start: int, max_answers: int
+) -> AddressOrders:
     """Return answers that give each address its weight's share of the mail.
 
     If all weights are 0, they count as equal. Shares are exact if 256 answers allow it, and
     otherwise within 1/256. `start` is the number of the first answer.
     """
     if not weights:
-        return Orders((), ())
+        return AddressOrders((), ())
     if not any(weights.values()):
         weights = dict.fromkeys(weights, Fraction(1))
     total = sum(weights.values())
@@ -44,7 +46,7 @@ def proportional(weights: Mapping[bytes, Fraction], *, start: int, max_answers: 
     answers = [tuple(dict.fromkeys(cells[column::columns])) for column in _scattered(columns)]
     answers = list(_with_fair_first(answers))
     cut = start % columns
-    return Orders((*answers[cut:], *answers[:cut]), (*range(cut, columns), *range(cut)))
+    return AddressOrders((*answers[cut:], *answers[:cut]), (*range(cut, columns), *range(cut)))
 
 
 def _scattered(count: int) -> list[int]:

@@ -13,8 +13,8 @@ from rrdns.model.targets import Family, Health, TargetKey
 from rrdns.selection.candidates import (
     NO_OVERRIDES,
     Candidate,
+    Eligibility,
     Overrides,
-    Standing,
     candidate,
     keep_full,
     nodes_amid_load,
@@ -25,7 +25,7 @@ from rrdns.selection.failopen import dead_nodes, most_promising
 __all__ = ["NO_OVERRIDES", "Overrides", "select"]
 
 _FAMILIES = tuple(Family)
-_USABLE = (Standing.HEALTHY, Standing.UNVERIFIED, Standing.FULL)
+_USABLE = (Eligibility.HEALTHY, Eligibility.UNVERIFIED, Eligibility.FULL)
 _HEALTH_TEXT = {
     Health.UP: "healthy",
     Health.UNKNOWN: "unknown, counts as healthy",
@@ -49,7 +49,7 @@ class _Pool(NamedTuple):
     enough: Sequence[Candidate] = ()
     held_out: Sequence[Candidate] = ()
 
-    def of(self, standing: Standing) -> list[Candidate]:
+    def of(self, standing: Eligibility) -> list[Candidate]:
         return [each for each in self.candidates if each.standing is standing]
 
 
@@ -145,11 +145,11 @@ def _pool(
 ) -> _Pool:
     # Pending addresses (new, not yet checked) count only if no other is usable. So a reload that
     # adds dead nodes changes neither the required healthy count nor a fail-open answer.
-    considered = [each for each in candidates if each.standing is not Standing.PENDING]
+    considered = [each for each in candidates if each.standing is not Eligibility.PENDING]
     usable = [each for each in considered if each.standing in _USABLE]
     if not usable:
         considered = list(candidates)
-        usable = [each for each in candidates if each.standing is Standing.PENDING]
+        usable = [each for each in candidates if each.standing is Eligibility.PENDING]
     if uses_weights and any(each.member.weight for each in usable):
         considered = [each for each in considered if each.member.weight]
         usable = [each for each in usable if each.member.weight]
@@ -192,14 +192,14 @@ def _answer(
     if not pool.candidates or not all(map(_cannot_be_checked, enough)):
         return _Answer(enough)
     # Addresses that cannot be checked are returned, but may be dead too: add the failing ones.
-    failing = pool.of(Standing.FAILED)
+    failing = pool.of(Eligibility.FAILED)
     usable = enough or pool.usable
     if not usable and not failing:
         # All of the host's own addresses are drained. They are the last resort, after the
         # fallback's addresses.
-        usable, failing = spare[family].usable, spare[family].of(Standing.FAILED)
+        usable, failing = spare[family].usable, spare[family].of(Eligibility.FAILED)
         if not usable and not failing:
-            failing = pool.of(Standing.DRAINED)
+            failing = pool.of(Eligibility.DRAINED)
     dead = dead_nodes(own[Family.IPV6 if family is Family.IPV4 else Family.IPV4].candidates)
     failing = most_promising(failing, dead, uses_weights=host.policy == Policy.PROPORTIONAL)
     if usable and failing and failing[0].member.tier > min(each.member.tier for each in usable):
@@ -224,7 +224,7 @@ def _is_ipv6_dispensable(ipv4: _Answer, ipv6: _Answer, *, has_alternative: bool)
 
     The reverse never happens: a sender without IPv6 bounces mail for a host without an A record.
     """
-    if all(each.standing is Standing.DRAINED for each in ipv6.chosen):
+    if all(each.standing is Eligibility.DRAINED for each in ipv6.chosen):
         return True
     if ipv4.failopen:
         # Each further address that does not work uses up one of the sender's attempts.
@@ -272,7 +272,7 @@ def _choices(pool: _Pool, chosen: Collection[int], instead: str) -> tuple[Choice
             why += _why_selected(each, is_usable=id(each) in usable)
         else:
             why += _why_left_out(each, instead, is_usable=id(each) in usable)
-        is_full = each.standing is Standing.FULL
+        is_full = each.standing is Eligibility.FULL
         choices.append(
             Choice(each.member, each.health, is_selected, why, each.override, is_full, is_held_out)
         )
@@ -283,20 +283,22 @@ def _state_text(one: Candidate) -> str:
     if (override := one.override) is not None:
         reason = f" ({override.reason})" if override.reason else ""
         return f"{override.state} by an operator's override{reason}"
-    if one.standing is Standing.DRAINED:
+    if one.standing is Eligibility.DRAINED:
         return "drained by its agent"
-    return "full (421)" if one.standing is Standing.FULL else _HEALTH_TEXT[one.checked]
+    return "full (421)" if one.standing is Eligibility.FULL else _HEALTH_TEXT[one.checked]
 
 
 def _why_selected(one: Candidate, *, is_usable: bool) -> str:
-    if one.standing is Standing.DRAINED:
+    if one.standing is Eligibility.DRAINED:
         return ", returned because the host has no other address"
     if not is_usable:
         return ", returned because too few are healthy (fail open)"
-    if one.standing is Standing.FULL:
+    if one.standing is Eligibility.FULL:
         return ", returned because the other nodes are under load, too"
     return (
-        ", returned because no other address is healthy" if one.standing is Standing.PENDING else ""
+        ", returned because no other address is healthy"
+        if one.standing is Eligibility.PENDING
+        else ""
     )
 
 
@@ -305,6 +307,6 @@ def _why_left_out(one: Candidate, instead: str, *, is_usable: bool) -> str:
         return f", but too few addresses are healthy: {instead}"
     if is_usable:
         return ", kept in reserve: a lower tier has enough healthy addresses"
-    if one.standing is Standing.PENDING:
+    if one.standing is Eligibility.PENDING:
         return ", stays out until its first check has a result"
     return ", kept in reserve: its weight is 0" if one.standing in _USABLE else ""

@@ -20,7 +20,7 @@ from rrdns.model.targets import Dane, Family, Health, TargetKey
 from rrdns.model.zone_map import own_zones
 from rrdns.model.zones import Zone
 from rrdns.selection.candidates import candidate
-from rrdns.selection.policies import Orders, round_robin, shuffled, weighted
+from rrdns.selection.policies import AddressOrders, round_robin, shuffled, weighted
 from rrdns.selection.proportional import proportional
 from rrdns.selection.select import NO_OVERRIDES, Overrides, select
 
@@ -112,7 +112,7 @@ def make_snapshot(
         feeds=config.intake.feeds,
         # Behind a local forwarder every client looks like loopback. Operators then disable the
         # loopback exemption, which must also hide health states from those clients.
-        tells_states=config.limits.exempts_loopback,
+        exposes_states=config.limits.exempts_loopback,
         healths=healths,
         overrides=overrides,
         unfit=unfit,
@@ -241,7 +241,7 @@ def _content(selection: Selection) -> tuple[tuple[Member, ...], bool, bool]:
     return selection.selected, selection.by_fallback, selection.one_at_a_time
 
 
-def _orders(selection: Selection, seed: bytes) -> Orders:
+def _orders(selection: Selection, seed: bytes) -> AddressOrders:
     host, max_answers, members = selection.host, selection.max_answers, selection.selected
     if host.policy == Policy.PROPORTIONAL:
         return proportional(_address_weights(members), start=host.rank, max_answers=max_answers)

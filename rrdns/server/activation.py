@@ -12,7 +12,7 @@ from pathlib import Path
 from rrdns.model.errors import StartError
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Family
-from rrdns.server.sockets import Bound, bind_all, prepare_held
+from rrdns.server.sockets import BoundSockets, bind_all, prepare_held
 
 _FIRST_DESCRIPTOR = 3
 _KINDS = {socket.SOCK_DGRAM: "udp", socket.SOCK_STREAM: "tcp"}
@@ -22,7 +22,7 @@ _ADVICE = "make systemd/rrdns.socket and server.listen name the same addresses"
 _log = logging.getLogger("rrdns.server")
 
 
-def open_sockets(endpoints: Sequence[Endpoint], udp_sockets: int) -> list[Bound]:
+def open_sockets(endpoints: Sequence[Endpoint], udp_sockets: int) -> list[BoundSockets]:
     """Return the sockets of the endpoints: those from systemd, or else newly bound ones.
 
     Raises StartError.
@@ -69,7 +69,7 @@ def passed_sockets(environ: MutableMapping[str, str] = os.environ) -> list[socke
 
 def match_sockets(
     endpoints: Sequence[Endpoint], passed: Sequence[socket.socket], udp_sockets: int = 1
-) -> list[Bound]:
+) -> list[BoundSockets]:
     """Match the sockets from systemd to the configured endpoints.
 
     All loops of an endpoint share its one UDP socket. Raises StartError if a socket matches no
@@ -90,7 +90,7 @@ def match_sockets(
         family = Family.IPV6 if ":" in endpoint.address else Family.IPV4
         wildcard = endpoint.address in ("0.0.0.0", "::")  # noqa: S104
         prepare_held(udp, tcp, family, wildcard=wildcard)
-        bound.append(Bound(endpoint, family, wildcard, (udp,) * udp_sockets, tcp, held=True))
+        bound.append(BoundSockets(endpoint, family, wildcard, (udp,) * udp_sockets, tcp, held=True))
     if places:
         shown = ", ".join(f"{kind} {place}" for kind, place in places)
         raise StartError(

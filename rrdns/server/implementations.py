@@ -15,7 +15,7 @@ from rrdns.model.errors import StartError
 from rrdns.model.settings import Limits
 from rrdns.server.loops import Loop
 from rrdns.server.miss_scheduler import MissScheduler
-from rrdns.server.sockets import Bound
+from rrdns.server.sockets import BoundSockets
 from rrdns.server.tcp import TcpServer
 from rrdns.table.table import Table
 
@@ -55,7 +55,7 @@ class PythonKind:
         return TcpServer(limits, PythonExecutor(table, stagger))
 
     def loop(
-        self, udp: socket.socket, bound: Bound, table: Table, limits: Limits, stagger: int
+        self, udp: socket.socket, bound: BoundSockets, table: Table, limits: Limits, stagger: int
     ) -> Loop:
         """Create a Python UDP loop, not yet started."""
         from rrdns.server.udp import UdpLoop
@@ -106,7 +106,9 @@ class NativeKind:
 
         return NativeTcpServer(limits, table, stagger, threads)
 
-    def loop(self, udp: socket.socket, bound: Bound, table: Any, limits: Any, stagger: int) -> Loop:
+    def loop(
+        self, udp: socket.socket, bound: BoundSockets, table: Any, limits: Any, stagger: int
+    ) -> Loop:
         """Create a compiled UDP loop, not yet started."""
         from rrdns.server.native_udp import NativeUdpLoop
 

@@ -81,7 +81,7 @@ class Loop(Protocol):
     def set_limits(self, limits: Any) -> None:
         """Apply new response rate limits."""
 
-    def ask_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Ask the loop to end, without waiting for it."""
 
     def stop(self) -> None:

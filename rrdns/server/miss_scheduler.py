@@ -18,16 +18,16 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 _SLICE_SECONDS = 0.0005
-_LEAST_SECONDS = 0.0002  # a shorter time slice is not worth waking the event loop for
+_MIN_SECONDS = 0.0002  # a shorter time slice is not worth waking the event loop for
 _BURST_SECONDS = 0.002
 _SAMPLE_SECONDS = 0.01
-_LEAST_SHARE = 0.02
+_MIN_SHARE = 0.02
 _LARGEST_SHARE = 0.5
 _MORE_SHARE = 0.01
 _MUCH_WAITING = 0.05
 
 
-class Allowance:
+class CpuBudget:
     """The CPU budget for queries without a precompiled reply; it halves when UDP loops starve.
 
     Otherwise the budget grows slowly.
@@ -62,7 +62,7 @@ class Allowance:
         # Judge by the loop that waited longest for a core: perhaps only one shares a core with this
         # thread.
         if max(shares) >= _MUCH_WAITING:
-            self.share = max(self.share / 2, _LEAST_SHARE)
+            self.share = max(self.share / 2, _MIN_SHARE)
         else:
             self.share = min(self.share + _MORE_SHARE, _LARGEST_SHARE)
 
@@ -72,7 +72,7 @@ class Allowance:
 
     def wait(self) -> float:
         """Return the seconds until the budget allows another slice of work."""
-        return max(0.0, (_LEAST_SECONDS - self._credit) / self.share)
+        return max(0.0, (_MIN_SECONDS - self._credit) / self.share)
 
 
 class Loop(Protocol):
@@ -105,7 +105,7 @@ class MissScheduler:
 
     def __init__(self, loops: Sequence[Loop]) -> None:
         self._loops = loops
-        self._allowance = Allowance(time.monotonic(), self._waited())
+        self._allowance = CpuBudget(time.monotonic(), self._waited())
         self._queue: deque[Loop] = deque()
         self._next: asyncio.TimerHandle | None = None
         for loop in loops:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from rrdns.dns.chaos import PEER_NAME
 from rrdns.dns.lookup import Rotation
 from rrdns.dns.options import Asker, Transport
-from rrdns.dns.query import HEADER_OCTETS, Query, is_self_check, scan
+from rrdns.dns.query import HEADER_BYTES, Query, is_self_check, scan
 from rrdns.dns.responder import failure, respond_to
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import BADVERS, NOERROR, REFUSED, SERVFAIL, type_label
@@ -96,7 +96,7 @@ class Misses:
         self.count += 1
         query = scan(packet)
         if query is None:
-            self.dropped["short" if len(packet) < HEADER_OCTETS else "response"] += 1
+            self.dropped["short" if len(packet) < HEADER_BYTES else "response"] += 1
             return None
         label = type_label(query.rrtype) if query.question else "other"
         asker = Asker(Transport(SLOTS[slot][0]), client, cookie_time)
@@ -213,7 +213,7 @@ class Misses:
     def _note(self, report: "Report", client: bytes) -> None:
         self.transferred[report.kind, report.result] += 1
         if report.result != "ok":
-            self._refusals.tell(report, client)
+            self._refusals.log(report, client)
         if self.on_transfer is not None:
             self.on_transfer(report, client)
 

@@ -19,10 +19,10 @@ MSG_DONTWAIT = 0x40
 MSG_WAITFORONE = 0x10000
 MSG_TRUNC = 0x20
 
-_NAME_OCTETS = 28  # size of sockaddr_in6, the larger of the two address structures
-_CONTROL_OCTETS = 64
+_NAME_BYTES = 28  # size of sockaddr_in6, the larger of the two address structures
+_CONTROL_BYTES = 64
 # The size of a control message header (cmsghdr): 16 bytes on 64-bit systems, 12 on 32-bit ones.
-_CMSGHDR_OCTETS = socket.CMSG_LEN(0)
+_CMSGHDR_BYTES = socket.CMSG_LEN(0)
 
 
 class _IoVec(ctypes.Structure):
@@ -98,21 +98,21 @@ class Batch:
         self._wildcard = wildcard
         self._family = family
         data = ctypes.create_string_buffer(size * DATAGRAM_OCTETS)
-        names = ctypes.create_string_buffer(size * _NAME_OCTETS)
-        controls = ctypes.create_string_buffer(size * _CONTROL_OCTETS)
+        names = ctypes.create_string_buffer(size * _NAME_BYTES)
+        controls = ctypes.create_string_buffer(size * _CONTROL_BYTES)
         vectors = (_IoVec * size)()
         headers = (_MMsgHdr * size)()
         for index in range(size):
             vectors[index].base = ctypes.addressof(data) + index * DATAGRAM_OCTETS
             vectors[index].length = DATAGRAM_OCTETS
             header = headers[index].header
-            header.name = ctypes.addressof(names) + index * _NAME_OCTETS
-            header.name_length = _NAME_OCTETS
+            header.name = ctypes.addressof(names) + index * _NAME_BYTES
+            header.name_length = _NAME_BYTES
             header.vectors = ctypes.addressof(vectors) + index * ctypes.sizeof(_IoVec)
             header.vector_count = 1
             if wildcard:
-                header.control = ctypes.addressof(controls) + index * _CONTROL_OCTETS
-                header.control_length = _CONTROL_OCTETS
+                header.control = ctypes.addressof(controls) + index * _CONTROL_BYTES
+                header.control_length = _CONTROL_BYTES
         # Keep the buffers alive: the raw addresses in the headers are not references.
         self._keep = (data, names, controls, vectors, headers)
         self._headers_at = tuple(ctypes.c_void_p(ctypes.addressof(header)) for header in headers)
@@ -137,8 +137,7 @@ class Batch:
         )
         first, last = (4, 8) if family is Family.IPV4 else (8, 24)
         self.clients = tuple(
-            slice(index * _NAME_OCTETS + first, index * _NAME_OCTETS + last)
-            for index in range(size)
+            slice(index * _NAME_BYTES + first, index * _NAME_BYTES + last) for index in range(size)
         )
 
     def receive(self, descriptor: int, flags: int) -> int:
@@ -187,7 +186,7 @@ class Batch:
             return groups
         controls = self._controls
         for index in range(count):
-            at = index * _CONTROL_OCTETS + _CMSGHDR_OCTETS
+            at = index * _CONTROL_BYTES + _CMSGHDR_BYTES
             # in_pktinfo (interface, source, destination) or in6_pktinfo (address, interface). A
             # link-local address needs its interface.
             if self._family is Family.IPV4:
@@ -203,7 +202,7 @@ class Batch:
     def envelope(self, index: int) -> Envelope:
         """Return a copy of the addresses for the reply to a received datagram."""
         word = index * HEADER_WORDS
-        name, control = index * _NAME_OCTETS, index * _CONTROL_OCTETS
+        name, control = index * _NAME_BYTES, index * _CONTROL_BYTES
         return Envelope(
             self.names[name : name + self.words[word + _NAME_LENGTH_WORD]].tobytes(),
             self._controls[control : control + self.words[word + _CONTROL_LENGTH_WORD]].tobytes(),

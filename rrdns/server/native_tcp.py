@@ -15,11 +15,11 @@ from collections.abc import Sequence
 from rrdns.executor._native import NativeNetworks, NativeTable
 from rrdns.model.settings import Limits
 from rrdns.server._tcp import TcpCore
-from rrdns.server.tcp import CLOSE_SECONDS, Begun, TcpServer
+from rrdns.server.tcp import CLOSE_SECONDS, TcpServer, TransferHandover
 from rrdns.server.threads import LoopThread
 from rrdns.table.table import SLOTS
 
-_LOOK_SECONDS = 0.005
+_POLL_SECONDS = 0.005
 _ACCEPT_AGAIN_SECONDS = 0.05
 
 
@@ -81,7 +81,7 @@ class NativeTcpServer(TcpServer):
         deadline = time.monotonic() + CLOSE_SECONDS
         while self._core.connections and time.monotonic() < deadline:
             if not self.answer_miss():
-                await asyncio.sleep(_LOOK_SECONDS)
+                await asyncio.sleep(_POLL_SECONDS)
         self._core.cut(self._core.connections)
         while self._core.miss() is not None:
             self._core.post(None)
@@ -147,7 +147,7 @@ class NativeTcpServer(TcpServer):
             loop = asyncio.get_running_loop()
 
             def go_on(reply: bytes) -> None:
-                begun = Begun(unsent, reply, iter(()), unread)
+                begun = TransferHandover(unsent, reply, iter(()), unread)
                 loop.call_soon_threadsafe(self.take_over, connection, slot, begun)
 
             answer_later(go_on)
@@ -156,7 +156,7 @@ class NativeTcpServer(TcpServer):
         else:
             descriptor, unsent, unread = self._core.hand_over()
             connection = socket.socket(fileno=descriptor)
-            self.take_over(connection, slot, Begun(unsent, reply, rest, unread))
+            self.take_over(connection, slot, TransferHandover(unsent, reply, rest, unread))
         return True
 
     def sleep(self) -> bool:

@@ -18,7 +18,7 @@ from rrdns.model.targets import Family
 from rrdns.server._loop import LoopCore
 from rrdns.server.misses import Misses
 from rrdns.server.mmsg import Envelope, post_later, set_receive_timeout
-from rrdns.server.sockets import Bound
+from rrdns.server.sockets import BoundSockets
 from rrdns.server.threads import LoopThread
 from rrdns.table.table import SLOTS
 
@@ -46,7 +46,7 @@ class NativeUdpLoop:
     def __init__(
         self,
         udp: socket.socket,
-        bound: Bound,
+        bound: BoundSockets,
         table: NativeTable,
         limits: NativeLimits | None,
         stagger: int = 0,
@@ -89,13 +89,13 @@ class NativeUdpLoop:
         self.executor.limit_to(limits)
         self._take_up()
 
-    def ask_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Ask the loop to end; `stop` waits for it."""
         self._core.stop()
 
     def stop(self) -> None:
         """Answer the queries already received, and return when the loop has ended."""
-        self.ask_to_stop()
+        self.request_stop()
         self._thread.end()
         deadline = time.monotonic() + _DRAIN_SECONDS
         while time.monotonic() < deadline and self.answer_miss():

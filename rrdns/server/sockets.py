@@ -19,12 +19,12 @@ from rrdns.model.targets import Family
 
 _log = logging.getLogger("rrdns.server")
 
-_BUFFER_OCTETS = 4 * 1024 * 1024
+_BUFFER_BYTES = 4 * 1024 * 1024
 _BACKLOG = 511
 # Socket buffer sizes per TCP connection, which the kernel doubles. By default it would use
 # megabytes for a client that sends queries and never reads.
-_QUERIES_OCTETS = 16 * 1024
-_REPLIES_OCTETS = 32 * 1024
+_QUERIES_BYTES = 16 * 1024
+_REPLIES_BYTES = 32 * 1024
 _PORT_ATTEMPTS = 20
 # Socket option numbers of Linux; Python's socket module does not define them all.
 _SO_SNDBUFFORCE = 32
@@ -38,7 +38,7 @@ _ABSENT_FAMILY = {errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL}
 
 
 @dataclass(frozen=True, slots=True)
-class Bound:
+class BoundSockets:
     """The sockets of one endpoint.
 
     - `wildcard` means that they are bound to all addresses of the family.
@@ -58,13 +58,13 @@ class Bound:
             sock.close()
 
 
-def bind_all(endpoints: Sequence[Endpoint], udp_sockets: int = 1) -> list[Bound]:
+def bind_all(endpoints: Sequence[Endpoint], udp_sockets: int = 1) -> list[BoundSockets]:
     """Bind TCP and `udp_sockets` UDP sockets on each endpoint; port 0 means one free port for all.
 
     A default endpoint whose address family this machine lacks is skipped with a warning. Any other
     failure closes all sockets and raises StartError with a one-line remedy.
     """
-    bound: list[Bound] = []
+    bound: list[BoundSockets] = []
     with contextlib.ExitStack() as undo:
         for endpoint in endpoints:
             try:
@@ -82,7 +82,7 @@ def bind_all(endpoints: Sequence[Endpoint], udp_sockets: int = 1) -> list[Bound]
     return bound
 
 
-def _bind_some_port(endpoint: Endpoint, udp_sockets: int) -> Bound:
+def _bind_some_port(endpoint: Endpoint, udp_sockets: int) -> BoundSockets:
     attempts_left = 1 if endpoint.port else _PORT_ATTEMPTS
     while True:
         attempts_left -= 1
@@ -94,7 +94,7 @@ def _bind_some_port(endpoint: Endpoint, udp_sockets: int) -> Bound:
                 raise
 
 
-def _bind(endpoint: Endpoint, udp_sockets: int) -> Bound:
+def _bind(endpoint: Endpoint, udp_sockets: int) -> BoundSockets:
     family = Family.IPV6 if ":" in endpoint.address else Family.IPV4
     with contextlib.ExitStack() as undo:
         tcp = undo.enter_context(_socket(family, socket.SOCK_STREAM))
@@ -113,7 +113,7 @@ def _bind(endpoint: Endpoint, udp_sockets: int) -> Bound:
             udp.bind((endpoint.address, port))
             all_udp.append(udp)
         undo.pop_all()
-    return Bound(Endpoint(endpoint.address, port), family, wildcard, tuple(all_udp), tcp)
+    return BoundSockets(Endpoint(endpoint.address, port), family, wildcard, tuple(all_udp), tcp)
 
 
 def _socket(family: Family, kind: int) -> socket.socket:
@@ -129,8 +129,8 @@ def _socket(family: Family, kind: int) -> socket.socket:
 def _prepare_tcp(tcp: socket.socket) -> None:
     """Set the options that accepted connections inherit from their listening socket."""
     tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    tcp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _QUERIES_OCTETS)
-    tcp.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, _REPLIES_OCTETS)
+    tcp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _QUERIES_BYTES)
+    tcp.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, _REPLIES_BYTES)
 
 
 def _prepare_udp(udp: socket.socket, family: Family, *, wildcard: bool) -> None:
@@ -139,11 +139,11 @@ def _prepare_udp(udp: socket.socket, family: Family, *, wildcard: bool) -> None:
         (_SO_SNDBUFFORCE, socket.SO_SNDBUF),  # the send buffer must hold a whole batch of replies
     ):
         try:
-            udp.setsockopt(socket.SOL_SOCKET, forced, _BUFFER_OCTETS)
+            udp.setsockopt(socket.SOL_SOCKET, forced, _BUFFER_BYTES)
         except OSError:
             # Without CAP_NET_ADMIN the limits are net.core.rmem_max and wmem_max.
-            udp.setsockopt(socket.SOL_SOCKET, asked, _BUFFER_OCTETS)
-    _ask_for_information(udp, family, wildcard=wildcard)
+            udp.setsockopt(socket.SOL_SOCKET, asked, _BUFFER_BYTES)
+    _enable_packet_info(udp, family, wildcard=wildcard)
 
 
 def prepare_held(udp: socket.socket, tcp: socket.socket, family: Family, *, wildcard: bool) -> None:
@@ -151,10 +151,10 @@ def prepare_held(udp: socket.socket, tcp: socket.socket, family: Family, *, wild
     udp.setblocking(False)
     tcp.setblocking(False)
     _prepare_tcp(tcp)
-    _ask_for_information(udp, family, wildcard=wildcard)
+    _enable_packet_info(udp, family, wildcard=wildcard)
 
 
-def _ask_for_information(udp: socket.socket, family: Family, *, wildcard: bool) -> None:
+def _enable_packet_info(udp: socket.socket, family: Family, *, wildcard: bool) -> None:
     if family is Family.IPV6:
         # Replies fit the minimum MTU; a forged "packet too big" must not change how we send.
         udp.setsockopt(socket.IPPROTO_IPV6, _IPV6_MTU_DISCOVER, _IP_PMTUDISC_OMIT)

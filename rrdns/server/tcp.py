@@ -27,18 +27,18 @@ _log = logging.getLogger("rrdns.server")
 
 # The receive buffer is small, so that a pipelining client gets about 100 queries answered before
 # other clients are served.
-_RECEIVE_OCTETS = 4 * 1024
-_LAST_OCTETS = 64 * 1024
-_WRITE_HIGH_OCTETS = 64 * 1024
+_RECEIVE_BYTES = 4 * 1024
+_LAST_BYTES = 64 * 1024
+_WRITE_HIGH_BYTES = 64 * 1024
 _PLANS_A_TURN = 16
 # No valid query is longer; the rest of a longer message is ignored.
-_QUERY_OCTETS = 4096
+_QUERY_BYTES = 4096
 _SWEEP_SECONDS = 1.0
 CLOSE_SECONDS = 1.0
 _prefix = struct.Struct("!H").pack
 
 
-class Begun(NamedTuple):
+class TransferHandover(NamedTuple):
     """A connection in the middle of a transfer, as `TcpServer.take_over` gets it.
 
     The client must get the bytes `unsent`, then the message `first`, then the messages of `rest`.
@@ -65,7 +65,7 @@ class TcpServer:
         self.transfers = Transfers()
         self.misses.is_busy = self.transfers.is_busy
         self.limiter = ConnectionLimiter(limits)
-        self.buffer = memoryview(bytearray(_RECEIVE_OCTETS))
+        self.buffer = memoryview(bytearray(_RECEIVE_BYTES))
         self._servers: list[asyncio.Server] = []
         self.turns = Turns(lambda: self.executor.allow_plans(_PLANS_A_TURN))
         self.executor.allow_plans(_PLANS_A_TURN)
@@ -117,7 +117,7 @@ class TcpServer:
                 await self._sweeper
         # Enlarge the buffer to read all pending queries at once. The event loop needs one iteration
         # to poll and one to read.
-        self.buffer = memoryview(bytearray(_LAST_OCTETS))
+        self.buffer = memoryview(bytearray(_LAST_BYTES))
         await asyncio.sleep(0)
         await asyncio.sleep(0)
         await self.limiter.close(CLOSE_SECONDS)
@@ -128,7 +128,7 @@ class TcpServer:
         self.executor.adopt(table)
         self.misses.adopt(self.executor.table)
 
-    def take_over(self, connection: socket.socket, slot: int, begun: Begun) -> None:
+    def take_over(self, connection: socket.socket, slot: int, begun: TransferHandover) -> None:
         """Take over a connection that was accepted elsewhere and is in the middle of a transfer."""
         loop = asyncio.get_running_loop()
         task = loop.create_task(
@@ -160,7 +160,7 @@ class TcpServer:
 class _Connection(asyncio.BufferedProtocol):
     """One client: reads messages, and writes answers in the order in which they are ready."""
 
-    def __init__(self, server: TcpServer, slot: int, begun: Begun | None = None) -> None:
+    def __init__(self, server: TcpServer, slot: int, begun: TransferHandover | None = None) -> None:
         self._server = server
         self._slot = slot
         self._begun = begun
@@ -177,7 +177,7 @@ class _Connection(asyncio.BufferedProtocol):
         peer = transport.get_extra_info("peername")
         self._address = peer[0].partition("%")[0] if peer else "0.0.0.0"  # noqa: S104
         self._client = ipaddress.ip_address(self._address).packed
-        transport.set_write_buffer_limits(high=_WRITE_HIGH_OCTETS)
+        transport.set_write_buffer_limits(high=_WRITE_HIGH_BYTES)
         if not self._server.limiter.admit(self, self._address):
             transport.abort()
         elif self._begun is not None:
@@ -212,8 +212,8 @@ class _Connection(asyncio.BufferedProtocol):
             if end > len(data):
                 break
             packet = data[start + 2 : end]
-            if len(packet) > _QUERY_OCTETS:
-                packet = packet[:_QUERY_OCTETS]
+            if len(packet) > _QUERY_BYTES:
+                packet = packet[:_QUERY_BYTES]
             try:
                 reply = execute(packet, slot, client)
                 if reply is None:
@@ -239,7 +239,7 @@ class _Connection(asyncio.BufferedProtocol):
             size = len(reply)
             replies += (_prefix(size), reply)
             written += 2 + size
-            if written > _WRITE_HIGH_OCTETS:
+            if written > _WRITE_HIGH_BYTES:
                 self._write(replies)
                 replies, written = [], 0
                 goes_on = self._may_go_on()

@@ -17,11 +17,11 @@ from collections.abc import Iterator
 
 _log = logging.getLogger("rrdns.server")
 
-MOST = 256
+MAX_TRANSFERS = 256
 # The manual advises 50 concurrent transfers for BIND. Allow a few more, because it may start the
 # next one before this server has finished the previous one.
-MOST_OF_A_CLIENT = 64
-_WAITING_OCTETS = 64 * 1024
+MAX_PER_CLIENT = 64
+_WAITING_BYTES = 64 * 1024
 _SO_BUF_LOCK = 72  # Linux 5.14 and later; Python's socket module lacks this constant.
 
 
@@ -63,7 +63,7 @@ class Transfers:
 
     def is_busy(self, client: bytes) -> bool:
         """Return whether the per-client or the global limit on transfers has been reached."""
-        return self._clients.total() >= MOST or self._clients[client] >= MOST_OF_A_CLIENT
+        return self._clients.total() >= MAX_TRANSFERS or self._clients[client] >= MAX_PER_CLIENT
 
     def begin(self, transport: asyncio.Transport, client: bytes, messages: Iterator[bytes]) -> None:
         """Queue a transfer behind the connection's earlier ones; nothing is written yet."""
@@ -118,7 +118,7 @@ class Transfers:
     def _send(self, outgoing: _Outgoing) -> None:
         transport = outgoing.transport
         # Pause while the write buffer is over the limit; `go_on` is called when it has drained.
-        has_space = transport.get_write_buffer_size() <= _WAITING_OCTETS
+        has_space = transport.get_write_buffer_size() <= _WAITING_BYTES
         if not outgoing.streams or transport.is_closing() or not has_space:
             return
         try:

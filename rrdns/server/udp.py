@@ -37,7 +37,7 @@ from rrdns.server.mmsg import (
     post_later,
     set_receive_timeout,
 )
-from rrdns.server.sockets import Bound
+from rrdns.server.sockets import BoundSockets
 from rrdns.table.table import SLOTS, Table
 
 _log = logging.getLogger("rrdns.server")
@@ -71,7 +71,7 @@ class UdpLoop:
     def __init__(
         self,
         udp: socket.socket,
-        bound: Bound,
+        bound: BoundSockets,
         table: Table,
         limits: Limits,
         stagger: int = 0,
@@ -123,7 +123,7 @@ class UdpLoop:
                 limits.all_per_second,
             )
 
-    def ask_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Ask the loop to end; `stop` waits for it."""
         self._stopping = True
         if self._held:
@@ -136,7 +136,7 @@ class UdpLoop:
 
     def stop(self) -> None:
         """Answer the queries already received, and return when the loop has ended."""
-        self.ask_to_stop()
+        self.request_stop()
         if self._thread.is_alive():
             self._thread.join()
 
@@ -167,7 +167,7 @@ class UdpLoop:
             self.misses.adopt(self._table)
             if self._limiter is not None:
                 self._limiter.adopt(self._table)
-        # After the shutdown() in `ask_to_stop`, a receive returns an empty datagram: ignore it.
+        # After the shutdown() in `request_stop`, a receive returns an empty datagram: ignore it.
         received = count > 0 and not (self._stopping and not self._batch.words[LENGTH_WORD])
         if received:
             self.executor.allow_plans(_PLANS_A_TURN)

@@ -20,7 +20,7 @@ from rrdns.store.saver import BackgroundSaver
 
 # Limits on the average copy rate, so that copying uses less than a tenth of a CPU core.
 _FILES_PER_SECOND = 500
-_OCTETS_PER_SECOND = 5_000_000
+_BYTES_PER_SECOND = 5_000_000
 # Startup waits at most this long for the old archive to be verified. The first write always waits
 # for the verification to finish.
 _VERIFY_SECONDS = 0.5
@@ -82,8 +82,10 @@ class AcceptedConfiguration(Component):
             copied = [name for name, found in files.items() if not (found and found.is_listing)]
             # Each save copies every file except the domain lists. Make the pause until the next
             # save proportional to the number and size of those files.
-            octets = sum(each.octets for name, each in files.items() if each and name not in lists)
-            saver.pause_seconds = len(copied) / _FILES_PER_SECOND + octets / _OCTETS_PER_SECOND
+            size_bytes = sum(
+                each.octets for name, each in files.items() if each and name not in lists
+            )
+            saver.pause_seconds = len(copied) / _FILES_PER_SECOND + size_bytes / _BYTES_PER_SECOND
             self._kept = {}
             file.save(
                 config.path, copied, partial(_are_same, files), counts, lists, _absolute(broken)

@@ -4,17 +4,17 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, Stamp, stamp
 from rrdns.config.sources import SourceFile
-from rrdns.features.whole_zones.model import Known
+from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.errors import RrdnsError
 from rrdns.model.texts import in_utf_8
-from rrdns.store.accepted import Accepted, AcceptedFile
+from rrdns.store.accepted import AcceptedArchive, AcceptedFile
 from rrdns.store.lists import kept_list
 
 
-def with_kept_zones(loaded: Loaded) -> Loaded:
+def with_kept_zones(loaded: LoadResult) -> LoadResult:
     """Return the configuration with each broken zone file replaced by its last accepted copy.
 
     The copies are loaded with the current profiles.
@@ -27,9 +27,9 @@ def with_kept_zones(loaded: Loaded) -> Loaded:
     accepted = None if state is None else AcceptedFile(Path(state)).load(path, shown)
     if accepted is None or not accepted.files:
         return loaded
-    known = Known(earlier=replace(loaded.known.earlier, apexes={}, zones={}))
+    known = LoadCache(earlier=replace(loaded.known.earlier, apexes={}, zones={}))
     try:
-        reader = _KeptZones(accepted, shown)
+        reader = _SavedZoneReader(accepted, shown)
         before = load(path, tolerant=True, recall=kept_list, reader=reader, known=known)
     except RrdnsError:
         # Loading with the saved zone copies should not fail, because the same configuration has
@@ -38,10 +38,10 @@ def with_kept_zones(loaded: Loaded) -> Loaded:
     return replace(loaded, config=with_last_good(loaded.config, before.config, broken))
 
 
-class KeptFiles(Reader):
+class SavedFileReader(Reader):
     """Reads the saved copies of the last accepted configuration instead of the real files."""
 
-    def __init__(self, accepted: Accepted) -> None:
+    def __init__(self, accepted: AcceptedArchive) -> None:
         super().__init__()
         self._accepted = accepted
 
@@ -59,13 +59,13 @@ class KeptFiles(Reader):
         return sorted(path for path in self._accepted.files if Path(path).match(wanted))
 
 
-class _KeptZones(KeptFiles):
+class _SavedZoneReader(SavedFileReader):
     """Reads saved copies of the broken zone files, and all other files from disk.
 
     `shown` maps the absolute paths of these zone files to the paths used in messages.
     """
 
-    def __init__(self, accepted: Accepted, shown: Mapping[str, str]) -> None:
+    def __init__(self, accepted: AcceptedArchive, shown: Mapping[str, str]) -> None:
         super().__init__(accepted)
         self._shown = shown
 

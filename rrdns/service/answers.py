@@ -96,7 +96,7 @@ class Answers(Component):
         self._loop_thread.call(self._close_miss_scheduler)
         # Signal all loops before waiting for any: under a flood each takes up to a second to stop.
         for loop in self._loops:
-            loop.ask_to_stop()
+            loop.request_stop()
         await self._loop_thread.run(self._tcp.close())
         for loop in self._loops:
             loop.stop()
@@ -145,11 +145,11 @@ class Answers(Component):
         # TCP goes last: waking its thread may block this one, which would delay the UDP loops.
         self._loop_thread.call(self._tcp.publish, self._table)
 
-    def tell_transfers(self, listener: Callable[["Report", bytes], None]) -> None:
+    def set_transfer_listener(self, listener: Callable[["Report", bytes], None]) -> None:
         """Register a callback that gets each zone transfer's report and packed client address."""
         self._tcp.misses.on_transfer = listener
 
-    def tell_notifies(self, listener: Callable[[Name, bytes, str | None], None]) -> None:
+    def set_notify_listener(self, listener: Callable[[Name, bytes, str | None], None]) -> None:
         """Register a callback for NOTIFY messages; it is called from other threads.
 
         Its arguments are the zone, the sender's packed address, and the reason for ignoring the
@@ -159,7 +159,9 @@ class Answers(Component):
         for loop in self._loops:
             loop.misses.on_notify = listener
 
-    def tell_updates(self, listener: Callable[["Update", Callable[[int], None]], None]) -> None:
+    def set_update_listener(
+        self, listener: Callable[["Update", Callable[[int], None]], None]
+    ) -> None:
         """Register a callback for DNS UPDATE messages; it is called from other threads.
 
         Its arguments are the update and a function that sends the reply, given an RCODE.
@@ -168,7 +170,7 @@ class Answers(Component):
         for loop in self._loops:
             loop.misses.on_update = listener
 
-    def tell_peer_requests(self, handler: PeerHandler | None) -> None:
+    def set_peer_handler(self, handler: PeerHandler | None) -> None:
         """Register the handler for peers' signed TCP requests; it is called from another thread."""
         self._tcp.misses.on_peer_request = handler
 

@@ -12,14 +12,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import read_bytes
 from rrdns.config.lists.shrinking import Counts, lost
-from rrdns.features.whole_zones.model import Known
+from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.errors import Problem, RrdnsError, Severity
 from rrdns.model.settings import DEFAULT_STATE_DIRECTORY, Config
 from rrdns.model.texts import in_utf_8
-from rrdns.service.accepted_zones import KeptFiles, with_kept_zones
+from rrdns.service.accepted_zones import SavedFileReader, with_kept_zones
 from rrdns.store.accepted import AcceptedFile
 from rrdns.store.lists import kept_list
 
@@ -34,14 +34,14 @@ _STATE_DIRECTORY = re.compile(
 )
 
 
-def kept_zones(directory: Path) -> Known:
+def kept_zones(directory: Path) -> LoadCache:
     """Return the whole zones cached in a state directory; called only if `zone_files` is set."""
     from rrdns.features.whole_zones import service
 
     return service.kept_zones(directory)
 
 
-def load_or_recall(path: str) -> Loaded:
+def load_or_recall(path: str) -> LoadResult:
     """Load the configuration at startup, or the last accepted one if it is refused.
 
     A configuration is refused if it is invalid or has lost most of its zones or domains. The load
@@ -63,7 +63,7 @@ def load_or_recall(path: str) -> Loaded:
     return replace(accepted, stale="\n".join(map(str, (*why, *problems))))
 
 
-def lost_since_accepted(path: str, loaded: Loaded) -> tuple[Loaded | None, list[Problem]]:
+def lost_since_accepted(path: str, loaded: LoadResult) -> tuple[LoadResult | None, list[Problem]]:
     """Return the last accepted configuration, and errors if `loaded` has lost too much of it.
 
     The saved zone and domain counts are compared first. If they show no excessive loss, the result
@@ -86,19 +86,21 @@ def last_accepted(config: Config) -> Config | None:
     return None if found is None else found.config
 
 
-def _recall(path: str, directories: Iterable[Path]) -> Loaded | None:
+def _recall(path: str, directories: Iterable[Path]) -> LoadResult | None:
     configuration = str(Path(path).absolute())
     for directory in directories:
         accepted = AcceptedFile(directory).load(configuration)
         if accepted is not None:
             try:
-                loaded = load(path, tolerant=True, recall=kept_list, reader=KeptFiles(accepted))
+                loaded = load(
+                    path, tolerant=True, recall=kept_list, reader=SavedFileReader(accepted)
+                )
             except RrdnsError as error:
                 _log.warning("event=restore_failed directory=%s: %s", directory, error)
                 continue
             # Drop the parse cache. It holds the content of the saved copies under the metadata of
             # the real files, so a reload would not read the real files.
-            loaded = replace(loaded, known=Known())
+            loaded = replace(loaded, known=LoadCache())
             user = _writer(accepted.owner)
             if user is not None:
                 server = replace(loaded.config.server, user=user or loaded.config.server.user)

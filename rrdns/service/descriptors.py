@@ -5,7 +5,7 @@ from contextlib import AsyncExitStack
 
 from rrdns.model.settings import Config
 from rrdns.process.descriptors import Capacity, share
-from rrdns.process.spare_descriptors import Spare
+from rrdns.process.spare_descriptors import SpareDescriptors
 from rrdns.server.implementations import cores
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
@@ -33,7 +33,7 @@ class Descriptors(Component):
     ) -> None:
         self._publisher = publisher
         self._on_capacity = on_capacity
-        self._spare = Spare(shed)
+        self._spare = SpareDescriptors(shed)
         self._wishes: object = None
 
     async def start(self, stack: AsyncExitStack) -> None:

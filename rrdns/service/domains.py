@@ -15,10 +15,10 @@ from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.name_validation import ListChange, read_change
 from rrdns.config.lists.reserved_names import taken_by
 from rrdns.features.domain_sources.model import API
-from rrdns.features.primaries.model import WholeState
+from rrdns.features.primaries.model import HostedZoneState
 from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
-from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
+from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
 from rrdns.model.zones import Profile
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 _NOT_KEPT = "this will not survive a restart: server.state_directory is not in use"
 
 # At most this many warnings are shown for one zone, which may have thousands of skipped records.
-_TOLD = 20
+_MAX_REPORTED = 20
 # The source name that is shown for domains whose whole zone is loaded from a zone file.
 ZONE_FILES = "zone_files"
 
@@ -89,7 +89,7 @@ class Domains:
         more = {source: NO_DOMAINS.changed(zones, ()) for source, zones in found.items()}
         return domains.changed(whole, ()), {**lists, **more}
 
-    def zone(self, name: Name) -> WholeState | None:
+    def zone(self, name: Name) -> HostedZoneState | None:
         """Return the status of a domain's whole zone, or None if it has no whole zone."""
         config = self._publisher.config
         if self.primaries is None:
@@ -99,10 +99,10 @@ class Domains:
         if state is None:
             return None
         known = self._reloads.known
-        told = tuple(f"{each}" for each in known.earlier.warnings.get(state.origin, ()))
-        state = replace(state, remarks=(*told[:_TOLD], *state.remarks))
-        if trouble := self._reloads.broken_zones.get(state.origin):
-            return replace(state, state="broken", trouble=trouble)
+        warning_texts = tuple(f"{each}" for each in known.earlier.warnings.get(state.origin, ()))
+        state = replace(state, remarks=(*warning_texts[:_MAX_REPORTED], *state.remarks))
+        if error_text := self._reloads.broken_zones.get(state.origin):
+            return replace(state, state="broken", trouble=error_text)
         file = known.files.get(state.origin)
         return state if file is None else replace(state, good_at=file.written_at)
 
@@ -126,8 +126,8 @@ class Domains:
         """Add domains with a profile, and return once the change is saved and served.
 
         If the request names no profile and only one exists, that profile is used. Otherwise the
-        default is the profile of the `api` item in `domains`. Raises UnfitChangeError, NoListError,
-        or NotKeptError.
+        default is the profile of the `api` item in `domains`. Raises ConflictingChangeError,
+        NoListError, or NotSavedError.
         """
         self._check_item()
         config = self._publisher.config
@@ -139,13 +139,15 @@ class Domains:
             profile = next(items, "default")
         if profile not in config.profiles:
             listed = ", ".join(config.profiles)
-            raise UnfitChangeError(f"there is no profile {profile}: the profiles are {listed}")
+            raise ConflictingChangeError(
+                f"there is no profile {profile}: the profiles are {listed}"
+            )
         return await self._request(names, profile)
 
     async def remove(self, names: Sequence[str]) -> ListChange:
         """Remove domains from the API's list, and return once that is saved and served.
 
-        Raises NoListError or NotKeptError.
+        Raises NoListError or NotSavedError.
         """
         return await self._request(names, None)
 
@@ -187,7 +189,9 @@ class Domains:
         for request in requests:
             profile = None if request.profile is None else config.profiles.get(request.profile)
             if profile is None and request.profile is not None:
-                raise UnfitChangeError(f"a reload has just removed the profile {request.profile}")
+                raise ConflictingChangeError(
+                    f"a reload has just removed the profile {request.profile}"
+                )
             found.append(read_change(request.names, profile, API, lists, taken, ahead))
             if profile is None and self._domain_lists.left_out:
                 # Also remove listed domains that a configured zone hides, or they would reappear
@@ -202,19 +206,19 @@ class Domains:
         try:
             kept = self._domain_lists.kept_lists.keep_changes(API, changes, changed, config)
         except UnreadableFileError as error:
-            raise NotKeptError(f"nothing was changed: {error.strerror}") from None
+            raise NotSavedError(f"nothing was changed: {error.strerror}") from None
         except OSError as error:
             text = f"nothing was changed: cannot save the list: {error.strerror or error}"
-            raise NotKeptError(text) from None
+            raise NotSavedError(text) from None
         if not kept:
             found = [replace(each, warnings=[*each.warnings, _NOT_KEPT]) for each in found]
         return found, changed
 
 
-def _state_of_zone_file(config: Config, name: Name) -> WholeState | None:
+def _state_of_zone_file(config: Config, name: Name) -> HostedZoneState | None:
     zone = config.zones.get(name)
     if zone is None or zone.whole is None:
         return None
     from rrdns.features.whole_zones.mail_warnings import remarks
 
-    return WholeState(zone.whole.file, "current", remarks=tuple(remarks(zone)))
+    return HostedZoneState(zone.whole.file, "current", remarks=tuple(remarks(zone)))

@@ -14,7 +14,7 @@ _SAMPLES = 5
 Leads = Mapping[tuple[str, str], int]
 
 
-class RecentLeads(Component):
+class RecentFirstAddresses(Component):
     """Samples the counters of first addresses once a minute, and keeps the last five samples."""
 
     def __init__(self, traffic: Callable[[], TrafficCounts]) -> None:

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
 # Startup waits for the first domain lists for at most _SECONDS, the same limit as for the first
 # round of health checks, which runs concurrently. On a busy machine, it waits at least
-# _LEAST_SECONDS beyond the end of that round.
+# _MIN_SECONDS beyond the end of that round.
 _SECONDS = 5.0
-_LEAST_SECONDS = 1.0
+_MIN_SECONDS = 1.0
 
 
 class FirstLists(Component):
@@ -40,18 +40,18 @@ class FirstLists(Component):
     def note(self, source: str) -> None:
         """Record that a source's domain list is available, so that startup need not wait for it."""
         self._had.add(source)
-        self._look()
+        self._poll()
 
     async def start(self, stack: AsyncExitStack) -> None:  # noqa: ARG002 - there is nothing to end
         """Wait until each source without a list has been tried once, for a few seconds at most."""
         self.may_take.set()
-        self._look()
+        self._poll()
         new = [each for name, each in self._sources.items() if name not in self._had]
         with suppress(TimeoutError):
-            async with asyncio.timeout(max(self._until - time.monotonic(), _LEAST_SECONDS)):
+            async with asyncio.timeout(max(self._until - time.monotonic(), _MIN_SECONDS)):
                 await asyncio.gather(*(each.heard.wait() for each in new))
         await asyncio.gather(*(each.tried.wait() for each in new if each.heard.is_set()))
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         if self.may_take.is_set() and self._sources.keys() <= self._had:
             self.were_complete = True

@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from rrdns.config.files.loader import Loaded
+from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists, contested, fitted, followed
 from rrdns.config.lists.list_log import change_text, has_many_changes, read_list, whole_text
 from rrdns.config.lists.name_validation import note_contested, read_texts
@@ -30,7 +30,7 @@ from rrdns.process.threads import in_background
 from rrdns.service.component import Component
 from rrdns.service.first_fetch import FirstLists
 from rrdns.service.publisher import Publisher
-from rrdns.service.saved_lists import KeptLists
+from rrdns.service.saved_lists import SavedLists
 from rrdns.store.lists import ListFiles
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ _AGAIN_SECONDS = 5.0
 _NOTE_SECONDS = 60.0
 
 
-class _Fitted(NamedTuple):
+class _UsableList(NamedTuple):
     """A source's list without the domains that a configuration cannot use.
 
     - `left_out` is the number of unusable domains.
@@ -73,17 +73,17 @@ class DomainLists(Component):
     """
 
     def __init__(
-        self, loaded: Loaded, publisher: Publisher, files: Callable[[], ListFiles | None]
+        self, loaded: LoadResult, publisher: Publisher, files: Callable[[], ListFiles | None]
     ) -> None:
         self.lists: Lists = loaded.lists
         self.changing = asyncio.Lock()
         self.completions: list[Callable[[Config], Config]] = []
-        self._loaded: Loaded | None = loaded
+        self._loaded: LoadResult | None = loaded
         self.held_files = loaded.held_back
         self._held_since = time.time()
         self._publisher = publisher
         self._make_files = files
-        self.kept_lists = KeptLists(None)
+        self.kept_lists = SavedLists(None)
         self._following: dict[str, ListSource] = {}
         self._held: dict[str, DomainMap] = {}
         # The number of domains added through the API that this configuration cannot serve.
@@ -92,7 +92,7 @@ class DomainLists(Component):
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Activate the saved lists and start fetching new ones; `self.first` awaits the fetches."""
-        self.kept_lists = KeptLists(self._make_files(), self._reread_api)
+        self.kept_lists = SavedLists(self._make_files(), self._reread_api)
         stack.push_async_callback(self._close)
         for work in (self._note_good, self._keep_again):
             task = asyncio.create_task(work(), name=work.__name__)
@@ -137,14 +137,14 @@ class DomainLists(Component):
             if text is not None:
                 if not was_unreadable:
                     # An older backup must not remove domains that were acknowledged since.
-                    in_force = await in_background(change_text, self.lists[API], ())
-                    text = text[: text.rfind(b"\n") + 1] + in_force
+                    active_text = await in_background(change_text, self.lists[API], ())
+                    text = text[: text.rfind(b"\n") + 1] + active_text
                 restored = await self._from_text(source, config, text, is_late=False)
                 await self.enter({**self.lists, API: restored.domains})
                 self._note_left_out(restored)
             await self.kept_lists.keep(API, self.lists[API], config)
 
-    def _note_left_out(self, api_list: _Fitted) -> None:
+    def _note_left_out(self, api_list: _UsableList) -> None:
         self.left_out = api_list.left_out
         self.kept_lists.retain_api_text(api_list.text)
 
@@ -190,7 +190,7 @@ class DomainLists(Component):
 
     # --- activating a configuration and its domain files ----------------------------------------
 
-    async def take_over(self, loaded: Loaded, *, accept: bool) -> None:
+    async def take_over(self, loaded: LoadResult, *, accept: bool) -> None:
         """Activate a loaded configuration together with the lists of its sources.
 
         Raises ConfigError if too many zones or domains would be lost, unless `accept` is true.
@@ -229,7 +229,7 @@ class DomainLists(Component):
                 self._held_since = time.time()
             self.held_files = loaded.held_back
             for following in self._following.values():
-                following.look_again()
+                following.recheck()
                 if profiles != config.profiles.keys():
                     # The set of profiles has changed, so fetch the list again: domains that were
                     # rejected for an unknown profile may be valid now.
@@ -246,7 +246,7 @@ class DomainLists(Component):
         before = {each.name: each.digest for each in others if each.name in self.lists}
         return former_lists({**await self.kept_lists.digests(sources), **before}, sources)
 
-    async def _list_for(self, source: Source, config: Config, former: str | None) -> _Fitted:
+    async def _list_for(self, source: Source, config: Config, former: str | None) -> _UsableList:
         """Return a source's existing list, stored under the name `former`; fetch it if missing."""
         taken = _taken(config)
         known = text = None
@@ -265,9 +265,9 @@ class DomainLists(Component):
             left_out = len(known) - len(found)
             if left_out and source.name == API:
                 text = await in_background(b"".join, whole_text(known, source.digest))
-            return _Fitted(found, left_out, known if is_late else None, text)
+            return _UsableList(found, left_out, known if is_late else None, text)
         if not self.first.may_take.is_set():
-            return _Fitted(NO_DOMAINS)
+            return _UsableList(NO_DOMAINS)
         from rrdns.features.domain_sources.fetcher import fetcher_for
 
         # Ignore errors here: the source's ListSource retries the fetch and reports them.
@@ -278,12 +278,12 @@ class DomainLists(Component):
                     texts = await fetcher.fetch()
                 read = partial(read_texts, texts or {}, config.profiles, source.profile, taken)
                 first, _ = await in_background(read)
-                return _Fitted(first, late=first)
-        return _Fitted(NO_DOMAINS)
+                return _UsableList(first, late=first)
+        return _UsableList(NO_DOMAINS)
 
     async def _from_text(
         self, source: Source, config: Config, text: bytes, *, is_late: bool
-    ) -> _Fitted:
+    ) -> _UsableList:
         """Parse a saved list; `is_late` means that it has to be saved under a new name."""
         self.first.note(source.name)
         domains, orphans = await in_background(read_list, text, config.profiles)
@@ -292,7 +292,7 @@ class DomainLists(Component):
         late = domains if not orphans and (is_late or has_many_changes(text)) else None
         usable = await in_background(fitted, domains, config.profiles, _taken(config))
         left_out = orphans + len(domains) - len(usable)
-        return _Fitted(usable, left_out, late, text if left_out else None)
+        return _UsableList(usable, left_out, late, text if left_out else None)
 
     # --- handling fetched domain lists ----------------------------------------------------------
 
@@ -307,8 +307,8 @@ class DomainLists(Component):
             new = await in_background(fitted, new, config.profiles, _taken(config))
             if len(config.profiles) > 1:
                 await in_background(note_contested, odd, self.lists, source.name, new)
-            old, most = self.lists[source.name], config.sources.max_shrink
-            why = await in_background(why_held_back, old, new, most, config.zones)
+            old, max_shrink = self.lists[source.name], config.sources.max_shrink
+            why = await in_background(why_held_back, old, new, max_shrink, config.zones)
             if why is None:
                 self._held.pop(source.name, None)
                 await self._replace(source.name, new)

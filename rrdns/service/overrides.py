@@ -96,7 +96,7 @@ class OperatorOverrides(Component):
         unix_now = time.time()
         self.current = kept = file.load()
         self._saver = Saver(
-            file.path, lambda: self.current, file.save, pause_seconds=0, log=_log_trouble
+            file.path, lambda: self.current, file.save, pause_seconds=0, log=_log_write_error
         )
         self._saver.saved = kept
         self._saver.start(stack)
@@ -107,7 +107,7 @@ class OperatorOverrides(Component):
             self.current = held
             self._saver.note_change()
         for place, override in kept.items():
-            _tell("restored" if place in held else "expired", place, override)
+            _log_override("restored" if place in held else "expired", place, override)
         self._set_deadlines(self.current)
         self._arm()
         self.adopt(self._publisher.config)
@@ -126,7 +126,7 @@ class OperatorOverrides(Component):
             if place not in self._changed_places
         }
         for place, override in restored.items():
-            _tell("restored", place, override)
+            _log_override("restored", place, override)
         added = changes(self.current, after := {**self.current, **restored})
         self._enter(after)
         saver.note_change()
@@ -176,9 +176,9 @@ class OperatorOverrides(Component):
         after = {each: held for each, held in self.current.items() if each != place}
         if override is not None:
             after[place] = override
-            _tell("set", place, override, f"ordered at {member}")
+            _log_override("set", place, override, f"ordered at {member}")
         elif place in self.current:
-            _tell("lifted", place, self.current[place], f"ordered at {member}")
+            _log_override("lifted", place, self.current[place], f"ordered at {member}")
         else:
             return
         self._enter(after)
@@ -205,9 +205,9 @@ class OperatorOverrides(Component):
         self._enter(after)
         for change in done:
             if change.now is not None:
-                _tell("set", change.place, change.now)
+                _log_override("set", change.place, change.now)
             elif change.was is not None:
-                _tell("lifted", change.place, change.was, request.reason)
+                _log_override("lifted", change.place, change.was, request.reason)
         why = await self._save()
         if why is not None:
             _log.warning("event=override_not_kept: it will not survive a restart: %s", why)
@@ -264,7 +264,7 @@ class OperatorOverrides(Component):
         now = asyncio.get_running_loop().time() + 0.001
         gone = {place for place, deadline in self._deadlines.items() if deadline <= now}
         for place in gone:
-            _tell("expired", place, self.current[place])
+            _log_override("expired", place, self.current[place])
         ended = tuple(Change(place, self.current[place], None) for place in gone)
         self._enter({place: one for place, one in self.current.items() if place not in gone})
         if self._saver is not None:
@@ -281,10 +281,10 @@ class OperatorOverrides(Component):
             return NOT_KEPT
         try:
             async with asyncio.timeout(_SAVE_SECONDS):
-                trouble = await self._saver.save()
+                error_text = await self._saver.save()
         except TimeoutError:
             return f"{self._saver.path} was not written within {_SAVE_SECONDS:g} s"
-        return None if trouble is None else f"{self._saver.path}: {trouble}"
+        return None if error_text is None else f"{self._saver.path}: {error_text}"
 
 
 def name_servers(config: Config) -> tuple[str, ...]:
@@ -300,14 +300,14 @@ def name_servers(config: Config) -> tuple[str, ...]:
     return names if len(names) > 1 else ()
 
 
-def _log_trouble(path: Path, trouble: str | None) -> None:
-    if trouble is None:
+def _log_write_error(path: Path, error_text: str | None) -> None:
+    if error_text is None:
         _log.info("event=overrides_saved_again: overrides now survive a restart")
     else:
-        _log.error("event=overrides_not_saved %s: %s", path, trouble)
+        _log.error("event=overrides_not_saved %s: %s", path, error_text)
 
 
-def _tell(event: str, place: Place, override: Override, reason: str = "") -> None:
+def _log_override(event: str, place: Place, override: Override, reason: str = "") -> None:
     words = [f"event=override_{event}", _described(place)]
     words += [f"state={override.state}", f"since={_text(override.since)}"]
     if override.until is not None:

@@ -15,13 +15,13 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol, TypeVar
 
-from rrdns.dns.cookie import SECRET_OCTETS
+from rrdns.dns.cookie import SECRET_BYTES
 from rrdns.model.conditions import NO_CONDITIONS, Conditions
 from rrdns.model.index import Index, index_of
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import NOTHING_UNFIT, Snapshot, Unfit
 from rrdns.model.targets import Health, TargetKey
-from rrdns.process.memory import Settling
+from rrdns.process.memory import GcFreezer
 from rrdns.process.threads import in_background
 from rrdns.selection.select import NO_OVERRIDES, Overrides
 from rrdns.selection.snapshot import make_snapshot
@@ -100,10 +100,10 @@ class Publisher:
         self._outlet: Outlet | None = None
         self.seconds = 0.0
         self._snapshot = partial(
-            make_snapshot, made_up_secret=os.urandom(SECRET_OCTETS), seed=os.urandom(SECRET_OCTETS)
+            make_snapshot, made_up_secret=os.urandom(SECRET_BYTES), seed=os.urandom(SECRET_BYTES)
         )
         self._listeners: list[Listener] = []
-        self._settling = Settling()
+        self._settling = GcFreezer()
         self._revising = asyncio.Lock()
         self._swapping = threading.RLock()
         self._begun = False
@@ -226,10 +226,14 @@ class Publisher:
     def _present(self, like: Snapshot | None) -> Snapshot:
         """Build a snapshot from the active configuration and the inputs, reusing `like`."""
         last = self.table.snapshot
-        healths = self._ask("the checks", self._inputs.healths, lambda: last.healths)
-        overrides = self._ask("the overrides", self._inputs.overrides, lambda: last.overrides)
-        unfit = self._ask("the certificates", self._inputs.unfit, lambda: last.unfit)
-        conditions = self._ask("flap damping", self._inputs.conditions, lambda: last.conditions)
+        healths = self._read_input("the checks", self._inputs.healths, lambda: last.healths)
+        overrides = self._read_input(
+            "the overrides", self._inputs.overrides, lambda: last.overrides
+        )
+        unfit = self._read_input("the certificates", self._inputs.unfit, lambda: last.unfit)
+        conditions = self._read_input(
+            "flap damping", self._inputs.conditions, lambda: last.conditions
+        )
         snapshot = self._snapshot(
             self.config,
             healths,
@@ -240,7 +244,7 @@ class Publisher:
             conditions=conditions,
         )
         known = last if like is None else like
-        return self._ask(
+        return self._read_input(
             "the signatures",
             lambda: self._inputs.signed(snapshot),
             lambda: replace(
@@ -251,7 +255,7 @@ class Publisher:
             ),
         )
 
-    def _ask(self, part: str, question: Callable[[], T], last: Callable[[], T]) -> T:
+    def _read_input(self, part: str, question: Callable[[], T], last: Callable[[], T]) -> T:
         """Return `question()`; if it raises, mark the input as failing and return `last()`."""
         try:
             found = question()
@@ -285,9 +289,9 @@ class Publisher:
             self._all_published.set()
             if self._failing and self._retry is None:
                 loop = asyncio.get_running_loop()
-                self._retry = loop.call_later(_RETRY_SECONDS, self._ask_again)
+                self._retry = loop.call_later(_RETRY_SECONDS, self._retry_inputs)
 
-    def _ask_again(self) -> None:
+    def _retry_inputs(self) -> None:
         self._retry = None
         self.note_change()
 
@@ -323,7 +327,7 @@ class Publisher:
     def _make(self, like: Table | None) -> Table:
         snapshot = self._present(None if like is None else like.snapshot)
         last = self._numbered
-        numbered = self._ask(
+        numbered = self._read_input(
             _SERIALS,
             lambda: self._inputs.number(snapshot, last),
             lambda: replace(snapshot, listing=last.listing, journals=last.journals),

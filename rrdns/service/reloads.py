@@ -11,11 +11,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from rrdns.config.changes import changes
-from rrdns.config.files.loader import Loaded, Recall, load
+from rrdns.config.files.loader import LoadResult, Recall, load
 from rrdns.config.files.reading import Reader, Stamp, stamp
 from rrdns.config.files.watch import Watcher
 from rrdns.config.lists.shrinking import Counts
-from rrdns.features.whole_zones.model import Known, KnownFile
+from rrdns.features.whole_zones.model import KnownFile, LoadCache
 from rrdns.model.errors import ConfigError, Problem, RrdnsError, Severity
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
@@ -27,10 +27,10 @@ from rrdns.service.accepted_zones import with_kept_zones
 from rrdns.service.component import Component
 from rrdns.service.lists import DomainLists
 from rrdns.service.publisher import Publisher
-from rrdns.web.view import Reloaded, ReloadState
+from rrdns.web.view import ReloadResult, ReloadState
 
 if TYPE_CHECKING:
-    from rrdns.features.whole_zones.files import Changed
+    from rrdns.features.whole_zones.files import ChangedZones
 
 _log = logging.getLogger("rrdns")
 
@@ -62,17 +62,17 @@ class Reloads(Component):
     - `counts` has the active configuration's numbers of zones and domains.
     - `known` caches parse results, except zones, for the next reload.
     - `zone_files` and `broken_zones` have the status of the zone files.
-    - `tell` sends a notification to systemd.
+    - `notify_systemd` sends a notification to systemd.
     - `load_features` is awaited with each loaded configuration before it becomes active.
-    - `key_troubles` returns the reasons why zones are not signed. The DNSSEC feature sets it.
+    - `key_problems` returns the reasons why zones are not signed. The DNSSEC feature sets it.
     """
 
     def __init__(
         self,
-        loaded: Loaded,
+        loaded: LoadResult,
         publisher: Publisher,
         domain_lists: DomainLists,
-        tell: Callable[[str], None],
+        notify_systemd: Callable[[str], None],
         load_features: Callable[[Config], Awaitable[None]],
     ) -> None:
         self.state = _taken_over(_errors(loaded), time.time(), time.time())
@@ -90,11 +90,11 @@ class Reloads(Component):
         self.known = without_zones(loaded.known)
         self._publisher = publisher
         self._domain_lists = domain_lists
-        self._tell = tell
-        self.key_troubles: Callable[[], Iterable[str]] = tuple
+        self._notify_systemd = notify_systemd
+        self.key_problems: Callable[[], Iterable[str]] = tuple
         self._load_features = load_features
         self._kept_zones = loaded.known.kept
-        self._under_way = asyncio.Lock()
+        self._in_progress = asyncio.Lock()
         self._tasks = Tasks()
         self._watched: asyncio.Task[bool] | None = None
         self._watcher = Watcher(lambda: self.files, self._reload_watched)
@@ -121,21 +121,21 @@ class Reloads(Component):
 
     async def settled(self) -> None:
         """Wait until no reload is running, so that `files` and `state` are consistent."""
-        async with self._under_way:
+        async with self._in_progress:
             return
 
     def request(self) -> None:
         """Start a reload; its outcome is in the log and in `state`."""
         self._tasks.start(self.reload(), "reload")
 
-    async def reload(self, accept: Container[str] = ()) -> Reloaded:
+    async def reload(self, accept: Container[str] = ()) -> ReloadResult:
         """Reload; a refused configuration changes nothing.
 
         Domain files named in `accept` are used even if they have lost too many domains. Pass
         `EVERYTHING` to accept all.
         """
-        async with self._under_way:
-            self._tell(f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}")
+        async with self._in_progress:
+            self._notify_systemd(f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}")
             before, answered = self._publisher.config, self._publisher.table.snapshot
             try:
                 await self._put_profiles_first(accept)
@@ -146,14 +146,14 @@ class Reloads(Component):
                 _log.exception("event=reload_failed: please report it")
                 return self._refuse(f"the reload failed: {error!r}")
             finally:
-                self._tell("READY=1")
+                self._notify_systemd("READY=1")
             errors = _errors(loaded)
             self.state = _taken_over(errors, time.time(), self.state.last_success_at)
-            lines = await self._tell_changes(before, answered)
+            lines = await self._log_changes(before, answered)
             lost = _lost_mta_sts_names(before, self._publisher.config)
             for line in lost:
                 _log.warning("event=config_problem %s", line)
-            return Reloaded(
+            return ReloadResult(
                 errors,
                 lines,
                 held_back=tuple(loaded.held_back),
@@ -187,7 +187,7 @@ class Reloads(Component):
                 await self._domain_lists.take_over(loaded, accept=bool(accept))
                 self.known = without_zones(loaded.known)
 
-    async def _load(self, accept: Container[str]) -> Loaded:
+    async def _load(self, accept: Container[str]) -> LoadResult:
         path, recall = self._publisher.config.path, self._recall(accept)
         known = self._known_with_zones()
         loaded = await in_background(partial(load, path, tolerant=True, recall=recall, known=known))
@@ -212,12 +212,12 @@ class Reloads(Component):
         log_problems(loaded.problems)
         return loaded
 
-    def _known_with_zones(self) -> Known:
+    def _known_with_zones(self) -> LoadCache:
         # Give the loader the active zones, so that unchanged ones are reused with their serials.
         earlier = replace(self.known.earlier, zones=self._publisher.config.zones)
         return replace(self.known, earlier=earlier)
 
-    async def _tell_changes(self, before: Config, answered: Snapshot) -> list[str]:
+    async def _log_changes(self, before: Config, answered: Snapshot) -> list[str]:
         """Log how the active configuration differs from `before`, and return the lines.
 
         `answered` is the snapshot that was served before the reload.
@@ -230,7 +230,7 @@ class Reloads(Component):
         lines = await in_background(changes, before, after, has_lost)
         lines += released(snapshot.overrides, before, after)
         lines += _key_changes(answered, snapshot)
-        lines += [f"dnssec: {trouble}" for trouble in self.key_troubles()]
+        lines += [f"dnssec: {error_text}" for error_text in self.key_problems()]
         for line in lines:
             _log.info("event=changed %s", line)
         return lines
@@ -247,7 +247,7 @@ class Reloads(Component):
 
     async def _take_zones(self, changed: Sequence[str]) -> bool:
         """Reload only the changed zone files; return False if a full reload is needed."""
-        async with self._under_way:
+        async with self._in_progress:
             before, answered = self._publisher.config, self._publisher.table.snapshot
             found = await in_background(self._changed_zones, changed)
             if found is None:
@@ -262,10 +262,10 @@ class Reloads(Component):
             self.files = {**self.files, **found.stamps}
             self.known = without_zones(found.known)
             self.state = _taken_over((), time.time(), 0.0)
-            await self._tell_changes(before, answered)
+            await self._log_changes(before, answered)
             return True
 
-    def _changed_zones(self, changed: Sequence[str]) -> "Changed | None":
+    def _changed_zones(self, changed: Sequence[str]) -> "ChangedZones | None":
         """Read the changed zone files; return None if a full reload is needed."""
         if not self.state.last_successful or (changed and not self.known.files):
             return None
@@ -274,13 +274,13 @@ class Reloads(Component):
         with closing(Reader()) as reader:
             return read_changed(changed, self._known_with_zones(), reader)
 
-    def _refuse(self, errors: str) -> Reloaded:
+    def _refuse(self, errors: str) -> ReloadResult:
         self.state = replace(self.state, last_successful=False, last_error=errors, in_part=False)
         lines = errors.splitlines()
         _log.error("event=reload_refused errors=%d", len(lines))
         for line in lines:
             _log.error("event=config_problem %s", line)
-        return Reloaded(lines, refused=True)
+        return ReloadResult(lines, refused=True)
 
 
 def _has_lost_its_key(name: Name, old: Snapshot, new: Snapshot) -> bool:
@@ -307,7 +307,7 @@ def _lost_mta_sts_names(old: Config, new: Config) -> list[str]:
     return list(lost_names(old, new))
 
 
-def without_zones(known: Known) -> Known:
+def without_zones(known: LoadCache) -> LoadCache:
     """Return the parse cache without its zones; a reload uses the active zones instead."""
     return replace(known, earlier=replace(known.earlier, zones={}), kept={})
 
@@ -318,7 +318,7 @@ def log_problems(problems: Iterable[Problem]) -> None:
         _log.log(_LEVELS[problem.severity], "event=config_problem %s", problem)
 
 
-def _errors(loaded: Loaded) -> list[str]:
+def _errors(loaded: LoadResult) -> list[str]:
     """Return the errors about domain lists: invalid lines, and lists that lost too many domains."""
     return [str(problem) for problem in loaded.problems if problem.severity is Severity.ERROR]
 

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, 
 from functools import partial
 from pathlib import Path
 
-from rrdns.config.files.loader import Loaded
+from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import Lists
 from rrdns.config.lists.domains import as_lines
 from rrdns.config.lists.list_log import change_text, digest_of, whole_text
@@ -22,7 +22,7 @@ from rrdns.store.lists import ListFiles
 _log = logging.getLogger("rrdns.sources")
 
 
-class KeptLists:
+class SavedLists:
     """Saves domain lists if `sources.keep` is set.
 
     The API's list is always saved, because it exists nowhere else.
@@ -115,7 +115,7 @@ class KeptLists:
         kept = lists if self._files is not None and config.sources.keep else ()
         return {str((directory / name).absolute()): name for name in kept}
 
-    async def keep_files(self, loaded: Loaded, lists: Collection[str]) -> None:
+    async def keep_files(self, loaded: LoadResult, lists: Collection[str]) -> None:
         """Save copies of the domain files, and delete the saved lists that are no longer used."""
         files = self._files
         if files is None or not loaded.config.sources.keep:

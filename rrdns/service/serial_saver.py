@@ -13,7 +13,7 @@ from rrdns.model.zone_map import changed_zones, own_zones, packed_zones
 from rrdns.model.zones import Contents, Zone
 from rrdns.store.serials import SerialFile, Serials
 from rrdns.table.serials import numbering as serials
-from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.numbering import SerialState
 from rrdns.table.serials.profile_members import members_after
 
 NOBODY: Final[Mapping[str, int]] = {}
@@ -113,19 +113,21 @@ class SerialSaves:
             self.members = new, found
         return found
 
-    def _packed_entry(self, name: str, data: bytes) -> Numbered:
+    def _packed_entry(self, name: str, data: bytes) -> SerialState:
         known, digest = self._digests.get(name, (None, ""))
         if known is not data:
             digest = packedzones.digest(data)
             self._digests[name] = data, digest
-        return Numbered(serial_in(data), digest, signing="")
+        return SerialState(serial_in(data), digest, signing="")
 
-    def _entry(self, name: str, contents: Contents, addresses: str, signing: str) -> Numbered:
+    def _entry(self, name: str, contents: Contents, addresses: str, signing: str) -> SerialState:
         records, digest = self._digests.get(name, (None, ""))
         if records is not contents.rrsets:
             digest = serials.digest(contents)
             self._digests[name] = contents.rrsets, digest
-        return Numbered(contents.soa.serial, digest, addresses, contents.soa.lower_bound, signing)
+        return SerialState(
+            contents.soa.serial, digest, addresses, contents.soa.lower_bound, signing
+        )
 
 
 def _seen(snapshot: Snapshot) -> Mapping[Name, Zone]:

@@ -24,7 +24,7 @@ from rrdns.store.serials import SerialFile, Serials
 from rrdns.table.serials import numbering as serials
 from rrdns.table.serials.configuration import above, continued, is_ahead, renumbered
 from rrdns.table.serials.membership import membership, since_start, with_held
-from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.numbering import SerialState
 from rrdns.table.serials.profile_members import losers, maybe_moved, members
 from rrdns.table.table import Table
 
@@ -287,7 +287,7 @@ class ZoneSerials(Component):
             self._saver.note_change()
 
 
-def _with_other_keys(snapshot: Snapshot, known: Mapping[str, Numbered]) -> dict[str, int]:
+def _with_other_keys(snapshot: Snapshot, known: Mapping[str, SerialState]) -> dict[str, int]:
     """Return the saved serials of the profiles whose DNSSEC keys differ from the saved ones."""
     return {
         name: entry.serial

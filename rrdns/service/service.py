@@ -17,8 +17,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from rrdns.config.files.loader import Loaded
-from rrdns.features.peers.model import OtherServer
+from rrdns.config.files.loader import LoadResult
+from rrdns.features.peers.model import PeerStatus
 from rrdns.model.settings import Config, Endpoint
 from rrdns.model.state_files import StateFileProblem
 from rrdns.prober.spawn import CheckerProcess, spawn_checker
@@ -38,7 +38,7 @@ from rrdns.service.descriptors import Descriptors
 from rrdns.service.digest import SharedDigest
 from rrdns.service.domains import Domains
 from rrdns.service.features import Context, FeatureGroup, RunningFeatures, resume_features
-from rrdns.service.first_address_counts import RecentLeads
+from rrdns.service.first_address_counts import RecentFirstAddresses
 from rrdns.service.history import RecordedHistory
 from rrdns.service.lists import DomainLists
 from rrdns.service.overrides import OperatorOverrides, name_servers
@@ -53,7 +53,7 @@ from rrdns.store.history import HistoryFile
 from rrdns.store.lists import ListFiles
 from rrdns.store.overrides import OverrideFile
 from rrdns.store.verdicts import VerdictFile
-from rrdns.web.view import Reloaded, View
+from rrdns.web.view import ReloadResult, View
 
 if TYPE_CHECKING:
     from rrdns.features.dnssec.web import SignedZones
@@ -67,7 +67,7 @@ _STOP_SECONDS = 3.5
 
 
 async def serve(
-    loaded: Loaded,
+    loaded: LoadResult,
     *,
     spawn: Callable[[], CheckerProcess] = spawn_checker,
     notify: bool = True,
@@ -103,7 +103,7 @@ class Service:
 
     def __init__(
         self,
-        loaded: Loaded,
+        loaded: LoadResult,
         notifier: SystemdNotifier | None,
         spawn: Callable[[], CheckerProcess] = spawn_checker,
         on_stop: Callable[[], None] = lambda: None,
@@ -123,7 +123,9 @@ class Service:
         zone_serials = ZoneSerials(publisher, known_serials)
         self._state_directory = state_directory = StateDirectory(publisher)
         self.domain_lists = DomainLists(loaded, publisher, partial(state_directory.file, ListFiles))
-        self.reloads = Reloads(loaded, publisher, self.domain_lists, self._tell, features.load_for)
+        self.reloads = Reloads(
+            loaded, publisher, self.domain_lists, self._notify_systemd, features.load_for
+        )
         self.domains = Domains(self.domain_lists, self.reloads, publisher)
         self.operator_overrides = overrides = OperatorOverrides(
             publisher, partial(state_directory.file, OverrideFile)
@@ -137,9 +139,9 @@ class Service:
         self._history = RecordedHistory(
             publisher, partial(state_directory.file, HistoryFile), lambda: checks.states
         )
-        self.answers = Answers(publisher, on_progress=partial(self._tell, "WATCHDOG=1"))
+        self.answers = Answers(publisher, on_progress=partial(self._notify_systemd, "WATCHDOG=1"))
         self.pages = Pages(publisher, self, features)
-        self.recent_leads = RecentLeads(self.answers.traffic)
+        self.recent_leads = RecentFirstAddresses(self.answers.traffic)
         self.digest = SharedDigest()
         publisher.set_inputs(
             healths=checks.healths,
@@ -215,7 +217,7 @@ class Service:
             stack.callback(self._notifier.close)
         for component in self._order:
             await component.start(stack)
-        stack.callback(self._tell, "STOPPING=1")
+        stack.callback(self._notify_systemd, "STOPPING=1")
         self.is_answering = True
         binding, control = self.answers.binding, self.publisher.config.server.control
         line = (
@@ -224,7 +226,7 @@ class Service:
             f" executor={self.answers.executor} udp_workers={binding.udp_sockets}"
         )
         _log.info("event=ready %s", line)
-        self._tell("READY=1")
+        self._notify_systemd("READY=1")
         return f"ready {line}"
 
     def _hear(self, number: int) -> None:
@@ -246,13 +248,13 @@ class Service:
         self.checking.concurrency = capacity.probes
         self.answers.set_capacity(capacity.connections)
 
-    def _tell(self, state: str) -> None:
+    def _notify_systemd(self, state: str) -> None:
         if self._notifier is not None:
-            self._notifier.tell(state)
+            self._notifier.send_state(state)
 
     # --- methods that the HTTP endpoints and commands call --------------------------------------
 
-    async def reload(self, *, accept: bool = False) -> Reloaded:
+    async def reload(self, *, accept: bool = False) -> ReloadResult:
         """Load the configuration again; a refused one changes nothing.
 
         With `accept`, it is activated even if it has lost too many zones or domains.
@@ -280,7 +282,7 @@ class Service:
             done = replace(done, name_servers=name_servers(self.publisher.config))
         return done
 
-    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
+    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
         """Compare answers with `servers`, or with the configured peers if none are given."""
         peers = await self.features.require("peers")
         return list(await peers.compare(servers))
@@ -311,7 +313,7 @@ class Service:
 
     def troubles(self) -> tuple[str, ...]:
         """Return the server's own faults, which make `/healthz` fail; down nodes are not listed."""
-        found = [trouble for each in self._components() for trouble in each.troubles()]
+        found = [error_text for each in self._components() for error_text in each.troubles()]
         found += [
             f"{name} still uses an older configuration: see the log" for name in self._unadopted
         ]

@@ -3,7 +3,7 @@
 from contextlib import AsyncExitStack
 
 from rrdns.server.activation import open_sockets
-from rrdns.server.sockets import Bound
+from rrdns.server.sockets import BoundSockets
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 
@@ -12,7 +12,7 @@ class Sockets(Component):
     """Binds the DNS sockets: `bound` has one TCP and `udp_sockets` UDP sockets per endpoint."""
 
     def __init__(self, publisher: Publisher, udp_sockets: int) -> None:
-        self.bound: list[Bound] = []
+        self.bound: list[BoundSockets] = []
         self._publisher = publisher
         self.udp_sockets = udp_sockets
 

@@ -244,9 +244,9 @@ class ControlSocket(Component):
         await run_in_thread(_load)
         from rrdns.web.app import make_app
         from rrdns.web.connections import serve
-        from rrdns.web.control_api import add_verbs
+        from rrdns.web.control_api import add_control_routes
 
         app = make_app(self._backend, control=True)
-        add_verbs(app, self._backend)
+        add_control_routes(app, self._backend)
         app.more = partial(_feature_routes, self._features, self._backend, control=True)
         return await serve(sock, app)

@@ -40,12 +40,12 @@ class PageBackend(Backend):
 
     def view(self) -> View:
         """Return a view of the server's current state."""
-        return self._ask(self._backend.view, _SECONDS)
+        return self._call_on_main_loop(self._backend.view, _SECONDS)
 
     def troubles(self) -> tuple[str, ...]:
         """Return the server's own faults, including a hung main event loop."""
         try:
-            return self._ask(self._backend.troubles, _HEALTH_SECONDS)
+            return self._call_on_main_loop(self._backend.troubles, _HEALTH_SECONDS)
         except TimeoutError:
             return ("the main event loop hangs",)
 
@@ -59,7 +59,7 @@ class PageBackend(Backend):
         """The backend of the DNSSEC routes, which builds its data for each request."""
         return self._backend.signed_zones
 
-    def _ask(self, question: Callable[[], T], seconds: float) -> T:
+    def _call_on_main_loop(self, question: Callable[[], T], seconds: float) -> T:
         async def answer() -> T:
             return question()
 

@@ -17,8 +17,8 @@ from rrdns.model.targets import Check, ProbeResult, Reason
 from rrdns.smtp.refusals import is_rate_limit
 from rrdns.smtp.steps import COMMANDS, LEAVING, PHASES, TABLES, Step
 
-MAX_REPLY_OCTETS: Final = 64 * 1024
-MAX_LINE_OCTETS: Final = 2048
+MAX_REPLY_BYTES: Final = 64 * 1024
+MAX_LINE_BYTES: Final = 2048
 _MAX_TEXT_CHARACTERS: Final = 200
 
 _REPLY_LINE: Final = re.compile(rb"([0-9]{3})(?:([ -])(.*))?", re.DOTALL)
@@ -26,7 +26,7 @@ _PRINTABLE: Final = bytes(octet if 0x20 <= octet <= 0x7E else ord("?") for octet
 _TABS_TO_SPACES: Final = bytes.maketrans(b"\t", b" ")
 
 
-class Received(NamedTuple):
+class ReceivedLine(NamedTuple):
     """A line from the peer without its line end, for a transcript."""
 
     line: bytes
@@ -54,12 +54,12 @@ class Handshake:
 
 
 @dataclass(frozen=True, slots=True)
-class Secured:
+class TlsEstablished:
     """The TLS handshake has succeeded; the owner of the socket adds it to a transcript."""
 
 
 @dataclass(frozen=True, slots=True)
-class Judged:
+class DialogueResult:
     """The final result of the dialogue, without timings.
 
     `detail` describes the error. It is empty if the peer's reply already explains the error.
@@ -74,7 +74,7 @@ class Finished:
     """The dialogue is over: close the connection."""
 
 
-Event = Received | Send | Handshake | Secured | Judged | Finished
+Event = ReceivedLine | Send | Handshake | TlsEstablished | DialogueResult | Finished
 
 
 class Dialogue:
@@ -97,7 +97,7 @@ class Dialogue:
     def _start_reply(self) -> None:
         self._code: bytes | None = None
         self._text = ""
-        self._reply_octets = 0
+        self._reply_bytes = 0
 
     @property
     def phase(self) -> str:
@@ -117,13 +117,13 @@ class Dialogue:
         events: list[Event] = []
         buffer = self._buffer
         buffer += data
-        while (end := buffer.find(b"\n", 0, MAX_LINE_OCTETS + 1)) >= 0:
+        while (end := buffer.find(b"\n", 0, MAX_LINE_BYTES + 1)) >= 0:
             line = bytes(buffer[:end]).removesuffix(b"\r")
             del buffer[: end + 1]
-            self._reply_octets += end + 1
-            events.append(Received(line))
+            self._reply_bytes += end + 1
+            events.append(ReceivedLine(line))
             events += self._line(line)
-        if len(buffer) > MAX_LINE_OCTETS:
+        if len(buffer) > MAX_LINE_BYTES:
             events += self._malformed(bytes(buffer), "a line is too long")
         if self._step is not before:
             events += self._next()
@@ -139,7 +139,7 @@ class Dialogue:
         code = int(self._code) if self._code else None
         result = ProbeResult(Reason.PROTOCOL, self.phase, code, text)
         return [
-            Judged(result, "the peer closed the connection during the SMTP session"),
+            DialogueResult(result, "the peer closed the connection during the SMTP session"),
             *self._end(),
         ]
 
@@ -152,7 +152,10 @@ class Dialogue:
         """End the dialogue because TLS failed; QUIT cannot be sent any more."""
         if self._step in LEAVING:
             return self._end()
-        return [Judged(ProbeResult(Reason.TLS, self.phase, None, detail), detail), *self._end()]
+        return [
+            DialogueResult(ProbeResult(Reason.TLS, self.phase, None, detail), detail),
+            *self._end(),
+        ]
 
     def _next(self) -> list[Event]:
         if self._step is Step.HANDSHAKE:
@@ -168,7 +171,7 @@ class Dialogue:
         match = _REPLY_LINE.fullmatch(line)
         if match is None:
             return self._malformed(line, "this is not an SMTP reply")
-        if self._reply_octets > MAX_REPLY_OCTETS:
+        if self._reply_bytes > MAX_REPLY_BYTES:
             return self._malformed(line, "a reply is too long")
         code, dash, text = match.groups()
         # postscreen starts with "220-" before it decides, and may end that reply with 521 or 421.
@@ -195,7 +198,7 @@ class Dialogue:
         reason = after or Reason.PROTOCOL
         detail = "" if after else f"{code} is not valid here"
         phase = None if reason is Reason.OK else self.phase
-        judged = Judged(ProbeResult(reason, phase, code, text), detail)
+        judged = DialogueResult(ProbeResult(reason, phase, code, text), detail)
         # Ending at RCPT or DATA leaves a transaction open, so send RSET first, unless the peer is
         # closing the connection (421).
         is_open = self._step in (Step.RCPT, Step.DATA) and code != 421
@@ -216,7 +219,9 @@ class Dialogue:
             return self._malformed(early, "the peer sent data out of turn")
         self._step = after
         if after is Step.STARTTLS and not self._offers_tls:
-            judged = Judged(ProbeResult(Reason.TLS, self.phase, code, text), "it is not offered")
+            judged = DialogueResult(
+                ProbeResult(Reason.TLS, self.phase, code, text), "it is not offered"
+            )
             self._leave(Step.QUIT)
             return [judged]
         return []
@@ -226,7 +231,9 @@ class Dialogue:
             return self._end()
         if self._step is Step.RSET:
             return self._leave(Step.QUIT)
-        judged = Judged(ProbeResult(Reason.PROTOCOL, self.phase, None, printable(line)), detail)
+        judged = DialogueResult(
+            ProbeResult(Reason.PROTOCOL, self.phase, None, printable(line)), detail
+        )
         # A peer that accepted STARTTLS may wait for a handshake and would read QUIT as one.
         if not self._greeted or self._step is Step.STARTTLS:
             return [judged, *self._end()]

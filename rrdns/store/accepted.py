@@ -32,7 +32,7 @@ NO_LISTS: Mapping[str, str] = {}
 
 
 @dataclass(frozen=True, slots=True)
-class Accepted:
+class AcceptedArchive:
     """The content of the archive.
 
     `files` maps each absolute path to the file's bytes and mtime (Unix seconds). `owner` is the
@@ -155,14 +155,16 @@ class AcceptedFile:
         except (OSError, ValueError):
             return None
 
-    def load(self, configuration: str, some: Collection[str] | None = None) -> Accepted | None:
+    def load(
+        self, configuration: str, some: Collection[str] | None = None
+    ) -> AcceptedArchive | None:
         """Return the archived files of a configuration, or None if there is no usable archive.
 
         If `some` is given, only the files with these paths are read.
         """
         return guard(self.path).load(lambda: self._read(configuration, some))
 
-    def _read(self, configuration: str, some: Collection[str] | None) -> Accepted | None:
+    def _read(self, configuration: str, some: Collection[str] | None) -> AcceptedArchive | None:
         import zipfile
 
         owner = self.path.stat().st_uid
@@ -179,4 +181,4 @@ class AcceptedFile:
             text = self._lists.read(name)
             if text is not None:
                 files[path] = (text, float(mtime))
-        return Accepted(owner, files)
+        return AcceptedArchive(owner, files)

@@ -21,7 +21,7 @@ from rrdns.store.guard import Guard, guard, release
 
 _DIRECTORY = "sources"
 _FORMAT = b"#rrdns list 1 "
-_LINE_OCTETS = 1000
+_LINE_BYTES = 1000
 # The second line of a saved list, with the content's length and CRC-32. Earlier releases did not
 # write this line, and read it as a comment.
 _CHECK_LINE = re.compile(rb"#rrdns check (\d{12}) ([0-9a-f]{8})\n")
@@ -91,11 +91,11 @@ class ListFiles:
         lines = {}
         for path in paths:
             with contextlib.suppress(OSError), path.open("rb") as file:
-                first, line = file.readline(), file.readline(_LINE_OCTETS)
+                first, line = file.readline(), file.readline(_LINE_BYTES)
                 if first.startswith(_FORMAT):
                     name = first[len(_FORMAT) :].decode("utf-8", "replace").removesuffix("\n")
                     has_check = _CHECK_LINE.fullmatch(line)
-                    lines[name] = file.readline(_LINE_OCTETS) if has_check else line
+                    lines[name] = file.readline(_LINE_BYTES) if has_check else line
         return lines
 
     def rename(self, before: str, source: str) -> None:
@@ -210,7 +210,7 @@ def _split(path: Path) -> tuple[bytes, _Check | None, bytes]:
     """Return the first line of a file, the values of its check line, and its content."""
     with path.open("rb") as file:
         first = file.readline()
-        match = _CHECK_LINE.fullmatch(file.readline(_LINE_OCTETS))
+        match = _CHECK_LINE.fullmatch(file.readline(_LINE_BYTES))
         if match is None:
             file.seek(len(first))
         check = None if match is None else _Check(int(match[1]), int(match[2], 16))

@@ -19,12 +19,12 @@ _RETRY_LARGE_SECONDS = 5.0
 T = TypeVar("T")
 
 
-def log_trouble(path: Path, trouble: str | None) -> None:
+def log_write_error(path: Path, error_text: str | None) -> None:
     """Log why a file cannot be written or, if the error is None, that writing works again."""
-    if trouble is None:
+    if error_text is None:
         _log.info("event=save_works_again file=%s", path)
     else:
-        _log.warning("event=save_failed file=%s: %s", path, trouble)
+        _log.warning("event=save_failed file=%s: %s", path, error_text)
 
 
 class Saver(Generic[T]):
@@ -46,7 +46,7 @@ class Saver(Generic[T]):
         *,
         pause_seconds: float = 1.0,
         regular_seconds: float | None = None,
-        log: Callable[[Path, str | None], None] = log_trouble,
+        log: Callable[[Path, str | None], None] = log_write_error,
     ) -> None:
         self.saved: T | None = None
         self.trouble: str | None = None

@@ -17,7 +17,7 @@ from rrdns.model.names import Name, from_text, to_text
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 from rrdns.store.json_files import as_text, restored
-from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.numbering import SerialState
 
 # serials.json is rewritten once the log of changes is larger than both that file and this size.
 _SHORT_LOG_BYTES = 1 << 16
@@ -42,8 +42,8 @@ class Serials:
             copy or its log is unreadable.
     """
 
-    zones: Mapping[str, Numbered] = field(default_factory=dict)
-    profiles: Mapping[str, Numbered] = field(default_factory=dict)
+    zones: Mapping[str, SerialState] = field(default_factory=dict)
+    profiles: Mapping[str, SerialState] = field(default_factory=dict)
     catalog: tuple[int, int] | None = None
     gone: Mapping[Name, int] = field(default_factory=dict)
     members: Mapping[str, int] = field(default_factory=dict)
@@ -192,23 +192,23 @@ def _apply_log_line(document: dict[str, Any], line: Mapping[str, Any]) -> None:
                 entries[name] = value
 
 
-def _to_json(entries: Mapping[str, Numbered]) -> dict[str, list[int | str]]:
+def _to_json(entries: Mapping[str, SerialState]) -> dict[str, list[int | str]]:
     return {name: [each.serial, each.contents, each.addresses] for name, each in entries.items()}
 
 
-def _minimums(entries: Mapping[str, Numbered]) -> dict[str, int]:
+def _minimums(entries: Mapping[str, SerialState]) -> dict[str, int]:
     return {name: each.lower_bound for name, each in entries.items() if each.lower_bound}
 
 
-def _signing(entries: Mapping[str, Numbered]) -> dict[str, str]:
+def _signing(entries: Mapping[str, SerialState]) -> dict[str, str]:
     return {name: each.signing for name, each in entries.items() if each.signing}
 
 
 def _from_json(
     entries: Mapping[str, Any], minimums: Mapping[str, Any], signing: Mapping[str, Any] | None
-) -> dict[str, Numbered]:
+) -> dict[str, SerialState]:
     return {
-        name: Numbered(
+        name: SerialState(
             int(serial),
             str(contents),
             str(addresses),

@@ -5,7 +5,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from rrdns.health.state import CheckState, Fit, TargetState, new_state, with_fast_verdict
+from rrdns.health.state import (
+    CertificateMatches,
+    CheckState,
+    TargetState,
+    new_state,
+    with_fast_verdict,
+)
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Reason, Sample, TargetKey, Verdict
 from rrdns.store.json_files import restored, write_json
 
@@ -106,7 +112,7 @@ def _state(entry: Entry, monotonic_now: float, unix_now: float) -> TargetState:
         verdict=Verdict(entry["state"]),
         last_at=probed_at if is_probed else None,
         renewed_at=monotonic_now if is_probed else None,
-        fits={str(host): Fit(is_out=True) for host in entry.get("unfit", ())},
+        fits={str(host): CertificateMatches(is_out=True) for host in entry.get("unfit", ())},
         slow={
             CheckKind(kind): CheckState(Verdict.DOWN, failure=_result(result), last_at=probed_at)
             for kind, result in entry.get("failed", {}).items()

@@ -10,7 +10,7 @@ from dataclasses import replace
 from operator import attrgetter, is_
 
 from rrdns.dns.places import find_place
-from rrdns.dns.query import HEADER_OCTETS
+from rrdns.dns.query import HEADER_BYTES
 from rrdns.model.domains import have_same_blocks, newer_domains
 from rrdns.model.names import Name, suffix_offsets
 from rrdns.model.rrtypes import CNAME, DS, A
@@ -21,8 +21,8 @@ from rrdns.model.zones import Profile, Zone
 from rrdns.table.table import NO_DOMAIN, NO_ROTOR, UNKNOWN, Entry, Node, Rotor, Table, tally
 from rrdns.table.templates import (
     absent_type,
-    ask,
     branch_of,
+    encoded_reply_for,
     heads_of,
     is_cut_off,
     profile_node,
@@ -343,11 +343,11 @@ def _entry(
     snapshot: Snapshot, name: Name, rrtype: int, rotor: int, samples: int = _SAMPLES
 ) -> Entry:
     variants = snapshot.answers[name, rrtype].variants if rotor >= 0 else ()
-    body_start = HEADER_OCTETS + len(name) + 4
+    body_start = HEADER_BYTES + len(name) + 4
     wires: list[bytes] = []
 
     def say(step: int) -> bytes:
-        wires.append(ask(snapshot, name, rrtype, step).wire)
+        wires.append(encoded_reply_for(snapshot, name, rrtype, step).wire)
         return wires[-1][body_start:]
 
     bodies = bodies_of(variants, say, samples) if variants else (say(0),)

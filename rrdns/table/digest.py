@@ -25,7 +25,7 @@ from rrdns.model.zones import Contents, Zone
 
 Value = TypeVar("Value")
 
-_OCTETS: Final = 16
+_DIGEST_BYTES: Final = 16
 
 
 class AnswersDigest:
@@ -42,7 +42,7 @@ class AnswersDigest:
         total += self._packed.total(packed_zones(snapshot.zones))
         total += self._domains.total(DomainMap.of(snapshot.domains))
         total += sum(_number(*words) for words in _others(snapshot))
-        return f"{total % (1 << 8 * _OCTETS):0{2 * _OCTETS}x}"
+        return f"{total % (1 << 8 * _DIGEST_BYTES):0{2 * _DIGEST_BYTES}x}"
 
 
 def _others(snapshot: Snapshot) -> Iterator[tuple[object, ...]]:
@@ -72,7 +72,7 @@ def _contents(contents: Contents) -> Iterator[object]:
 
 def _number(*words: object) -> int:
     """Return a 128-bit hash of the `repr` of the arguments."""
-    return int.from_bytes(blake2b(repr(words).encode(), digest_size=_OCTETS).digest(), "big")
+    return int.from_bytes(blake2b(repr(words).encode(), digest_size=_DIGEST_BYTES).digest(), "big")
 
 
 class _Weights(Generic[Value]):

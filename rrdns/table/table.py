@@ -52,15 +52,15 @@ class Template:
     own: tuple[tuple[int, int], ...]
     apex: tuple[tuple[int, int], ...]
 
-    def at(self, name_octets: int, apex_octets: int) -> bytes:
+    def at(self, name_bytes: int, apex_bytes: int) -> bytes:
         """Return the body for a QNAME and apex of these lengths on the wire."""
         if not self.own and not self.apex:
             return self.body
         moved = bytearray(self.body)
-        body_start = 12 + name_octets + 4
+        body_start = 12 + name_bytes + 4
         for offset, distance in self.own:
             moved[offset : offset + 2] = (0xC000 | body_start + distance).to_bytes(2, "big")
-        apex = 0xC000 | 12 + name_octets - apex_octets
+        apex = 0xC000 | 12 + name_bytes - apex_bytes
         for offset, before in self.apex:
             moved[offset : offset + 2] = (apex - before).to_bytes(2, "big")
         return bytes(moved)
@@ -89,10 +89,10 @@ class Entry:
 
     def head_of(self, head: int, variant: int) -> bytes:
         """Return the reply header `heads[head]`, with the ANCOUNT of one address order."""
-        octets = self.heads[head]
+        data = self.heads[head]
         if not self.answer_counts:
-            return octets
-        return octets[:4] + self.answer_counts[variant].to_bytes(2, "big") + octets[6:]
+            return data
+        return data[:4] + self.answer_counts[variant].to_bytes(2, "big") + data[6:]
 
     def tally_of(self, rrtype: bytes) -> int:
         """Return the index of the first counter for this answer to a QTYPE, given as 2 bytes."""

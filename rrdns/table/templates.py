@@ -8,11 +8,11 @@ import struct
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from rrdns.dns.message import MAX_MESSAGE_OCTETS, Encoded, encode_records
+from rrdns.dns.message import MAX_MESSAGE_BYTES, EncodedReply, encode_records
 from rrdns.dns.options import Asker, Transport
-from rrdns.dns.query import FLAG_RD, HEADER_OCTETS, MAX_POINTER, OPCODE_QUERY, Edns, Query
+from rrdns.dns.query import FLAG_RD, HEADER_BYTES, MAX_POINTER, OPCODE_QUERY, Edns, Query
 from rrdns.dns.responder import answer
-from rrdns.model.names import MAX_NAME_OCTETS, ROOT, WILDCARD, Name, Prefix, suffix_offsets
+from rrdns.model.names import MAX_NAME_BYTES, ROOT, WILDCARD, Name, Prefix, suffix_offsets
 from rrdns.model.rrtypes import AAAA, CLASS_IN, CNAME, DS, NXDOMAIN, SOA, A
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, Profile
@@ -30,7 +30,7 @@ SAMPLE_APEXES = (
 _SAMPLE_PREFIXES = (b"\x01\xf0", b"\x02\xf1\xf2\x04\xf3\xf3\xf3\xf3", b"\x28" + b"\xf4" * 40)
 
 _NOBODY = Asker(Transport.TCP)
-_DNSSEC_OK = Edns(0, MAX_MESSAGE_OCTETS, dnssec_ok=True, options=())
+_DNSSEC_OK = Edns(0, MAX_MESSAGE_BYTES, dnssec_ok=True, options=())
 
 # A snapshot, and the apex in it under which sample queries are made.
 Stage = tuple[Snapshot, Name]
@@ -124,12 +124,12 @@ def _shared_node(
     )
 
 
-def node_of(types: set[int], ask_for: Callable[[int], Entry | None]) -> Node:
+def node_of(types: set[int], reply_for: Callable[[int], Entry | None]) -> Node:
     """Build the table node for a name that has records of these types.
 
-    `ask_for` compiles the entry for one type, or returns None to leave it to the responder.
+    `reply_for` compiles the entry for one type, or returns None to leave it to the responder.
     """
-    compiled = {rrtype: ask_for(rrtype) for rrtype in types}
+    compiled = {rrtype: reply_for(rrtype) for rrtype in types}
     entries = {
         type_and_class(rrtype): entry for rrtype, entry in compiled.items() if entry is not None
     }
@@ -137,7 +137,7 @@ def node_of(types: set[int], ask_for: Callable[[int], Entry | None]) -> Node:
         # Compile no NODATA entry: the responder must follow a CNAME, and an existing type without
         # an entry would wrongly get NODATA.
         return Node(entries, None)
-    return Node(entries, ask_for(absent_type(types)))
+    return Node(entries, reply_for(absent_type(types)))
 
 
 def _template_entry(samples: Iterable[tuple[Snapshot, Name, Name]], rrtype: int) -> Entry | None:
@@ -147,9 +147,9 @@ def _template_entry(samples: Iterable[tuple[Snapshot, Name, Name]], rrtype: int)
     """
     entry: Entry | None = None
     for snapshot, name, apex in samples:
-        if len(name) > MAX_NAME_OCTETS:
+        if len(name) > MAX_NAME_BYTES:
             continue
-        encoded = ask(snapshot, name, rrtype, 0)
+        encoded = encoded_reply_for(snapshot, name, rrtype, 0)
         heads = heads_of(encoded.wire)
         if entry is None:
             template = _template(encoded, len(name), len(apex))
@@ -159,28 +159,28 @@ def _template_entry(samples: Iterable[tuple[Snapshot, Name, Name]], rrtype: int)
         elif entry.template is not None and (
             entry.heads != heads
             or entry.template.at(len(name), len(apex))
-            != encoded.wire[HEADER_OCTETS + len(name) + 4 :]
+            != encoded.wire[HEADER_BYTES + len(name) + 4 :]
         ):
             return None
     return entry
 
 
-def _template(encoded: Encoded, name_octets: int, apex_octets: int) -> Template:
-    body_start = HEADER_OCTETS + name_octets + 4
-    apex_at = HEADER_OCTETS + name_octets - apex_octets
+def _template(encoded: EncodedReply, name_bytes: int, apex_bytes: int) -> Template:
+    body_start = HEADER_BYTES + name_bytes + 4
+    apex_at = HEADER_BYTES + name_bytes - apex_bytes
     own, apex = [], []
     for offset in encoded.pointers:
         target = int.from_bytes(encoded.wire[offset : offset + 2], "big") & MAX_POINTER
         if target >= body_start:
             own.append((offset - body_start, target - body_start))
-        elif HEADER_OCTETS < target <= apex_at:
+        elif HEADER_BYTES < target <= apex_at:
             apex.append((offset - body_start, apex_at - target))
     return Template(encoded.wire[body_start:], tuple(own), tuple(apex))
 
 
 def _pointers_fit(template: Template) -> bool:
     """Return whether each compression pointer fits 14 bits for any QNAME (RFC 1035, 4.1.4)."""
-    body_start = HEADER_OCTETS + MAX_NAME_OCTETS + 4
+    body_start = HEADER_BYTES + MAX_NAME_BYTES + 4
     return all(body_start + distance <= MAX_POINTER for _, distance in template.own)
 
 
@@ -189,9 +189,9 @@ def proved_absence(alone: Snapshot, name: Name, apex: Name, rrtype: int = A) -> 
 
     `alone` is a snapshot that contains only the signed zone. Returns None if `name` is too long.
     """
-    if len(name) > MAX_NAME_OCTETS:
+    if len(name) > MAX_NAME_BYTES:
         return None
-    encoded = ask(alone, name, rrtype, 0, dnssec_ok=True)
+    encoded = encoded_reply_for(alone, name, rrtype, 0, dnssec_ok=True)
     template = _template(encoded, len(name), len(apex))
     counters = tally(rrtype, encoded.wire[3])
     return Entry(counters, heads_of(encoded.wire), (), -1, template)
@@ -215,9 +215,9 @@ def type_and_class(rrtype: int) -> bytes:
     return struct.pack("!2H", rrtype, CLASS_IN)
 
 
-def ask(
+def encoded_reply_for(
     snapshot: Snapshot, name: Name, rrtype: int, index: int, *, dnssec_ok: bool = False
-) -> Encoded:
+) -> EncodedReply:
     """Query the responder and return its encoded reply, with every rotation at step `index`."""
     edns = _DNSSEC_OK if dnssec_ok else None
     question = name + type_and_class(rrtype)

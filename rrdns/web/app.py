@@ -17,7 +17,7 @@ from rrdns.web import history
 from rrdns.web import status_page as page
 from rrdns.web.domains import DomainBackend, add_domain_routes
 from rrdns.web.explain import explanation
-from rrdns.web.page_cache import KEPT_SECONDS, Kept
+from rrdns.web.page_cache import KEPT_SECONDS, PageCache
 from rrdns.web.replies import Reply, error_reply, json_reply, text_reply, with_headers
 from rrdns.web.routes import Request, Routes
 from rrdns.web.status import hosts, nodes, summary
@@ -67,7 +67,7 @@ def make_app(backend: Backend, *, control: bool = False) -> Routes:
     """Return the HTTP routes; with `control`, also those that change domains and DNSSEC keys."""
     routes = Routes()
     # No caching on the control socket: an operator must see a command's effect at once.
-    pages = _Pages(backend, Kept(0.0 if control else KEPT_SECONDS))
+    pages = _Pages(backend, PageCache(0.0 if control else KEPT_SECONDS))
     routes["GET", "/"] = pages.page
     routes["GET", "/metrics"] = pages.metrics
     routes["GET", "/healthz"] = pages.healthz
@@ -84,7 +84,7 @@ def make_app(backend: Backend, *, control: bool = False) -> Routes:
 
 
 class _Pages:
-    def __init__(self, backend: Backend, kept: Kept) -> None:
+    def __init__(self, backend: Backend, kept: PageCache) -> None:
         self._backend = backend
         self._kept = kept
 
@@ -125,7 +125,7 @@ class _Pages:
         return await self._kept.get("page", make)
 
     async def audit(self, request: Request) -> Reply:
-        wanted = (request.asked("domain") or "").strip().lower()
+        wanted = (request.parameter("domain") or "").strip().lower()
 
         async def make() -> Reply:
             view = self._backend.view()
@@ -148,7 +148,7 @@ class _Pages:
         troubles = self._backend.troubles()
         if not troubles:
             return text_reply("ok\n")
-        return text_reply("".join(f"{trouble}\n" for trouble in troubles), status=503)
+        return text_reply("".join(f"{error_text}\n" for error_text in troubles), status=503)
 
     async def readyz(self, _: Request) -> Reply:
         # An unwritable state file loses no data while the server runs, so the server stays ready.
@@ -171,7 +171,7 @@ class _Pages:
         return await self._kept.get("status", make)
 
     async def history(self, request: Request) -> Reply:
-        since, node = request.asked("since"), request.asked("node")
+        since, node = request.parameter("since"), request.parameter("node")
 
         async def make() -> Reply:
             return await asyncio.to_thread(history.reply, self._backend.view(), since, node)
@@ -179,7 +179,7 @@ class _Pages:
         return await self._kept.get(("history", since, node), make)
 
     async def explain(self, request: Request) -> Reply:
-        name, rrtype = request.asked("name"), request.asked("type")
+        name, rrtype = request.parameter("name"), request.parameter("type")
 
         async def make() -> Reply:
             # Build the explanation in a thread, because a host can have thousands of addresses.

@@ -7,7 +7,7 @@ from rrdns.health.combined import cautions, failure, failures, tested
 from rrdns.health.state import TargetState, new_state
 from rrdns.model.targets import Check, CheckKind, ProbeResult, Target, TlsSession, Verdict
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
-from rrdns.web.view import Use, View
+from rrdns.web.view import TargetUse, View
 
 
 def check_entries(view: View, target: Target) -> dict[str, Any]:
@@ -63,7 +63,7 @@ def _tls(session: TlsSession | None) -> dict[str, Any] | None:
     }
 
 
-def _states(scrape: Scrape) -> Iterator[tuple[Use, TargetState]]:
+def _states(scrape: Scrape) -> Iterator[tuple[TargetUse, TargetState]]:
     for use in scrape.uses:
         if (state := scrape.view.states.get(use.target.key)) is not None:
             yield use, state

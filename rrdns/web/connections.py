@@ -24,11 +24,11 @@ from rrdns.web.sockets import BACKLOG
 
 _log = logging.getLogger("rrdns.http")
 
-_MAX_HEAD_OCTETS = 32 * 1024
+_MAX_HEAD_BYTES = 32 * 1024
 # How many bytes are read from one client before other clients are served.
-_READ_OCTETS = 16 * 1024
+_READ_BYTES = 16 * 1024
 # Large responses are written in chunks, so that no client's buffer holds a full copy.
-_WRITE_OCTETS = 128 * 1024
+_WRITE_BYTES = 128 * 1024
 _CLOSE_SECONDS = 2.0
 # Limits the length of error messages, because h11 quotes the invalid input.
 _WHY_LETTERS = 200
@@ -159,25 +159,25 @@ class _Client:
 
     @property
     def is_idle(self) -> bool:
-        is_asking = self._http.our_state in (h11.SEND_RESPONSE, h11.SEND_BODY)
-        return not is_asking and not self.writer.transport.get_write_buffer_size()
+        is_in_request = self._http.our_state in (h11.SEND_RESPONSE, h11.SEND_BODY)
+        return not is_in_request and not self.writer.transport.get_write_buffer_size()
 
     async def request(self) -> Request | None:
         """Return the next request once its headers have arrived; None if there are no more."""
         data = self._http.trailing_data[0]
         # Skip empty lines before a request (RFC 9112, section 2.2), because h11 would refuse them.
         while not (data := data.lstrip(b"\r\n")):
-            if not (data := await self._reader.read(_READ_OCTETS)):
+            if not (data := await self._reader.read(_READ_BYTES)):
                 return None
-        self._http = h11.Connection(h11.SERVER, _MAX_HEAD_OCTETS)
+        self._http = h11.Connection(h11.SERVER, _MAX_HEAD_BYTES)
         self._is_in_request_line = True
         self._receive(data)
         head = await self._event()
         assert isinstance(head, h11.Request)  # noqa: S101 - h11 raises for all else
         # h11 applies its limit only to an incomplete head, so the last read can exceed it.
         size = len(head.target) + sum(len(name + b": \r\n" + value) for name, value in head.headers)
-        if size > _MAX_HEAD_OCTETS:
-            raise h11.RemoteProtocolError(f"the headers exceed {_MAX_HEAD_OCTETS >> 10} KiB")
+        if size > _MAX_HEAD_BYTES:
+            raise h11.RemoteProtocolError(f"the headers exceed {_MAX_HEAD_BYTES >> 10} KiB")
         headers = [(name.decode(), value.decode(errors="replace")) for name, value in head.headers]
         self._has_two_lengths = {"content-length", "transfer-encoding"} <= dict(headers).keys()
         return Request(head.method.decode(), head.target.decode(), headers, self._body())
@@ -196,10 +196,10 @@ class _Client:
             headers=[*reply.headers.items(), *more.items()],
         )
         body = b"" if is_head else reply.body
-        self._write(head, h11.Data(body[:_WRITE_OCTETS]))
-        for start in range(_WRITE_OCTETS, len(body), _WRITE_OCTETS):
+        self._write(head, h11.Data(body[:_WRITE_BYTES]))
+        for start in range(_WRITE_BYTES, len(body), _WRITE_BYTES):
             await self.writer.drain()
-            self._write(h11.Data(body[start : start + _WRITE_OCTETS]))
+            self._write(h11.Data(body[start : start + _WRITE_BYTES]))
         self._write(h11.EndOfMessage())
         await self.writer.drain()
         if must_close:
@@ -236,7 +236,7 @@ class _Client:
         while (event := self._http.next_event()) is h11.NEED_DATA:
             data = b""
             with suppress(OSError):
-                data = await self._reader.read(_READ_OCTETS)
+                data = await self._reader.read(_READ_BYTES)
             self._receive(data)
         return event
 

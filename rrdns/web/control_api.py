@@ -7,7 +7,7 @@ from typing import Any, Protocol
 from rrdns.config.scalars import duration
 from rrdns.features.acme.model import LONGEST_SECONDS
 from rrdns.features.peers import web as others
-from rrdns.features.peers.model import OtherServer
+from rrdns.features.peers.model import PeerStatus
 from rrdns.model.errors import RefusedError, RrdnsError
 from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
@@ -17,7 +17,7 @@ from rrdns.web.domains import read_object
 from rrdns.web.overrides import done_entry, read_override, read_seconds
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Request, Routes
-from rrdns.web.view import Reloaded
+from rrdns.web.view import ReloadResult
 
 _read_short = duration(1, LONGEST_SECONDS)
 
@@ -25,14 +25,14 @@ _read_short = duration(1, LONGEST_SECONDS)
 class Control(Backend, Protocol):
     """The part of the server that the control socket's commands use."""
 
-    async def reload(self, *, accept: bool = False) -> Reloaded:
+    async def reload(self, *, accept: bool = False) -> ReloadResult:
         """Reload the configuration; with `accept`, even if it has lost many domains.
 
         A refused configuration changes nothing.
         """
         ...
 
-    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
+    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
         """Compare our answers with those of the given name servers, or of the configured peers."""
         ...
 
@@ -56,20 +56,20 @@ class Control(Backend, Protocol):
         ...
 
 
-def add_verbs(routes: Routes, control: Control) -> None:
+def add_control_routes(routes: Routes, control: Control) -> None:
     """Add the commands to the application of the control socket."""
-    verbs = _Verbs(control)
-    routes["PUT", "/api/v1/acme/{host}"] = verbs.set_texts
-    routes["POST", "/api/v1/reload"] = verbs.reload
-    routes["POST", "/api/v1/alerts/test"] = verbs.try_alerts
-    routes["GET", "/api/v1/compare"] = verbs.compare
-    routes["POST", "/api/v1/drain"] = verbs.drain
-    routes["GET", "/api/v1/targets"] = verbs.targets
-    routes["PUT", "/api/v1/nodes/{name}"] = verbs.override
-    routes["PUT", "/api/v1/nodes/{name}/{role}"] = verbs.override
+    endpoints = _Endpoints(control)
+    routes["PUT", "/api/v1/acme/{host}"] = endpoints.set_texts
+    routes["POST", "/api/v1/reload"] = endpoints.reload
+    routes["POST", "/api/v1/alerts/test"] = endpoints.try_alerts
+    routes["GET", "/api/v1/compare"] = endpoints.compare
+    routes["POST", "/api/v1/drain"] = endpoints.drain
+    routes["GET", "/api/v1/targets"] = endpoints.targets
+    routes["PUT", "/api/v1/nodes/{name}"] = endpoints.override
+    routes["PUT", "/api/v1/nodes/{name}/{role}"] = endpoints.override
 
 
-class _Verbs:
+class _Endpoints:
     def __init__(self, backend: Control) -> None:
         self._backend = backend
 

@@ -11,9 +11,9 @@ from typing import Any, Protocol
 from rrdns.config.lists.claims import Lists, claim
 from rrdns.config.lists.domains import parse_texts
 from rrdns.config.lists.name_validation import ListChange
-from rrdns.features.primaries.model import WholeState
+from rrdns.features.primaries.model import HostedZoneState
 from rrdns.model.domains import DomainMap
-from rrdns.model.errors import NoListError, NotKeptError, RrdnsError, UnfitChangeError
+from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError, RrdnsError
 from rrdns.model.names import Name, to_text
 from rrdns.web.replies import Reply, error_reply, json_reply
 from rrdns.web.routes import Handler, Request, Routes
@@ -22,7 +22,11 @@ DEFAULT_LIMIT = 1000
 MAX_LIMIT = 100_000
 # The size limit of a request body: enough for about a million domain names.
 MAX_BODY_BYTES = 64 * 1024 * 1024
-_STATUS: dict[type[RrdnsError], int] = {UnfitChangeError: 400, NoListError: 409, NotKeptError: 503}
+_STATUS: dict[type[RrdnsError], int] = {
+    ConflictingChangeError: 400,
+    NoListError: 409,
+    NotSavedError: 503,
+}
 
 
 class DomainBackend(Protocol):
@@ -32,19 +36,19 @@ class DomainBackend(Protocol):
         """Return all domains, and the domains of each source in order of precedence."""
         ...
 
-    def zone(self, name: Name) -> WholeState | None:
+    def zone(self, name: Name) -> HostedZoneState | None:
         """Return the state of a domain's hosted zone, or None if it has none."""
         ...
 
     async def add(self, names: Sequence[str], profile: str | None) -> ListChange:
         """Add domains to a profile; None selects the only profile that the API can add to.
 
-        Raises UnfitChangeError, NoListError or NotKeptError.
+        Raises ConflictingChangeError, NoListError or NotSavedError.
         """
         ...
 
     async def remove(self, names: Sequence[str]) -> ListChange:
-        """Remove domains; raises UnfitChangeError, NoListError or NotKeptError."""
+        """Remove domains; raises ConflictingChangeError, NoListError or NotSavedError."""
         ...
 
     async def accept(self, source: str) -> None:
@@ -86,7 +90,10 @@ class _Domains:
         self._searching = asyncio.Lock()
 
     async def page(self, request: Request) -> Reply:
-        after, limit = request.asked("after"), request.query.get("limit", [str(DEFAULT_LIMIT)])[0]
+        after, limit = (
+            request.parameter("after"),
+            request.query.get("limit", [str(DEFAULT_LIMIT)])[0],
+        )
         if not (re.fullmatch("[0-9]{1,20}", limit) and 1 <= int(limit) <= MAX_LIMIT):
             text = f"`limit` must be a whole number from 1 to {MAX_LIMIT}"
             return error_reply(400, text)

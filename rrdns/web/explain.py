@@ -9,7 +9,7 @@ from rrdns.model.rrtypes import type_number
 from rrdns.model.settings import Config
 from rrdns.model.targets import Check
 from rrdns.web.status import node_entry
-from rrdns.web.view import Use, View, exceptions, held_until
+from rrdns.web.view import TargetUse, View, exceptions, held_until
 from rrdns.web.words import age_text, hold_text, left_text, result_text, warning_text
 
 _NODE_KEYS = (
@@ -39,7 +39,7 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
         return {**found.as_dict(), "text": found.lines()}
     uses = _uses(view.config, {_place(one) for one in found.host.addresses})
     document = found.as_dict()
-    told, held_out = [], exceptions(view).held_out
+    entries, held_out = [], exceptions(view).held_out
     for reason, shown in zip(found.host.addresses, document["host"]["addresses"], strict=True):
         use = uses[_place(reason)]
         entry = node_entry(view, use)
@@ -49,8 +49,8 @@ def explanation(view: View, name: str | None, rrtype: str | None) -> dict[str, A
         if use in held_out and not reason.answered:
             shown["held_out"] = {"until": held_until(view, use.target)}
             why += f"; {hold_text(shown['held_out'], view.unix_now)}"
-        told.append(replace(reason, why=why))
-    found = replace(found, host=replace(found.host, addresses=tuple(told)))
+        entries.append(replace(reason, why=why))
+    found = replace(found, host=replace(found.host, addresses=tuple(entries)))
     return {**document, "text": found.lines()}
 
 
@@ -58,17 +58,19 @@ def _place(reason: AddressReason) -> tuple[str, str, str]:
     return reason.node, reason.role, reason.address
 
 
-def _uses(config: Config, wanted: set[tuple[str, str, str]]) -> dict[tuple[str, str, str], Use]:
-    found: dict[tuple[str, str, str], Use] = {}
+def _uses(
+    config: Config, wanted: set[tuple[str, str, str]]
+) -> dict[tuple[str, str, str], TargetUse]:
+    found: dict[tuple[str, str, str], TargetUse] = {}
     for host in config.hosts():
         for member in host.members:
             place = (member.node, member.role, member.target.address)
             if place in wanted:
-                found[place] = Use(member.node, member.role, member.target)
+                found[place] = TargetUse(member.node, member.role, member.target)
     return found
 
 
-def _live(use: Use, node: dict[str, Any], unix_now: float) -> str:
+def _live(use: TargetUse, node: dict[str, Any], unix_now: float) -> str:
     words = []
     if override := node["override"]:
         words.append(f"set {age_text(unix_now - override['since'])} ago")

@@ -52,7 +52,7 @@ def headline(document: Document, now: float) -> Headline:
     concerns += filters.full(nodes)
     concerns += filters.flapping(nodes, now)
     concerns += filters.seen_elsewhere(document)
-    concerns += _hosts_in_trouble(document["hosts"])
+    concerns += _unhealthy_hosts(document["hosts"])
     concerns += _invalid_certificates(nodes)
     concerns += _signed_zones(document)
     concerns += _state_files(document)
@@ -84,11 +84,11 @@ def others(document: Document) -> Iterator[Concern]:
             yield Concern(
                 Level.WARNING, f"the domains of {source['source']} are not being updated: {why}"
             )
-    for trouble in document.get("cluster", {}).get("troubles", ()):
-        yield Concern(Level.WARNING, f"cluster: {trouble}")
+    for error_text in document.get("cluster", {}).get("troubles", ()):
+        yield Concern(Level.WARNING, f"cluster: {error_text}")
     for one in document.get("secondaries", ()):
-        is_told = one["last_notify"] is None or one["last_notify"]["result"] == "ok"
-        if one["behind"] and (one.get("late") or not is_told):
+        gets_notify = one["last_notify"] is None or one["last_notify"]["result"] == "ok"
+        if one["behind"] and (one.get("late") or not gets_notify):
             yield Concern(Level.WARNING, f"the secondary {one['address']} is {standing(one)}")
     for one in document.get("other_servers", ()):
         if one["state"] == "silent":
@@ -136,7 +136,7 @@ def _signed_zones(document: Document) -> Iterator[Concern]:
 # --- problems of MX hosts ---------------------------------------------------------------------
 
 
-def _hosts_in_trouble(hosts: Sequence[Document]) -> Iterator[Concern]:
+def _unhealthy_hosts(hosts: Sequence[Document]) -> Iterator[Concern]:
     # A host that fails open is also marked as degraded; report it only as failing open.
     failing = [host for host in hosts if host["failopen"]]
     degraded = [host for host in hosts if host["degraded"] and not host["failopen"]]

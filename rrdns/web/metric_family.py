@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
-from rrdns.web.view import Use, View
+from rrdns.web.view import TargetUse, View
 
 if TYPE_CHECKING:
     from prometheus_client.core import Metric
@@ -17,8 +17,8 @@ class Scrape:
     """The data for one metrics scrape: the server's state, and values that metrics share."""
 
     view: View
-    uses: tuple[Use, ...]
-    in_rotation: frozenset[Use]
+    uses: tuple[TargetUse, ...]
+    in_rotation: frozenset[TargetUse]
 
 
 Row = tuple[Sequence[str], float]
@@ -28,20 +28,20 @@ Rows = Iterable[Row]
 # belongs to the metric's one extra label besides node, role, address and port; it is "" if there is
 # no extra label.
 Samples = Collection[tuple[str, float]]
-Told = Callable[[Use], Samples]
+TargetSampler = Callable[[TargetUse], Samples]
 
 
 @dataclass(frozen=True)
-class EachUse:
+class PerTarget:
     """Builds the samples of a metric that is reported for each node address."""
 
-    tell: Callable[[Scrape], Told]
+    sampler: Callable[[Scrape], TargetSampler]
 
     def __call__(self, scrape: Scrape) -> Rows:
         """Yield the label values and the value of each sample, as `Family.rows` requires."""
-        told = self.tell(scrape)
+        sample = self.sampler(scrape)
         for use in scrape.uses:
-            for word, value in told(use):
+            for word, value in sample(use):
                 yield (*use.labels, word) if word else use.labels, value
 
 

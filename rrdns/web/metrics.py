@@ -18,10 +18,19 @@ from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Health, ProbeResult, Reason
 from rrdns.web.certificate_metrics import CERTIFICATE_FAMILIES
 from rrdns.web.check_results import CHECK_FAMILIES
-from rrdns.web.metric_family import TARGET, EachUse, Family, Rows, Samples, Scrape, Told, single
+from rrdns.web.metric_family import (
+    TARGET,
+    Family,
+    PerTarget,
+    Rows,
+    Samples,
+    Scrape,
+    TargetSampler,
+    single,
+)
 from rrdns.web.source_metrics import SOURCE_FAMILIES
 from rrdns.web.state_files import STATE_FILE_FAMILIES
-from rrdns.web.view import Use, exceptions, is_flapping, selections
+from rrdns.web.view import TargetUse, exceptions, is_flapping, selections
 
 # The counters for these failure reasons are exported from the start, with the value 0. The counter
 # for any other reason appears with its first failure.
@@ -57,11 +66,11 @@ def _leads(scrape: Scrape) -> Rows:
                 yield key, 0
 
 
-@EachUse
-def _node_healthy(scrape: Scrape) -> Told:
+@PerTarget
+def _node_healthy(scrape: Scrape) -> TargetSampler:
     view = scrape.view
 
-    def samples(use: Use) -> Samples:
+    def samples(use: TargetUse) -> Samples:
         if found := use.override(view):
             return (("", found[1].state.value == Health.UP),)
         return (("", view.effective(use.target) in (Health.UP, Health.UNKNOWN)),)
@@ -69,38 +78,38 @@ def _node_healthy(scrape: Scrape) -> Told:
     return samples
 
 
-@EachUse
-def _node_override(scrape: Scrape) -> Told:
-    def samples(use: Use) -> Samples:
+@PerTarget
+def _node_override(scrape: Scrape) -> TargetSampler:
+    def samples(use: TargetUse) -> Samples:
         found = use.override(scrape.view)
         return ((str(found[1].state), 1),) if found else ()
 
     return samples
 
 
-@EachUse
-def _node_in_rotation(scrape: Scrape) -> Told:
+@PerTarget
+def _node_in_rotation(scrape: Scrape) -> TargetSampler:
     return lambda use: (("", use in scrape.in_rotation),)
 
 
-@EachUse
-def _node_unchecked(scrape: Scrape) -> Told:
+@PerTarget
+def _node_unchecked(scrape: Scrape) -> TargetSampler:
     view = scrape.view
 
-    def samples(use: Use) -> Samples:
+    def samples(use: TargetUse) -> Samples:
         unknown = view.effective(use.target) in (Health.UNKNOWN, Health.PENDING)
         return (("", unknown and use.override(view) is None),)
 
     return samples
 
 
-@EachUse
-def _node_flapping(scrape: Scrape) -> Told:
+@PerTarget
+def _node_flapping(scrape: Scrape) -> TargetSampler:
     return lambda use: (("", is_flapping(scrape.view, use.target)),)
 
 
-@EachUse
-def _node_held_out(scrape: Scrape) -> Told:
+@PerTarget
+def _node_held_out(scrape: Scrape) -> TargetSampler:
     held_out = exceptions(scrape.view).held_out
     return lambda use: (("", use in held_out),)
 
@@ -115,32 +124,32 @@ def _host_degraded(scrape: Scrape) -> Rows:
         yield (to_text(host.name), str(selection.family)), selection.degraded
 
 
-def _of_last_probe(scrape: Scrape, tell: Callable[[ProbeResult], Samples]) -> Told:
+def _of_last_probe(scrape: Scrape, sampler: Callable[[ProbeResult], Samples]) -> TargetSampler:
     states = scrape.view.states
 
-    def samples(use: Use) -> Samples:
+    def samples(use: TargetUse) -> Samples:
         state = states.get(use.target.key)
-        return () if state is None or state.last is None else tell(state.last)
+        return () if state is None or state.last is None else sampler(state.last)
 
     return samples
 
 
-@EachUse
-def _probe_success(scrape: Scrape) -> Told:
+@PerTarget
+def _probe_success(scrape: Scrape) -> TargetSampler:
     return _of_last_probe(scrape, lambda last: (("", last.ok),))
 
 
-@EachUse
-def _probe_duration(scrape: Scrape) -> Told:
+@PerTarget
+def _probe_duration(scrape: Scrape) -> TargetSampler:
     return _of_last_probe(scrape, lambda last: last.seconds.items())
 
 
-@EachUse
-def _probe_failures(scrape: Scrape) -> Told:
+@PerTarget
+def _probe_failures(scrape: Scrape) -> TargetSampler:
     counts = scrape.view.probe_failures
     failed = {key for key, _ in counts}
 
-    def samples(use: Use) -> Samples:
+    def samples(use: TargetUse) -> Samples:
         key = use.target.key
         # Shortcut for the many targets that have never failed.
         if key not in failed:
@@ -154,11 +163,11 @@ def _probe_failures(scrape: Scrape) -> Told:
     return samples
 
 
-@EachUse
-def _probe_age(scrape: Scrape) -> Told:
+@PerTarget
+def _probe_age(scrape: Scrape) -> TargetSampler:
     states, now = scrape.view.states, scrape.view.monotonic_now
 
-    def samples(use: Use) -> Samples:
+    def samples(use: TargetUse) -> Samples:
         state = states.get(use.target.key)
         if state is None or use.target.settings.check is Check.NONE:
             return ()

@@ -10,8 +10,8 @@ from rrdns.web.replies import Reply
 
 KEPT_SECONDS = 1.0
 # Smaller pages are cheap to build and are never cached.
-LARGE_OCTETS = 256 * 1024
-_MOST_PAGES = 8
+LARGE_BYTES = 256 * 1024
+_MAX_PAGES = 8
 
 
 class _Page(NamedTuple):
@@ -19,7 +19,7 @@ class _Page(NamedTuple):
     reply: Reply
 
 
-class Kept:
+class PageCache:
     """Builds pages, and caches the large ones for `seconds`; 0 disables the cache."""
 
     def __init__(self, seconds: float = KEPT_SECONDS) -> None:
@@ -35,7 +35,7 @@ class Kept:
             if (page := self._pages.get(key)) is not None:
                 return page.reply
             made = await make()
-            is_large = len(made.body) >= LARGE_OCTETS
-            if is_large and made.status == HTTPStatus.OK and len(self._pages) < _MOST_PAGES:
+            is_large = len(made.body) >= LARGE_BYTES
+            if is_large and made.status == HTTPStatus.OK and len(self._pages) < _MAX_PAGES:
                 self._pages[key] = _Page(time.monotonic() + self._seconds, made)
             return made

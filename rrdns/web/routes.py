@@ -45,16 +45,16 @@ class Request:
         self.parts: dict[str, str] = {}
         self._body = body
 
-    def asked(self, key: str) -> str | None:
+    def parameter(self, key: str) -> str | None:
         """Return the first value of a query string parameter."""
         return self.query[key][0] if key in self.query else None
 
-    async def read(self, most_bytes: int = MAX_BODY_BYTES) -> bytes:
-        """Return the request body; raises TooLargeError if it exceeds `most_bytes`."""
+    async def read(self, max_bytes: int = MAX_BODY_BYTES) -> bytes:
+        """Return the request body; raises TooLargeError if it exceeds `max_bytes`."""
         body = bytearray()
         async for piece in self._body:
             body += piece
-            if len(body) > most_bytes:
+            if len(body) > max_bytes:
                 raise TooLargeError
         return bytes(body)
 

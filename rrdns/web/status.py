@@ -16,9 +16,9 @@ from rrdns.model.targets import Health, Override, Verdict
 from rrdns.selection.overrides import Place, idle
 from rrdns.web.check_results import check_entries
 from rrdns.web.view import (
+    AlertStatus,
     Cluster,
-    Told,
-    Use,
+    TargetUse,
     View,
     exceptions,
     held_until,
@@ -57,14 +57,14 @@ def summary(view: View) -> dict[str, Any]:
         "overrides": list(overrides(view)),
         "secondaries": list(secondaries(view)),
         "other_servers": [others.document(each) for each in view.others],
-        "signed_zones": list(signedzones.in_trouble(view)),
+        "signed_zones": list(signedzones.zones_at_risk(view)),
         **cluster_module.document(view.cluster),
     }
     if published := list(tlsa.published(view)):
         found["tlsa"] = published
     found["state_files"] = [each._asdict() for each in view.state_files]
     if view.told is not None:
-        found["alerts"] = _told(view.told)
+        found["alerts"] = _alert_status(view.told)
     if view.sources:
         found["sources"] = [_source(view, name, state) for name, state in view.sources.items()]
     if view.feature_concerns:
@@ -74,7 +74,7 @@ def summary(view: View) -> dict[str, Any]:
     return {**found, **view.feature_status}
 
 
-def _told(told: Told) -> dict[str, Any]:
+def _alert_status(alert_status: AlertStatus) -> dict[str, Any]:
     # Import the alert rules late: a server without notification channels does not need them.
     from rrdns.features.alerts.rules import RULES
     from rrdns.features.alerts.templates import written
@@ -88,16 +88,16 @@ def _told(told: Told) -> dict[str, Any]:
                 "summary": written(summaries.get(each.key[0], ""), each.key[1], each.value),
                 "since": each.began,
             }
-            for each in told.alerts
+            for each in alert_status.alerts
         ],
         "hooks": [
             {
                 "hook": each.name,
                 "waiting": each.waiting,
                 "trouble": each.trouble,
-                "since": None if each.trouble is None else each.trouble_since,
+                "since": None if each.trouble is None else each.failing_since,
             }
-            for each in told.hooks
+            for each in alert_status.hooks
         ],
     }
 
@@ -151,7 +151,7 @@ def nodes(view: View) -> Iterator[dict[str, Any]]:
         }
 
 
-def node_entry(view: View, use: Use) -> dict[str, Any]:
+def node_entry(view: View, use: TargetUse) -> dict[str, Any]:
     """Return the status entry of a node's address: its state, health checks and override."""
     state = view.states.get(use.target.key)
     verdict = view.verdict(use.target)
@@ -177,7 +177,7 @@ def node_entry(view: View, use: Use) -> dict[str, Any]:
     }
 
 
-def _decided(view: View, cluster: Cluster, use: Use, since: float) -> tuple[Verdict, float]:
+def _decided(view: View, cluster: Cluster, use: TargetUse, since: float) -> tuple[Verdict, float]:
     """Return the cluster's combined health state of a target, and since when it has applied."""
     health = view.effective(use.target)
     verdict = Verdict.UNKNOWN if health is Health.PENDING else Verdict(health.value)

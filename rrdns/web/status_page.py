@@ -185,8 +185,8 @@ def _banners(summary: Document) -> Iterator[str]:
         if why := source["held_back"] or source["trouble"]:
             text = f"{why}; the last good list stays active"
             yield _banner("", f"The domains of {source['source']} are not being updated", text)
-    for trouble in summary.get("cluster", {}).get("troubles", ()):
-        yield _banner("degraded", "Cluster", trouble)
+    for error_text in summary.get("cluster", {}).get("troubles", ()):
+        yield _banner("degraded", "Cluster", error_text)
     for concern in summary.get("concerns", ()):
         kind = "" if concern["level"] == "critical" else "degraded"
         yield _banner(kind, concern["level"].capitalize(), concern["text"])

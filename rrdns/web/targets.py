@@ -34,7 +34,7 @@ class Subject(NamedTuple):
         return " ".join(word for word in (self.node, self.role, place) if word)
 
 
-class Checked(NamedTuple):
+class ConfiguredTargets(NamedTuple):
     """The health check targets of a configuration.
 
     - `path`: the configuration file.
@@ -49,7 +49,7 @@ class Checked(NamedTuple):
     defaults: ProbeSettings
 
 
-def checked(config: Config) -> Checked:
+def checked(config: Config) -> ConfiguredTargets:
     """Return the health check targets of a configuration."""
     nodes = tuple(node.name for node in config.nodes)
     subjects = [
@@ -64,10 +64,10 @@ def checked(config: Config) -> Checked:
         for member in host.members
         if member.node not in nodes
     ]
-    return Checked(config.path, nodes, tuple(subjects), config.probe_defaults)
+    return ConfiguredTargets(config.path, nodes, tuple(subjects), config.probe_defaults)
 
 
-def document(found: Checked) -> dict[str, Any]:
+def document(found: ConfiguredTargets) -> dict[str, Any]:
     """Return the targets as a JSON-serializable object."""
     return {
         "path": found.path,
@@ -87,9 +87,9 @@ def document(found: Checked) -> dict[str, Any]:
     }
 
 
-def read_document(found: dict[str, Any]) -> Checked:
+def read_document(found: dict[str, Any]) -> ConfiguredTargets:
     """Parse the targets from the JSON object that `document` returns."""
-    return Checked(
+    return ConfiguredTargets(
         found["path"],
         tuple(found["nodes"]),
         tuple(Subject(each["node"], each["role"], _target(each)) for each in found["targets"]),

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from rrdns.features.peers.model import OtherServer
+from rrdns.features.peers.model import PeerStatus
 from rrdns.features.secondaries.model import SecondaryState
 from rrdns.health.damping import Flaps
 from rrdns.health.history import History
@@ -53,7 +53,7 @@ class ReloadState:
 
 
 @dataclass(frozen=True, slots=True)
-class Reloaded:
+class ReloadResult:
     """The result of a reload: its changes and its errors, one line each.
 
     - `refused`: the new configuration was rejected, and the old one is still active.
@@ -78,7 +78,7 @@ class Cluster(NamedTuple):
     - `votes`: each member's votes, by name.
     - `healths`: the health state of each target, as decided by the quorum.
     - `since`: when each of those health states last changed.
-    - `tellers`: the members that have a notification channel.
+    - `alert_senders`: the members that have a notification channel.
     - `left`: the missing members, with the time when each left.
     - `why`: the current etcd error, if any.
     - `told`: the cluster-wide names of the alerts that any member has sent.
@@ -93,7 +93,7 @@ class Cluster(NamedTuple):
     healths: Mapping[TargetKey, Health]
     since: Mapping[TargetKey, float]
     name_taken: bool
-    tellers: frozenset[str] = frozenset()
+    alert_senders: frozenset[str] = frozenset()
     left: Mapping[str, float] = MappingProxyType({})
     why: str | None = None
     told: frozenset[str] = frozenset()
@@ -153,16 +153,16 @@ class HookState(NamedTuple):
 
     - `waiting`: the number of undelivered notifications.
     - `trouble`: the delivery error, or None.
-    - `trouble_since`: when the error began, in unix seconds.
+    - `failing_since`: when the error began, in unix seconds.
     """
 
     name: str
     waiting: int
     trouble: str | None
-    trouble_since: float
+    failing_since: float
 
 
-class Told(NamedTuple):
+class AlertStatus(NamedTuple):
     """The alerts that were sent, and the state of the notification channels."""
 
     alerts: tuple["Alert", ...]
@@ -242,8 +242,8 @@ class View:
     leads_before: Mapping[tuple[str, str], int] = field(default_factory=dict)
     blind: bool = False
     flaps: Mapping[TargetKey, Flaps] = field(default_factory=dict)
-    told: Told | None = None
-    others: tuple[OtherServer, ...] = ()
+    told: AlertStatus | None = None
+    others: tuple[PeerStatus, ...] = ()
     digest: Callable[[], str] = str
     state_files: tuple[StateFileProblem, ...] = ()
     # The results of `Component.status`, `concerns` and `metrics` of all loaded features.
@@ -273,7 +273,7 @@ class View:
         return Verdict.UNKNOWN if state is None else state.verdict
 
 
-class Use(NamedTuple):
+class TargetUse(NamedTuple):
     """A health check target, with the node and role that it belongs to.
 
     An MX host that lists its own addresses takes the place of the node.
@@ -293,15 +293,15 @@ class Use(NamedTuple):
         return override_of(view.overrides, self.node, self.role)
 
 
-def uses(config: Config) -> tuple[Use, ...]:
+def uses(config: Config) -> tuple[TargetUse, ...]:
     """Return each (node, role, address, port) that a host uses, once, in the order of the hosts."""
-    found: dict[tuple[str, str, str, int], Use] = {}
+    found: dict[tuple[str, str, str, int], TargetUse] = {}
     for host in config.hosts():
         for member in host.members:
             target = member.target
             place = (member.node, member.role, target.address, target.settings.port)
             if place not in found:
-                found[place] = Use(member.node, member.role, target)
+                found[place] = TargetUse(member.node, member.role, target)
     return tuple(found.values())
 
 
@@ -322,8 +322,8 @@ class Exceptions(NamedTuple):
     - `held_out`: addresses that are up, but that flap damping keeps out of DNS.
     """
 
-    full: frozenset[Use]
-    held_out: frozenset[Use]
+    full: frozenset[TargetUse]
+    held_out: frozenset[TargetUse]
 
 
 def exceptions(view: View) -> Exceptions:
@@ -335,9 +335,9 @@ def exceptions(view: View) -> Exceptions:
         for choice in selection.choices:
             member = choice.member
             if choice.is_full:
-                full.add(Use(member.node, member.role, member.target))
+                full.add(TargetUse(member.node, member.role, member.target))
             elif choice.is_held_out:
-                held_out.add(Use(member.node, member.role, member.target))
+                held_out.add(TargetUse(member.node, member.role, member.target))
     return Exceptions(frozenset(full), frozenset(held_out))
 
 
@@ -356,13 +356,13 @@ def is_flapping(view: View, target: Target) -> bool:
     return (flaps is not None and flaps.is_flapping) or bool(condition and condition.is_damped)
 
 
-def in_rotation(view: View) -> frozenset[Use]:
+def in_rotation(view: View) -> frozenset[TargetUse]:
     """Return the node addresses that are in rotation for at least one MX host."""
-    found: set[Use] = set()
+    found: set[TargetUse] = set()
     for host, selection in selections(view):
         answered = {member.target.address for member in selection.selected}
         found.update(
-            Use(member.node, member.role, member.target)
+            TargetUse(member.node, member.role, member.target)
             for member in host.considered(selection.family)
             if member.target.address in answered
         )

@@ -34,9 +34,9 @@ _ECH: Final = re.compile(r'(?<=\s)ech="?([^"\s]*)', re.IGNORECASE)
 _STAND_IN: Final = b"\0\x10stand-in for ech"
 # The types TXT and SPF, whose RDATA is a sequence of strings.
 _TEXTS: Final = (16, 99)
-_MOST_OCTETS: Final = 255
+_MAX_BYTES: Final = 255
 _STRING: Final = re.compile(r'"((?:[^"\\]|\\.)*)"|(?:[^\s"\\]|\\.)+', re.DOTALL)
-_OCTET: Final = re.compile(r"\\[0-9]{3}|\\?.", re.DOTALL)
+_ESCAPED_BYTE: Final = re.compile(r"\\[0-9]{3}|\\?.", re.DOTALL)
 _CODEC: Final = _LabelByLabel()  # type: ignore[no-untyped-call]
 
 
@@ -69,13 +69,13 @@ def read_any(rrtype: int, text: str, origin: Name) -> bytes:
     )
     wire = rdata.to_wire(origin=base) or b""
     if ech is not None:
-        octets = base64.b64decode(ech[1], validate=True)
-        wire = wire.replace(_sized(_STAND_IN), _sized(octets))
+        data = base64.b64decode(ech[1], validate=True)
+        wire = wire.replace(_sized(_STAND_IN), _sized(data))
     return wire
 
 
-def _sized(octets: bytes) -> bytes:
-    return len(octets).to_bytes(2, "big") + octets
+def _sized(data: bytes) -> bytes:
+    return len(data).to_bytes(2, "big") + data
 
 
 def _in_short_strings(found: re.Match[str]) -> str:
@@ -83,16 +83,16 @@ def _in_short_strings(found: re.Match[str]) -> str:
 
     Providers export long strings unsplit, and PowerDNS splits them in the same way.
     """
-    if len(found[0].encode()) <= _MOST_OCTETS:
+    if len(found[0].encode()) <= _MAX_BYTES:
         return found[0]
-    octets = _OCTET.findall(found[0] if found[1] is None else found[1])
+    data = _ESCAPED_BYTE.findall(found[0] if found[1] is None else found[1])
     parts, length = [""], 0
-    for octet in octets:
-        size = 1 if octet[0] == "\\" else len(octet.encode())
-        if length + size > _MOST_OCTETS:
+    for byte in data:
+        size = 1 if byte[0] == "\\" else len(byte.encode())
+        if length + size > _MAX_BYTES:
             parts.append("")
             length = 0
-        parts[-1] += octet
+        parts[-1] += byte
         length += size
     return " ".join(f'"{part}"' for part in parts)
 

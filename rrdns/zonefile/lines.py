@@ -39,7 +39,7 @@ _OTHER_TEXTS: Final = {
     "a tinydns data file": r"(?:#[^\n]*\n\s*)*[.&=+@^CZ'-][\w.*-]+:\S*:",
     "a table": r"\"?\w+\"?([,;])\"?\w+\"?\1.*\b(?:type|typ|ttl|value|data|content)\b",
 }
-_START_OCTETS: Final = 1024
+_START_BYTES: Final = 1024
 _FOREIGN = re.compile("[\udc80-\udcff]")
 _WORD = re.compile(r'\s*((?:"(?:[^"\\]|\\.)*"|\\.|[^\s\\])+)')
 _GROUPING = re.compile("[();]")
@@ -70,7 +70,7 @@ def decode(data: bytes) -> str:
             f"the file exceeds the limit of {MAX_FOREIGN_BYTES:,} bytes that are not UTF-8 text"
         )
     text = data.decode("utf-8", "surrogateescape")
-    return _FOREIGN.sub(lambda octet: f"\\{ord(octet[0]) - 0xDC00:03d}", text)
+    return _FOREIGN.sub(lambda byte: f"\\{ord(byte[0]) - 0xDC00:03d}", text)
 
 
 def other_format(data: bytes) -> str | None:
@@ -78,7 +78,7 @@ def other_format(data: bytes) -> str | None:
     found = next((why for start, why in _BINARY.items() if data.startswith(start)), None)
     if found is not None:
         return found
-    start = in_utf_8(data[:_START_OCTETS]).decode(errors="replace").lstrip()
+    start = in_utf_8(data[:_START_BYTES]).decode(errors="replace").lstrip()
     for what, form in _OTHER_TEXTS.items():
         if re.match(form, start, re.IGNORECASE):
             return f"this is {what}, not a zone file: export the zone in BIND format"
@@ -94,7 +94,7 @@ def entries(text: str) -> Iterator[Entry]:
             if depth:
                 yield Entry(start, gathered, TOO_LONG)
             else:
-                yield Entry(number, line[:_START_OCTETS], TOO_LONG)
+                yield Entry(number, line[:_START_BYTES], TOO_LONG)
             depth = 0
             continue
         if not depth:

@@ -72,10 +72,10 @@ def _field(kind: str | int, text: str, name: Callable[[str], Name]) -> bytes:
         return bytes.fromhex(text)
     if kind == "base64":
         return base64.b64decode(text, validate=True)
-    octets = text.strip('"').encode()
-    if len(octets) > 0xFF:
+    data = text.strip('"').encode()
+    if len(data) > 0xFF:
         raise ValueError("a string cannot be longer than 255 bytes")
-    return bytes([len(octets)]) + octets
+    return bytes([len(data)]) + data
 
 
 def _bitmap(types: list[str]) -> bytes:

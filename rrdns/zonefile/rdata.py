@@ -12,7 +12,7 @@ from rrdns.model.rrtypes import AAAA, META_TYPES, A, type_text
 from rrdns.zonefile.common_rdata import plain_rdata
 from rrdns.zonefile.rare_rdata import LOOSE, rare_rdata
 
-_MAX_OCTETS = 0xFFFF
+_MAX_BYTES = 0xFFFF
 _ADDRESSES = {A: "IPv4", AAAA: "IPv6"}
 _DOTS = re.compile("(?<!\\\\)[.\u3002\uff0e\uff61]")
 
@@ -63,8 +63,8 @@ def read_rdata(rrtype: int, text: str, origin: Name) -> bytes:
         if rrtype in _ADDRESSES:
             raise ValueError(f"this is not an {_ADDRESSES[rrtype]} address") from None
         raise
-    if len(found) > _MAX_OCTETS:
-        raise ValueError(f"the record's data is longer than the limit of {_MAX_OCTETS} bytes")
+    if len(found) > _MAX_BYTES:
+        raise ValueError(f"the record's data is longer than the limit of {_MAX_BYTES} bytes")
     return found
 
 

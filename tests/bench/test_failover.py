@@ -49,7 +49,7 @@ class Witness(Asker):
 @pytest.fixture(autouse=True)
 def _hurry(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watching, "_PAUSE_SECONDS", (0.0, 0.0))
-    monkeypatch.setattr(watching, "_LOOK_SECONDS", 0.001)
+    monkeypatch.setattr(watching, "_POLL_SECONDS", 0.001)
 
 
 async def _watch(asker: Asker, node: Any, repeats: int = 3, seconds: float = 60.0) -> Seen:

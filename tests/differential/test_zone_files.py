@@ -23,7 +23,7 @@ from rrdns.zonefile.reader import read_zone
 PUBLIC = Path(__file__).parents[3] / "shared" / "zonefiles"
 # The number of lines that rrdns may reject: its RDATA parser is stricter than BIND for some rare
 # types.
-MOST_REFUSED = 12
+MAX_REFUSED = 12
 # Private-use types start here. They are not compared: some are pseudo-records such as ALIAS.
 FIRST_PRIVATE = 65280
 APEX = from_text("shop.test")
@@ -179,4 +179,4 @@ def test_the_files_of_other_projects_have_the_records_that_bind_reads() -> None:
             if theirs is not None and not errors and theirs != ours:
                 different.append((row["file"], sorted(theirs.items() ^ ours.items())))
     assert different == []
-    assert refused <= MOST_REFUSED
+    assert refused <= MAX_REFUSED

@@ -147,7 +147,7 @@ def test_a_slow_writer_is_cut(impatient: Victim) -> None:
 def test_a_reader_that_does_not_read_is_cut(impatient: Victim) -> None:
     before = impatient.memory_bytes()
     queries = framed(*[make_query("customer.test.", "MX")] * 1000)
-    with impatient.connect(receive_octets=4096) as deaf:
+    with impatient.connect(receive_bytes=4096) as deaf:
         deaf.settimeout(1)
         with suppress(TimeoutError, BrokenPipeError, ConnectionResetError):
             while True:
@@ -160,7 +160,7 @@ def test_a_reader_that_does_not_read_is_cut(impatient: Victim) -> None:
 
 def test_a_slow_reader_that_does_read_gets_everything(patient: Victim) -> None:
     count = 4000
-    with patient.connect(receive_octets=4096) as slow:
+    with patient.connect(receive_bytes=4096) as slow:
         writer = threading.Thread(
             target=slow.sendall, args=(framed(*[make_query("customer.test.", "MX")] * count),)
         )

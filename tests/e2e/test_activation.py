@@ -25,7 +25,7 @@ from bench.loads.dnsperf import parse
 STAND_IN = Path(__file__).parent.parent / "support" / "servers" / "held_sockets.py"
 # The receive buffer size that systemd/rrdns.socket sets, and Linux's number for SO_RCVBUFFORCE,
 # which Python's socket module lacks.
-RECEIVE_BUFFER_OCTETS = 64 * 1024 * 1024
+RECEIVE_BUFFER_BYTES = 64 * 1024 * 1024
 SO_RCVBUFFORCE = 33
 EXECUTORS = pytest.mark.parametrize("executor", ["native", "python"])
 
@@ -44,7 +44,7 @@ def held(port: int, address: str = "127.0.0.1", *, v6_only: bool = True) -> Iter
             if kind == socket.SOCK_STREAM:
                 sock.listen(128)
             elif os.getuid() == 0:
-                sock.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER_OCTETS)
+                sock.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER_BYTES)
             os.set_inheritable(sock.fileno(), True)
             found.append(sock.fileno())
         yield found

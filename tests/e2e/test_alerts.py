@@ -35,7 +35,7 @@ from rrdns.features.alerts import lifecycle as standing
 from rrdns.features.alerts import service as alerts
 from rrdns.features.peers import service as others
 from rrdns.features.alerts.messages import Conditions
-alerts.LOOK_SECONDS, standing.CALM_SECONDS = 0.5, 6.0
+alerts.EVALUATION_SECONDS, standing.CALM_SECONDS = 0.5, 6.0
 others._ROUND_SECONDS, others._AGAIN_SECONDS = 2.0, 0.5
 patient = Conditions.after_seconds
 Conditions.after_seconds = lambda *rule: 2 if 0 < patient(*rule) <= 45 else 3600
@@ -193,7 +193,7 @@ async def test_a_message_is_like_one_of_alertmanagers(tmp_path: Path) -> None:
     program = require_program("prometheus-alertmanager")
     conditions = Conditions()
     view = replace(cluster(), name="ns1")
-    found = conditions.ask(view, []).values
+    found = conditions.evaluate(view, []).values
     key = next(key for key in found if key[0] == "RrdnsNodeDown")
     ours = conditions.message(view, [Alert(key, 0.0, time.time())], "1")
     came: asyncio.Queue[Any] = asyncio.Queue()

@@ -14,7 +14,7 @@ from support.waiting import until, wait_until
 from support.wire.asking import Dig
 
 from rrdns.features.domain_sources import sql_notifications as sqllisten
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 from tools.fences import ROOT, fences
 
@@ -220,7 +220,7 @@ async def test_rows_are_read_as_they_are(running: Database, tmp_path: Path) -> N
     )
     with pytest.raises(FetchError, match=r"nowhere.* (?:does not|doesn't) exist") as caught:
         await SqlFetcher(settings).fetch()
-    assert caught.value.trouble is Trouble.REFUSED
+    assert caught.value.trouble is FailureReason.REFUSED
     with pytest.raises(FetchError) as again:
         await SqlFetcher(settings).fetch()
     # A repeated failure must have the same message, so that it is logged only once.

@@ -11,7 +11,7 @@ from support.servers.databases import PASSWORD, TABLE, USER, Database, Postgres,
 
 from rrdns.features.domain_sources import sql
 from rrdns.features.domain_sources import sql_notifications as sqllisten
-from rrdns.features.domain_sources.fetcher import FetchError, Texts, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 
 ONE = {None: b"one.test"}
@@ -46,7 +46,7 @@ async def test_a_query_that_takes_too_long_ends_in_the_database_too(
         connection.exec_driver_sql(running.locks.format("domains"))
         with pytest.raises(FetchError, match="the query took too long") as caught:
             await _fetcher(_with_password(running.url), "select name from domains").fetch()
-        assert caught.value.trouble is Trouble.TIMEOUT
+        assert caught.value.trouble is FailureReason.TIMEOUT
         with running._engine.connect() as other:
             assert not other.exec_driver_sql(running.waiting).scalar()
 

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from fuzz.inputs import MAX_OCTETS, mutated, packets, streams
+from fuzz.inputs import MAX_BYTES, mutated, packets, streams
 
 _BATCH = 1000
 _PACKET, _STREAM = b"P", b"S"
@@ -36,7 +36,7 @@ def _corpus() -> list[bytes]:
     found = packets()
     return [
         *(_PACKET + b"\0" + packet for packet in found),
-        *(_STREAM + b"\0" + stream for stream in streams(found) if len(stream) < MAX_OCTETS),
+        *(_STREAM + b"\0" + stream for stream in streams(found) if len(stream) < MAX_BYTES),
     ]
 
 
@@ -48,7 +48,7 @@ def _guided(seconds: int) -> None:
     with tempfile.TemporaryDirectory(prefix="rrdns-fuzz-") as directory:
         for number, data in enumerate(_corpus()):
             (Path(directory) / str(number)).write_bytes(data)
-        options = [f"-max_total_time={seconds}", f"-max_len={MAX_OCTETS}", directory]
+        options = [f"-max_total_time={seconds}", f"-max_len={MAX_BYTES}", directory]
         atheris.Setup([sys.argv[0], *options], target)
         atheris.Fuzz()
 

@@ -8,7 +8,7 @@ from golden.cases import CASES
 from support.wire.queries import opt
 
 NOW = 1_700_000_040
-MAX_OCTETS = 2048
+MAX_BYTES = 2048
 _POINTER = 0xC0
 _NUMBERS = (0, 1, 2, 41, 63, 64, 127, 128, 255, 256, 512, 0x3FFF, 0x7FFF, 0x8000, 0xC00C, 0xFFFF)
 
@@ -37,7 +37,7 @@ def mutated(seeds: Sequence[bytes], count: int, seed: int) -> Iterator[bytes]:
         # Prefer few mutations, because a heavily corrupted packet fails the parser's first check.
         for _ in range(dice.choice((0, 1, 1, 1, 2, 4, 8))):
             _change(changed, seeds, dice)
-        yield bytes([dice.randrange(256)]) + bytes(changed[:MAX_OCTETS])
+        yield bytes([dice.randrange(256)]) + bytes(changed[:MAX_BYTES])
 
 
 def _change(data: bytearray, seeds: Sequence[bytes], dice: random.Random) -> None:

@@ -13,7 +13,7 @@ from support.stages.executors import BUILT
 from fuzz.inputs import NOW
 from rrdns.config.files.loader import load
 from rrdns.dns.options import Asker, Transport, cookie_time
-from rrdns.dns.query import limit_octets, scan
+from rrdns.dns.query import limit_bytes, scan
 from rrdns.dns.responder import respond
 from rrdns.executor.python import PythonExecutor
 from rrdns.executor.rate_limit import RateLimiter
@@ -83,7 +83,7 @@ class PacketTarget:
             return
         most = 65535
         if asker.transport is Transport.UDP:
-            most = limit_octets(query.edns, self._snapshot.udp_payload)
+            most = limit_bytes(query.edns, self._snapshot.udp_payload)
         check_reply(packet, reply, most)
         assert reply[12 : 12 + len(query.question)] == query.question
         limited = self._limiter.limit(client, packet, reply, how)
@@ -92,9 +92,9 @@ class PacketTarget:
             assert len(limited) <= len(reply)
 
 
-def check_reply(packet: bytes, reply: bytes, most_octets: int) -> None:
+def check_reply(packet: bytes, reply: bytes, most_bytes: int) -> None:
     """Check the invariants of every reply, including that dnspython can parse all of it."""
-    assert 12 <= len(reply) <= most_octets
+    assert 12 <= len(reply) <= most_bytes
     assert reply[:2] == packet[:2]
     assert reply[2] & 0xF8 == packet[2] & 0x78 | 0x80
     assert not reply[3] & 0xF0

@@ -144,16 +144,16 @@ _MEDIUM_ANSWER = lines("\n".join(
     f'medium.example.com. 3600 TXT "{index:02d}{"m" * 220}"' for index in range(3)
 ))  # fmt: skip
 # The size of the `medium` reply: header, question, three records with compressed owners, and OPT.
-_MEDIUM_OCTETS = 12 + 24 + 3 * (12 + 223) + 11
+_MEDIUM_BYTES = 12 + 24 + 3 * (12 + 223) + 11
 _SIZES = tuple(
     Case(
         f"a client that takes {octets} octets",
         make_query(*_MEDIUM, tail=opt(octets)),
         answer=_MEDIUM_ANSWER,
         opt=(0, None),
-        truncated=octets < _MEDIUM_OCTETS,
+        truncated=octets < _MEDIUM_BYTES,
     )
-    for octets in (0, 512, _MEDIUM_OCTETS - 1, _MEDIUM_OCTETS, _MEDIUM_OCTETS + 1, 1232, 65535)
+    for octets in (0, 512, _MEDIUM_BYTES - 1, _MEDIUM_BYTES, _MEDIUM_BYTES + 1, 1232, 65535)
 )
 
 _CLASSES_AND_TYPES = (

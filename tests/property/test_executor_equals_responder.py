@@ -24,7 +24,7 @@ from support.worlds.strategies import (
 from rrdns.config.files.loader import load
 from rrdns.dns.lookup import Kind, lookup
 from rrdns.dns.options import Asker, Transport, cookie_time
-from rrdns.dns.query import limit_octets, scan
+from rrdns.dns.query import limit_bytes, scan
 from rrdns.dns.responder import respond
 from rrdns.executor.rotation import continuation
 from rrdns.model.names import Name
@@ -145,7 +145,7 @@ def test_a_reply_keeps_to_its_limit_and_to_what_was_asked(data: st.DataObject) -
         assert reply is None
         return
     assert reply is not None
-    limit = 65535 if asked.tcp else limit_octets(query.edns, snapshot.udp_payload)
+    limit = 65535 if asked.tcp else limit_bytes(query.edns, snapshot.udp_payload)
     assert len(reply) <= limit
     assert reply[:2] == asked.packet[:2]
     assert reply[2] & 0xF8 == asked.packet[2] & 0x78 | 0x80

@@ -15,7 +15,7 @@ import pytest
 import yaml
 from support.machines.programs import require_namespaces, require_systemd_analyze
 
-from rrdns.cli import VERBS, cli
+from rrdns.cli import SUBCOMMANDS, cli
 from rrdns.config.files.loader import load
 from rrdns.model.errors import Severity
 from rrdns.model.names import from_text
@@ -161,7 +161,7 @@ def test_what_is_not_run_names_what_there_is(block: Fence) -> None:
 
 def _check_verb(words: list[str]) -> None:
     """Check that the subcommand and options of a documented `rrdns` command line exist."""
-    verbs = [word for word in words if word in VERBS]
+    verbs = [word for word in words if word in SUBCOMMANDS]
     if not verbs:
         return
     command = cli.get_command(click.Context(cli), verbs[0])

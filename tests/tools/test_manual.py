@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from rrdns.cli import VERBS, cli
+from rrdns.cli import SUBCOMMANDS, cli
 from rrdns.config import schema
 from rrdns.config.schema_reader import Model
 from rrdns.features.cluster import schema as cluster
@@ -45,7 +45,7 @@ def test_the_pages_are_those_that_the_code_makes() -> None:
 @pytest.mark.parametrize("shown", ["rrdns.1"], indirect=True)
 def test_every_verb_and_option_of_the_help_is_in_the_manual(shown: str) -> None:
     sections = dict(_sections(shown))
-    for verb in ("", *VERBS):
+    for verb in ("", *SUBCOMMANDS):
         said = CliRunner().invoke(cli, [*verb.split(), "--help"], prog_name="rrdns").stdout
         listed = said.partition("Options:")[2].partition("Commands:")[0]
         options = re.findall(r"^  (-.*?)(?:  |$)", listed, re.MULTILINE)

@@ -9,7 +9,7 @@ from pathlib import Path
 from rrdns.config import urls
 from rrdns.config.report import Report
 from rrdns.config.schema_reader import Model
-from rrdns.config.validation import Checked
+from rrdns.config.validation import ValidatedConfig
 from rrdns.model.errors import Problem
 
 _KeyPath = tuple[str | int, ...]
@@ -30,7 +30,7 @@ _TOKEN = re.compile(
 )
 
 
-def exposed_secrets(checked: Checked, config_file: Path) -> list[Problem]:
+def exposed_secrets(checked: ValidatedConfig, config_file: Path) -> list[Problem]:
     """Return a warning for each exposed secret of the configuration in `config_file`."""
     report = Report(checked.document)
     for keys, text in _texts(checked.root, ()):

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from rrdns.config.files.exposed_secrets import exposed_secrets
 from rrdns.config.files.reading import Reader, Stamp, read_file
-from rrdns.config.lists.shrinking import Held, LastList, why_held_back
-from rrdns.config.resolve import Inputs, Resolved, referenced_files, resolve
+from rrdns.config.lists.shrinking import HeldBackList, LastList, why_held_back
+from rrdns.config.resolve import Inputs, ResolveResult, referenced_files, resolve
 from rrdns.config.sources import SourceFile
-from rrdns.config.validation import Checked, check
+from rrdns.config.validation import ValidatedConfig, check
 from rrdns.features.dnssec.model import SIGNED_ZONES_FILE
 from rrdns.features.domain_sources.schema import Item
-from rrdns.features.whole_zones.model import Known
+from rrdns.features.whole_zones.model import LoadCache
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.errors import ConfigError, Problem, UnreadableError
 from rrdns.model.settings import Config
@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 # Takes a state directory and a source's name; returns the source's last good list, or None.
 Recall: TypeAlias = Callable[[str | None, str], LastList | None]
 # Returns the hosted zones cached in a state directory, so that a start reads only changed files.
-RecallZones: TypeAlias = Callable[[Path], Known]
+RecallZones: TypeAlias = Callable[[Path], LoadCache]
 
 
 @dataclass(frozen=True, slots=True)
-class Loaded:
+class LoadResult:
     """A loaded configuration and its problems.
 
     `problems` holds warnings and notices; after a tolerant load also the errors of skipped lines.
@@ -61,7 +61,7 @@ class Loaded:
     unsigned: tuple[Problem, ...] = ()
     broken_zones: Mapping[str, str] = field(default_factory=dict)
     stale: str | None = None
-    known: Known = field(default_factory=Known)
+    known: LoadCache = field(default_factory=LoadCache)
     zone_files: Mapping[str, SourceState] = field(default_factory=dict)
 
 
@@ -71,9 +71,9 @@ def load(
     tolerant: bool = False,
     recall: Recall | None = None,
     reader: Reader | None = None,
-    known: Known | None = None,
+    known: LoadCache | None = None,
     kept: RecallZones | None = None,
-) -> Loaded:
+) -> LoadResult:
     """Read, validate and resolve a configuration.
 
     With `tolerant`, as in a server, a bad line in a domain file is skipped and reported; otherwise
@@ -94,9 +94,9 @@ def _load(
     reader: Reader,
     tolerant: bool,
     recall: Recall | None,
-    known: Known | None,
+    known: LoadCache | None,
     kept: RecallZones | None,
-) -> Loaded:
+) -> LoadResult:
     stamps: dict[str, Stamp | None] = {}
     stamps[str(Path(shown).absolute())], source = reader.read(shown)
     if source.failure is not None:
@@ -111,7 +111,7 @@ def _load(
     if known is None and kept is not None and any(entry.zone_files for entry in domains):
         state = server.state_directory
         known = None if state is None else kept(directory.absolute() / state)
-    zone_files = _zone_files(checked, reader, directory, known or Known())
+    zone_files = _zone_files(checked, reader, directory, known or LoadCache())
     lists = {entry.file for entry in checked.root.domains if entry.file is not None}
     last: dict[str, LastList] = {}
     if recall is not None:
@@ -125,7 +125,7 @@ def _load(
     config = resolved.lenient if tolerant else resolved.config
     if config is None:
         raise ConfigError(resolved.problems)
-    return Loaded(
+    return LoadResult(
         config,
         (*resolved.problems, *held_problems, *exposed_secrets(checked, Path(shown))),
         stamps,
@@ -143,7 +143,7 @@ def _load(
 class _NoZoneFiles:
     """Stands in for `ZoneFiles` if the configuration has no `zone_files`."""
 
-    def __init__(self, known: Known) -> None:
+    def __init__(self, known: LoadCache) -> None:
         self.stamps: dict[str, Stamp | None] = {}
         self.earlier = known.earlier
         self.sha256_with = known.sha256_with
@@ -155,14 +155,16 @@ class _NoZoneFiles:
     def digest(self) -> bytes:
         return b""
 
-    def known(self, resolved: Resolved) -> Known:
-        return Known({}, resolved.earlier, self._kept, self.sha256_with)
+    def known(self, resolved: ResolveResult) -> LoadCache:
+        return LoadCache({}, resolved.earlier, self._kept, self.sha256_with)
 
 
 _AnyZoneFiles: TypeAlias = "ZoneFiles | _NoZoneFiles"
 
 
-def _zone_files(checked: Checked, reader: Reader, directory: Path, known: Known) -> _AnyZoneFiles:
+def _zone_files(
+    checked: ValidatedConfig, reader: Reader, directory: Path, known: LoadCache
+) -> _AnyZoneFiles:
     if all(entry.zone_files is None for entry in checked.root.domains):
         return _NoZoneFiles(known)
     from rrdns.features.whole_zones.files import ZoneFiles
@@ -172,11 +174,11 @@ def _zone_files(checked: Checked, reader: Reader, directory: Path, known: Known)
 
 def _resolve_with_last_lists(
     last: Mapping[str, LastList],
-    checked: Checked,
+    checked: ValidatedConfig,
     source: SourceFile,
     files: Mapping[str, SourceFile],
     zone_files: _AnyZoneFiles,
-) -> tuple[Resolved, dict[str, Held], list[Problem]]:
+) -> tuple[ResolveResult, dict[str, HeldBackList], list[Problem]]:
     """Resolve, replacing each domain file that must be held back by its last good list.
 
     Returns the result, the held-back files, and the problems to report about them.
@@ -184,7 +186,7 @@ def _resolve_with_last_lists(
     # An unreadable domain file is replaced by its last good list only at startup, where those lists
     # are given as bytes. A reload with an unreadable file is refused instead.
     held = {
-        name: Held(f"it cannot be read ({files[name].failure})", known)
+        name: HeldBackList(f"it cannot be read ({files[name].failure})", known)
         for name, known in last.items()
         if files[name].failure is not None and isinstance(known, bytes)
     }
@@ -197,14 +199,16 @@ def _resolve_with_last_lists(
             zones = () if resolved.lenient is None else resolved.lenient.zones
             why = why_held_back(last[name], new, checked.root.sources.max_shrink, zones)
         if why is not None:
-            held[name] = Held(why, last[name])
+            held[name] = HeldBackList(why, last[name])
             bad += [line for line in resolved.bad_lines if line.file == files[name].shown]
     if held:
         resolved = _resolve(checked, source, _stand_in(files, held), zone_files)
     return resolved, held, [held[name].problem(files[name].shown) for name in held] + bad
 
 
-def _stand_in(files: Mapping[str, SourceFile], held: Mapping[str, Held]) -> dict[str, SourceFile]:
+def _stand_in(
+    files: Mapping[str, SourceFile], held: Mapping[str, HeldBackList]
+) -> dict[str, SourceFile]:
     """Return the files, with each held-back domain file replaced by its last good list."""
     good = {
         name: files[name]._replace(data=each.text(), failure=None) for name, each in held.items()
@@ -213,11 +217,11 @@ def _stand_in(files: Mapping[str, SourceFile], held: Mapping[str, Held]) -> dict
 
 
 def _resolve(
-    checked: Checked,
+    checked: ValidatedConfig,
     source: SourceFile,
     files: Mapping[str, SourceFile],
     zone_files: _AnyZoneFiles,
-) -> Resolved:
+) -> ResolveResult:
     directory = Path(source.shown).parent
     resolved = resolve(
         checked,

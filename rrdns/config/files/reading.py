@@ -14,7 +14,7 @@ from typing import BinaryIO, NamedTuple
 from rrdns.config.sources import SourceFile
 from rrdns.model.texts import in_utf_8, is_utf_16
 from rrdns.process.chunked_io import read_in_pieces
-from rrdns.process.threads import Patience
+from rrdns.process.threads import TimeoutRunner
 
 MAX_FILE_BYTES = 128 << 20
 # The base timeout for reading a file; large files and batches get extra time.
@@ -68,7 +68,7 @@ class Reader:
     """Reads files in a worker thread, so that a read that hangs fails after a few seconds."""
 
     def __init__(self) -> None:
-        self._patience = Patience()
+        self._patience = TimeoutRunner()
         self._ahead: dict[str, tuple[Stamp | None, SourceFile]] = {}
         # The number of reads that timed out, by directory.
         self._hung: Counter[str] = Counter()

@@ -31,7 +31,7 @@ _HANGS_SECONDS = 10.0
 # The pause after a scan of all files, as a multiple of the scan's duration. This limits polling to
 # 1 % of a core.
 _REST_FACTOR = 100
-_MOST_REST_SECONDS = 120.0
+_MAX_REST_SECONDS = 120.0
 # The maximum number of changed files to log: an export may write a hundred thousand at once.
 _MAX_LOGGED_FILES = 20
 
@@ -41,7 +41,7 @@ T = TypeVar("T")
 Stamps = Mapping[str, Stamp | None]
 
 
-class Places(NamedTuple):
+class WatchPaths(NamedTuple):
     """The directories to watch for a set of files, and the data to map events to those files.
 
     `directories` has the device and inode of each directory, because one that is recreated or
@@ -55,7 +55,7 @@ class Places(NamedTuple):
     patterns: tuple[str, ...]
 
     @classmethod
-    def of(cls, files: Stamps) -> "Places":
+    def of(cls, files: Stamps) -> "WatchPaths":
         """Find the directories of these files, following symlinks; accesses the disk."""
         parents = frozenset(os.path.dirname(name) for name in files)  # noqa: PTH120
         links = {os.path.realpath(name) for name in files if os.path.islink(name)}  # noqa: PTH114
@@ -160,7 +160,7 @@ class Watcher:
         # Import watchfiles only when watching is enabled, because the import costs memory and time.
         import watchfiles
 
-        places = await self._in_thread(Places.of, self._files())
+        places = await self._in_thread(WatchPaths.of, self._files())
         changes = watchfiles.awatch(
             *places.directories,
             watch_filter=None,
@@ -193,7 +193,7 @@ class Watcher:
                 ):
                     continue
                 if events or placed is not before:
-                    now = await self._in_thread(Places.of, placed)
+                    now = await self._in_thread(WatchPaths.of, placed)
                     # Also restart on an event for a watched directory itself: it may have been
                     # recreated with the same inode.
                     if now.directories != places.directories or any(
@@ -227,7 +227,7 @@ class Watcher:
         if some is None:
             # Scanning a hundred thousand files takes a second, so delay the next scan.
             ended = time.monotonic()
-            self._rested_at = ended + min(_REST_FACTOR * (ended - started), _MOST_REST_SECONDS)
+            self._rested_at = ended + min(_REST_FACTOR * (ended - started), _MAX_REST_SECONDS)
         if before == known if self._refused is None else before == self._refused and not stirred:
             return
         while True:

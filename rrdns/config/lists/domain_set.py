@@ -6,13 +6,13 @@ from functools import partial
 from operator import itemgetter
 from typing import NamedTuple, Protocol, TypeAlias
 
-from rrdns.config.lists.domains import MAX_TOLD, DomainList, parse_domain_file, parse_names
+from rrdns.config.lists.domains import MAX_REPORTED, DomainList, parse_domain_file, parse_names
 from rrdns.config.lists.reserved_names import refused_names
 from rrdns.config.lists.websites import about_websites, websites
 from rrdns.config.lists.wrong_file import what_else
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import DomainsModel
-from rrdns.model.domain_revision import FarError, Revision
+from rrdns.model.domain_revision import DiffTooLargeError, Revision
 from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name, to_text
@@ -64,7 +64,7 @@ class _Lines:
 
     def add(self, lines: Sequence[tuple[int, str | Name]]) -> None:
         if lines:
-            self.first.extend(lines[: MAX_TOLD - len(self.first)])
+            self.first.extend(lines[: MAX_REPORTED - len(self.first)])
             self.total += len(lines)
             self.last = lines[-1][0]
 
@@ -175,17 +175,17 @@ class DomainSet:
         """Read all lists, report their bad lines, and return the domains."""
         try:
             result = self._revise()
-        except FarError:
+        except DiffTooLargeError:
             result = self._read(DomainMapBuilder(self._expected), lambda _: DomainMapBuilder())
         self._report_problems()
         return result
 
     def _revise(self) -> ReadDomains:
-        """Read the lists as changes to the previous load; raises FarError if too much differs."""
+        """Read the lists as changes to the previous load; may raise DiffTooLargeError."""
         earlier, lists = self._earlier
         profiles = {each.profile.name: each.profile for each in self._lists if each.profile}
         if not all(profile.name in profiles for profile in earlier.profiles):
-            raise FarError
+            raise DiffTooLargeError
         return self._read(
             Revision(earlier.with_profiles(profiles)),
             lambda source: Revision(lists.get(source, NO_DOMAINS).with_profiles(profiles)),
@@ -235,9 +235,10 @@ class DomainSet:
                         detail if isinstance(detail, str) else self._twice(detail, firsts, severity)
                     )
                     problems.append(_problem(each.locate(line), message, severity))
-                if lines.total > MAX_TOLD:
+                if lines.total > MAX_REPORTED:
                     message = (
-                        f"{lines.total} {kind} lines in total; only the first {MAX_TOLD} are shown"
+                        f"{lines.total} {kind} lines in total; "
+                        f"only the first {MAX_REPORTED} are shown"
                     )
                     problems.append(_problem(each.locate(lines.last), message, severity))
 

@@ -16,16 +16,16 @@ from typing import Any
 from rrdns.config.document import Tree
 from rrdns.config.hostnames import ForbiddenNameError, absolute, check_hostname
 from rrdns.config.scalars import text
-from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS, ROOT, Name, labels
+from rrdns.model.names import MAX_LABEL_BYTES, MAX_NAME_BYTES, ROOT, Name, labels
 from rrdns.model.texts import printable, shortened, without_comment
 
-MAX_TOLD = 100
+MAX_REPORTED = 100
 # The size of the chunks in which a file is parsed: small enough that each operation on a chunk
 # holds the GIL for less than a millisecond.
 _PIECE_BYTES = 32_768
 _SMALLER_BYTES = 1024
 _COUNTED_BYTES = 1 << 18
-_MOST_PARENTS = 1000
+_MAX_PARENTS = 1000
 _WRITTEN = 1000
 # The maximum length of a line without its comment. It is above the length of any valid name in
 # UTF-8, and below the smallest chunk size, so a line truncated to a chunk is always rejected.
@@ -70,7 +70,7 @@ _PLAIN_LINES = re.compile(
 _LINE_END = re.compile(rb"\r*\n|\r")
 _NAMES = re.compile(rb"[^\0]+\0")
 _ESCAPED = {ord(character): f"\\{ord(character):03}" for character in "\n\r#"}
-_OCTET = [bytes([n]) for n in range(MAX_LABEL_OCTETS + 1)]
+_LENGTH_BYTE = [bytes([n]) for n in range(MAX_LABEL_BYTES + 1)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,7 +130,7 @@ def as_lines(names: Iterable[Name]) -> Iterator[bytes]:
         parent = name[start:]
         end = ends.get(parent)
         if end is None:
-            if len(ends) == _MOST_PARENTS:
+            if len(ends) == _MAX_PARENTS:
                 ends.clear()
             end = ends[parent] = b"".join(b"." + label for label in labels(parent)) + b"\n"
         yield name[1:start] + end
@@ -201,13 +201,13 @@ def plain_names(piece: bytes) -> list[Name] | None:
     all_labels = lines.replace(b"\n", b"..").split(b".")
     all_labels.pop()
     lengths = list(map(len, all_labels))
-    if max(lengths) > MAX_LABEL_OCTETS:
+    if max(lengths) > MAX_LABEL_BYTES:
         return None
     wire = [b""] * (2 * len(all_labels))
-    wire[::2] = map(_OCTET.__getitem__, lengths)
+    wire[::2] = map(_LENGTH_BYTE.__getitem__, lengths)
     wire[1::2] = all_labels
     names: list[Name] = _NAMES.findall(b"".join(wire))
-    return names if max(map(len, names)) <= MAX_NAME_OCTETS else None
+    return names if max(map(len, names)) <= MAX_NAME_BYTES else None
 
 
 _plain_names = plain_names
@@ -280,11 +280,11 @@ def _parse(
     names: list[Name] = []
     lines: list[int] = []
     errors: list[tuple[int, str]] = []
-    plain, octet = _PLAIN.fullmatch, _OCTET
+    plain, byte = _PLAIN.fullmatch, _LENGTH_BYTE
     for number, line in numbered:
         lower = line.lower()
         if plain(lower):
-            name = b"".join([octet[len(label)] + label for label in lower.split(b".")]) + ROOT
+            name = b"".join([byte[len(label)] + label for label in lower.split(b".")]) + ROOT
         else:
             try:
                 name = read(line)

@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from rrdns.config.lists.claims import Lists, claim, contested
-from rrdns.config.lists.domains import MAX_TOLD, count_lines, parse_domain_file, parse_texts
+from rrdns.config.lists.domains import MAX_REPORTED, count_lines, parse_domain_file, parse_texts
 from rrdns.config.lists.reserved_names import refused_names
 from rrdns.config.lists.websites import about_websites, websites
-from rrdns.model.domain_revision import FarError, Revision
+from rrdns.model.domain_revision import DiffTooLargeError, Revision
 from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder
 from rrdns.model.names import Name, to_text
 from rrdns.model.texts import printable
@@ -15,7 +15,7 @@ from rrdns.model.zones import Profile
 
 
 @dataclass(slots=True)
-class Odd:
+class RejectedNames:
     """The names that were rejected from a list: their number, and messages for the first few."""
 
     count: int = 0
@@ -24,7 +24,7 @@ class Odd:
     def note(self, messages: Sequence[str], count: int | None = None) -> None:
         """Record rejected names: one for each message, or `count` if that is given."""
         self.count += len(messages) if count is None else count
-        self.first += messages[: MAX_TOLD - len(self.first)]
+        self.first += messages[: MAX_REPORTED - len(self.first)]
 
 
 def read_texts(
@@ -33,7 +33,7 @@ def read_texts(
     default: str,
     taken: Mapping[Name, str],
     known: DomainMap = NO_DOMAINS,
-) -> tuple[DomainMap, Odd]:
+) -> tuple[DomainMap, RejectedNames]:
     """Parse lists with one domain per line; return the domains and the rejected names.
 
     `texts` is keyed by profile name, and None stands for the profile `default`. Names are rejected
@@ -44,7 +44,7 @@ def read_texts(
         revision = Revision(known)
         odd = _read_into(revision, texts, profiles, default, taken)
         return revision.build(), odd
-    except FarError:
+    except DiffTooLargeError:
         builder = DomainMapBuilder(sum(count_lines(text) for text in texts.values()))
         odd = _read_into(builder, texts, profiles, default, taken)
         return builder.build(), odd
@@ -56,8 +56,8 @@ def _read_into(
     profiles: Mapping[str, Profile],
     default: str,
     taken: Mapping[Name, str],
-) -> Odd:
-    odd = Odd()
+) -> RejectedNames:
+    odd = RejectedNames()
     for name, text in texts.items():
         profile = profiles.get(default if name is None else name)
         if profile is None:
@@ -89,7 +89,7 @@ def _read_into(
     return odd
 
 
-def note_contested(odd: Odd, lists: Lists, source: str, domains: DomainMap) -> None:
+def note_contested(odd: RejectedNames, lists: Lists, source: str, domains: DomainMap) -> None:
     """Record in `odd` the `domains` to which an earlier source assigns a different profile."""
     for name, other in contested(lists, source, domains):
         odd.note(

@@ -12,7 +12,7 @@ from rrdns.model.zones import Contents, Zone
 
 # The SOA's RNAME is "hostmaster." plus the domain, and must fit into 255 bytes (RFC 1035, section
 # 2.3.4).
-MAX_DOMAIN_OCTETS = 244
+MAX_DOMAIN_BYTES = 244
 _IS_A_ZONE = "is already configured as a zone"
 
 
@@ -68,11 +68,11 @@ def hiding_names(zones: Mapping[Name, Contents]) -> dict[Name, str]:
 
 def refused_names(names: Sequence[Name], taken: Mapping[Name, str]) -> dict[Name, str]:
     """Return the names that are reserved or too long to be domains, each with a message."""
-    if taken.keys().isdisjoint(names) and max(map(len, names), default=0) <= MAX_DOMAIN_OCTETS:
+    if taken.keys().isdisjoint(names) and max(map(len, names), default=0) <= MAX_DOMAIN_BYTES:
         return {}
     return {
         name: f"{to_text(name).removesuffix('.')}"
         f" {taken.get(name, 'is too long for a mail domain')}: remove it"
         for name in names
-        if name in taken or len(name) > MAX_DOMAIN_OCTETS
+        if name in taken or len(name) > MAX_DOMAIN_BYTES
     }

@@ -26,7 +26,7 @@ _ANY = Profile("", Contents(Soa(b"\0", b"\0", False, 0, 0, 0, 0, 0, 0), {}))
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class HeldBackList:
     """A domain list that was not applied: the reason, and the last good list used instead."""
 
     why: str
@@ -96,15 +96,15 @@ def lost(before: Config, after: Config) -> list[Problem]:
     Each domain file has been checked separately already. This check covers zones and inline names,
     which disappear if the configuration file is truncated.
     """
-    most = after.sources.max_shrink
+    max_shrink = after.sources.max_shrink
     gone = sum(apex in before.zones for apex in other_names(before.zones, after.zones))
     losses = []
-    if before.zones and (not after.zones or _is_much(gone, len(before.zones), most)):
+    if before.zones and (not after.zones or _is_much(gone, len(before.zones), max_shrink)):
         losses.append(f"zones: {gone} of {len(before.zones)} zones are gone")
     if any(before.whole_zones()) and not any(after.whole_zones()):
         losses.append("zone_files: all hosted zones are gone")
     lists = DomainMap.of(before.domains), DomainMap.of(after.domains)
-    if why := why_held_back(*lists, most, after.zones):
+    if why := why_held_back(*lists, max_shrink, after.zones):
         losses.append(f"domains: {why}")
     hint = "if that is intended, run: rrdns reload --accept"
     return [Problem(after.path, 1, 1, "", f"{each}; {hint}") for each in losses]

@@ -39,17 +39,17 @@ _COLUMN = "a list needs one domain per line; to extract a column, use a `command
 _QUOTES = b"\"'"
 _AROUND = b" \t.:" + _QUOTES
 _NAME = re.compile(rb"(?:[\w\x80-\xff-]+\.)+[a-zA-Z\x80-\xff][\w\x80-\xff-]+\.?")
-_LOOK_OCTETS = 1 << 14
+_SAMPLE_BYTES = 1 << 14
 
 
 def is_json(data: bytes) -> bool:
     """Return whether data begins like a JSON array or object."""
-    return _JSON.match(data[:_LOOK_OCTETS]) is not None
+    return _JSON.match(data[:_SAMPLE_BYTES]) is not None
 
 
 def is_markup(data: bytes) -> bool:
     """Return whether data begins like HTML or XML."""
-    return _MARKUP.match(data[:_LOOK_OCTETS]) is not None
+    return _MARKUP.match(data[:_SAMPLE_BYTES]) is not None
 
 
 def what_else(data: bytes) -> str | None:
@@ -59,7 +59,7 @@ def what_else(data: bytes) -> str | None:
             return f"this is {kind}"
     if data.startswith(_ARCHIVE, _ARCHIVE_AT):
         return "this is an archive: unpack it first"
-    head = data[:_LOOK_OCTETS]
+    head = data[:_SAMPLE_BYTES]
     if b"\0" in head:
         return "this is not a text file: save the domains as text, one per line"
     if is_json(head):
@@ -77,7 +77,7 @@ def what_else(data: bytes) -> str | None:
     lines = [line.partition(b"#")[0].strip() for line in re.split(rb"[\r\n]+", head)]
     lines = [line for line in lines if line]
     # Only the start of the file was examined, so its last line may be incomplete.
-    lines = lines[:-1] if len(data) > _LOOK_OCTETS and len(lines) > 1 else lines
+    lines = lines[:-1] if len(data) > _SAMPLE_BYTES and len(lines) > 1 else lines
     if any(_RULE.fullmatch(line) for line in lines):
         return (
             "this is a formatted table with borders: export only the names, as psql -At and mysql"

@@ -15,7 +15,7 @@ _TIMEOUT_SECONDS = 2.0
 _FLAGS_BY_TRY = (FLAGS_SELF_CHECK, 0)
 
 
-async def ask_server(
+async def query_server(
     where: Endpoint,
     name: Name,
     rrtype: int,

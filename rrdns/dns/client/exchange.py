@@ -10,7 +10,7 @@ import struct
 from typing import Any
 
 from rrdns.dns.message import opt_record
-from rrdns.dns.query import HEADER_OCTETS, read_name
+from rrdns.dns.query import HEADER_BYTES, read_name
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN
 from rrdns.model.settings import Endpoint
@@ -18,10 +18,10 @@ from rrdns.model.settings import Endpoint
 RECURSION_DESIRED = 0x0100
 CHECKING_DISABLED = 0x0010
 _TRUNCATED = 0x02
-_MOST_OCTETS = 65_535
+_MAX_BYTES = 65_535
 # The EDNS payload size that avoids IP fragmentation.
-_UDP_OCTETS = 1232
-_PLAIN, _DNSSEC_OK = (opt_record(_UDP_OCTETS, dnssec_ok=wanted) for wanted in (False, True))
+_UDP_BYTES = 1232
+_PLAIN, _DNSSEC_OK = (opt_record(_UDP_BYTES, dnssec_ok=wanted) for wanted in (False, True))
 
 
 def encoded(name: Name, rrtype: int, flags: int, *, dnssec_ok: bool = False) -> bytes:
@@ -79,7 +79,7 @@ async def _over_udp(question: bytes, where: Endpoint, seconds: float) -> bytes |
         connection.connect(place)
         connection.send(question)
         while await _wait_readable(connection, until):
-            reply = connection.recv(_MOST_OCTETS)
+            reply = connection.recv(_MAX_BYTES)
             if _replies_to(reply, question):
                 return reply
     return None
@@ -129,9 +129,9 @@ async def _over_tcp(question: bytes, where: Endpoint) -> bytes:
 
 def _replies_to(reply: bytes, question: bytes) -> bool:
     """Return whether a reply matches a query's ID and question; errors may omit the question."""
-    if len(reply) < HEADER_OCTETS or reply[:2] != question[:2] or not reply[2] & 0x80:
+    if len(reply) < HEADER_BYTES or reply[:2] != question[:2] or not reply[2] & 0x80:
         return False
-    found = read_name(question, HEADER_OCTETS)
-    asked = b"" if found is None else question[HEADER_OCTETS : found[1] + 4]
-    repeated = reply[HEADER_OCTETS : HEADER_OCTETS + len(asked)]
+    found = read_name(question, HEADER_BYTES)
+    asked = b"" if found is None else question[HEADER_BYTES : found[1] + 4]
+    repeated = reply[HEADER_BYTES : HEADER_BYTES + len(asked)]
     return reply[4:6] == b"\0\0" or repeated.lower() == asked.lower()

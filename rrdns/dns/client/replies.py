@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from rrdns.dns.query import HEADER_OCTETS, read_name
+from rrdns.dns.query import HEADER_BYTES, read_name
 from rrdns.dns.unpacking import unpacked
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, CNAME, DNSKEY, DS, MX, NS, RRSIG, SOA, TXT, A
@@ -37,10 +37,10 @@ class Reply:
 
 def read_reply(message: bytes, wanted: int | None = None) -> Reply | None:
     """Parse a reply, keeping the usual types and the type `wanted`; None if it is malformed."""
-    if len(message) < HEADER_OCTETS:
+    if len(message) < HEADER_BYTES:
         return None
     flags, questions, answers, authorities, additionals = struct.unpack_from("!5H", message, 2)
-    position = HEADER_OCTETS
+    position = HEADER_BYTES
     for _ in range(questions):
         found = read_name(message, position)
         if found is None:
@@ -68,8 +68,8 @@ def _read_section(
         if found is None or found[1] + 10 > len(message):
             return None
         owner, at = found
-        rrtype, _, ttl, octets = struct.unpack_from("!HHIH", message, at)
-        position = at + 10 + octets
+        rrtype, _, ttl, size_bytes = struct.unpack_from("!HHIH", message, at)
+        position = at + 10 + size_bytes
         if position > len(message):
             return None
         if rrtype in _READ or rrtype == wanted:

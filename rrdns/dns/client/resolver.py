@@ -27,16 +27,16 @@ _FIREWALL_FAILURES = 20
 _RESOLVER_FAILURES = 50
 _REMEMBERED = 20_000
 # Limits concurrent queries: each has a socket, and many systems allow only 1024 open files.
-_MOST_AT_ONCE = 500
+_MAX_AT_ONCE = 500
 # Keep this many seconds of queries queued, so that the allowed rate is fully used.
 _AHEAD_SECONDS = 0.1
 
 
-class CannotAskError(RrdnsError):
+class ResolverUnavailableError(RrdnsError):
     """The resolver itself is not working, so nothing can be concluded about any domain."""
 
 
-class Pace:
+class QueryPacer:
     """A rate limiter that spaces queries evenly, at most `per_second`."""
 
     def __init__(self, per_second: float) -> None:
@@ -57,7 +57,7 @@ class Pace:
             await asyncio.sleep(at - now)
 
 
-class Asker:
+class DnsClient:
     """A rate-limited client for a resolver, and for direct queries to authoritative servers.
 
     Its methods return None if no reply came. `asked` counts the queries sent. If the resolver times
@@ -70,27 +70,27 @@ class Asker:
         self.resolver = resolver
         self._more = deque(more)
         self.asked = 0
-        self._pace = Pace(per_second)
-        self._at_once = asyncio.Semaphore(_MOST_AT_ONCE)
+        self._pace = QueryPacer(per_second)
+        self._at_once = asyncio.Semaphore(_MAX_AT_ONCE)
         self._answered_at = float("-inf")
         self._unanswered_servers = 0
         self._failures = 0
 
     async def check(self) -> None:
-        """Make sure that the resolver answers at all; raises CannotAskError."""
-        reply = await self._ask_resolver(encoded(ROOT, NS, RECURSION_DESIRED))
+        """Make sure that the resolver answers at all; raises ResolverUnavailableError."""
+        reply = await self._query_resolver(encoded(ROOT, NS, RECURSION_DESIRED))
         if reply is None:
-            raise CannotAskError(
+            raise ResolverUnavailableError(
                 f"the resolver {self.resolver} does not answer: name another one with --resolver,"
                 " or set audit.resolver in the configuration"
             )
         if reply.rcode == REFUSED:
-            raise CannotAskError(
+            raise ResolverUnavailableError(
                 f"the resolver {self.resolver} refuses queries from this machine: allow them there,"
                 " or use another resolver"
             )
         if reply.rcode == SERVFAIL and self._failures >= _RESOLVER_FAILURES:
-            raise CannotAskError(
+            raise ResolverUnavailableError(
                 f"the resolver {self.resolver} answers SERVFAIL to all queries: check that it can"
                 " reach the Internet, or use another resolver"
             )
@@ -104,24 +104,24 @@ class Asker:
         async with self._at_once:
             pass
 
-    async def ask(
+    async def query(
         self, name: Name, rrtype: int, *, validated: bool = True, dnssec_ok: bool = False
     ) -> Reply | None:
-        """Query the resolver; raises CannotAskError if it has stopped answering altogether.
+        """Query the resolver; raises ResolverUnavailableError if it no longer answers at all.
 
         `validated=False` sets the CD bit, so bogus records are returned too (RFC 4035, section
         3.2.2). `dnssec_ok` requests their signatures.
         """
         flags = RECURSION_DESIRED if validated else RECURSION_DESIRED | CHECKING_DISABLED
         begun_at = asyncio.get_running_loop().time()
-        reply = await self._ask_resolver(encoded(name, rrtype, flags, dnssec_ok=dnssec_ok))
+        reply = await self._query_resolver(encoded(name, rrtype, flags, dnssec_ok=dnssec_ok))
         self._failures = self._failures + 1 if reply and reply.rcode == SERVFAIL else 0
         is_silent = reply is None and self._answered_at < begun_at
         if is_silent or self._failures == _RESOLVER_FAILURES:
             await self.check()
         return reply
 
-    async def _ask_resolver(self, question: bytes) -> Reply | None:
+    async def _query_resolver(self, question: bytes) -> Reply | None:
         reply = None
         for _ in range(_TRIES + len(self._more)):
             asked = self.resolver
@@ -135,7 +135,7 @@ class Asker:
                 self.resolver = self._more.popleft()
         return reply
 
-    async def ask_server(self, address: str, name: Name, rrtype: int) -> Reply | None:
+    async def query_server(self, address: str, name: Name, rrtype: int) -> Reply | None:
         """Query an authoritative server directly with DO, for data that a resolver hides."""
         if self._unanswered_servers >= _FIREWALL_FAILURES:
             return None
@@ -146,7 +146,7 @@ class Asker:
 
     async def rdatas(self, name: Name, rrtype: int) -> tuple[bytes, ...] | None:
         """Return the RDATA for a name and type, without validation; None if the lookup fails."""
-        reply = await self.ask(name, rrtype, validated=False)
+        reply = await self.query(name, rrtype, validated=False)
         if reply is None or reply.rcode not in (NOERROR, NXDOMAIN):
             return None
         return tuple(rdata for rdata, _ in records(reply, rrtype))
@@ -181,7 +181,7 @@ Key = TypeVar("Key")
 Value = TypeVar("Value")
 
 
-class Shared(Generic[Key, Value]):
+class SharedCache(Generic[Key, Value]):
     """A bounded cache for an async function; concurrent callers of a key share one call."""
 
     def __init__(self, work_out: Callable[[Key], Coroutine[None, None, Value]]) -> None:

@@ -1,6 +1,6 @@
 """TXT records for ACME's DNS-01 challenge (`acme`).
 
 A client sets them by a signed dynamic update or with `rrdns acme`, and they expire by themselves.
-The feature gets updates from `Answers.tell_updates`, and adds its records to each configuration
-through `DomainLists.completions`. The command loads the feature even without the key.
+The feature gets updates from `Answers.set_update_listener`, and adds its records to each
+configuration through `DomainLists.completions`. The command loads the feature even without the key.
 """

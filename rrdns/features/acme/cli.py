@@ -67,7 +67,7 @@ def acme(path: str, host: Name, values: tuple[str, ...], duration: str, as_json:
         )
     else:
         click.echo(f"_acme-challenge.{name}: published for {duration}")
-    for trouble in (*done["troubles"], *unconfirmed):
-        click.echo(f"warning: {trouble}", err=True)
+    for error_text in (*done["troubles"], *unconfirmed):
+        click.echo(f"warning: {error_text}", err=True)
     if done["troubles"]:
         raise click.exceptions.Exit(1)

@@ -65,7 +65,7 @@ class Propagation:
         notified = [
             Endpoint(str(each.network.network_address), each.port)
             for each in self._transfers.secondaries
-            if each.port is not None and each.is_told
+            if each.port is not None and each.gets_notify
         ]
         configured = dict.fromkeys((*peers, *notified))
         checks = [

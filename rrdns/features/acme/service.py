@@ -26,7 +26,7 @@ _log = logging.getLogger("rrdns")
 
 # The limit on challenge records per host, since a DNS response holds at most 64 KB. A certificate
 # needs only one or two.
-_MOST_TEXTS = 100
+_MAX_TEXTS = 100
 # Reply to a dynamic update within this time, because Caddy and cert-manager wait only two seconds.
 # Propagation to the other name servers continues after the reply.
 _REPLY_SECONDS = 1.2
@@ -35,7 +35,7 @@ _REPLY_SECONDS = 1.2
 def create(context: Context) -> "AcmeTexts":
     """Return the feature's component, which gets dynamic updates and adds its records to zones."""
     texts = AcmeTexts(context.publisher, context.features.create("secondaries"))
-    context.answers.tell_updates(texts.take)
+    context.answers.set_update_listener(texts.take)
     context.domain_lists.completions.append(texts.completed)
     return texts
 
@@ -111,7 +111,7 @@ class AcmeTexts(Component):
             )
         if not all(text.isprintable() and 0 < len(text.encode()) < 256 for text in texts):
             raise RrdnsError("a value must have 1 to 255 printable characters")
-        rdatas = [bytes([len(octets)]) + octets for octets in map(str.encode, texts)]
+        rdatas = [bytes([len(data)]) + data for data in map(str.encode, texts)]
         changes = tuple(acme.Change(name, rdata) for rdata in rdatas)
         update = acme.Update(NOERROR, apex, changes)
         propagation = await self._change(update, seconds)
@@ -143,16 +143,16 @@ class AcmeTexts(Component):
                     until.pop(each, None)
         counts = Counter(host for host, _ in until)
         for host, count in counts.items():
-            if count > _MOST_TEXTS:
+            if count > _MAX_TEXTS:
                 raise RrdnsError(
-                    f"{to_text(host)} can have at most {_MOST_TEXTS} challenge records: remove some"
+                    f"{to_text(host)} can have at most {_MAX_TEXTS} challenge records: remove some"
                 )
         for host in dict.fromkeys(change.host for change in update.changes):
             _log.info("event=acme_changed host=%s texts=%d", to_text(host), counts[host])
         self._tasks.start(self._end(end))
         added = {text for text, expiry in until.items() if expiry == end}
         removed = self._until.keys() - until.keys()
-        await self._lay(until)
+        await self._publish_texts(until)
         return Propagation(self._publisher.config, update, added, removed)
 
     async def _end(self, at: float) -> None:
@@ -160,9 +160,9 @@ class AcmeTexts(Component):
         await asyncio.sleep(at - asyncio.get_running_loop().time())
         left = {text: until for text, until in self._until.items() if until > at}
         if left != self._until:
-            await self._lay(left)
+            await self._publish_texts(left)
 
-    async def _lay(self, until: dict[acme.Text, float]) -> None:
+    async def _publish_texts(self, until: dict[acme.Text, float]) -> None:
         gone, self._until = self._until.keys() - until.keys(), until
         await self._publisher.revise(partial(self.completed, gone=gone))
 

@@ -11,7 +11,7 @@ from math import ceil
 from typing import Final, NamedTuple
 
 from rrdns.dns.message import opt_record
-from rrdns.dns.query import HEADER_OCTETS, OPCODE_UPDATE, Query, read_name
+from rrdns.dns.query import HEADER_BYTES, OPCODE_UPDATE, Query, read_name
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, CNAME, FORMERR, NOERROR, NOTAUTH, REFUSED, SOA, TXT
 from rrdns.model.zones import RRset, Zone
@@ -21,7 +21,7 @@ ADD: Final = CLASS_IN
 _REMOVE = 254
 _REMOVE_ALL = 255
 _TTL_SECONDS = 60
-_UDP_OCTETS = 1232
+_UDP_BYTES = 1232
 # A private EDNS option (RFC 6891, section 9) that marks an update as forwarded by a peer. Its value
 # is the records' lifetime in seconds.
 _PASSED_ON = 65001
@@ -64,7 +64,7 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
     prerequisites, updates = struct.unpack_from("!2H", packet, 6)
     if prerequisites:
         return Update(REFUSED, why="prerequisites are not supported")
-    changes, position = [], HEADER_OCTETS + len(query.question)
+    changes, position = [], HEADER_BYTES + len(query.question)
     for _ in range(updates):
         # An unreadable owner name becomes empty, and is refused below as not being a host.
         owner, at = read_name(packet, position) or (b"", position)
@@ -73,13 +73,13 @@ def read_update(packet: bytes, query: Query, zone: Zone | None) -> Update:
             return Update(
                 REFUSED, why="only _acme-challenge.HOST can be updated, and only if it has no CNAME"
             )
-        rrtype, rrclass, _ttl, octets = struct.unpack_from("!HHIH", packet, at)
-        position = at + 10 + octets
+        rrtype, rrclass, _ttl, size_bytes = struct.unpack_from("!HHIH", packet, at)
+        position = at + 10 + size_bytes
         rdata = packet[at + 10 : position]
         if rrtype != TXT and (rrclass, rrtype) != (_REMOVE_ALL, _REMOVE_ALL):
             return Update(REFUSED, why="only TXT records can be updated")
         # Valid TXT data is exactly one non-empty string.
-        is_text = octets > 1 and rdata[0] == octets - 1
+        is_text = size_bytes > 1 and rdata[0] == size_bytes - 1
         if rrclass not in ((ADD, _REMOVE) if is_text else (_REMOVE_ALL,)):
             return Update(FORMERR, why="the update has a malformed record")
         changes.append(Change(host, rdata, rrclass))
@@ -105,7 +105,7 @@ def write_update(update: Update, seconds: float, ident: int) -> bytes:
         fields = struct.pack("!HHIH", TXT, rrclass, ttl_seconds, len(rdata))
         message += LABEL + host + fields + rdata
     option = struct.pack("!2HI", _PASSED_ON, 4, ceil(seconds))
-    return message + opt_record(_UDP_OCTETS, dnssec_ok=False, options=option)
+    return message + opt_record(_UDP_BYTES, dnssec_ok=False, options=option)
 
 
 def with_texts(zone: Zone, texts: Collection[Text], gone: Iterable[Text]) -> Zone:

@@ -35,7 +35,7 @@ _SECONDS = 30.0
 _SMTP = ("localhost", 25)
 _SMTP_SECONDS = 10.0
 _NOT_TAKEN = "the local mail server (port 25) did not accept the message"
-_KEPT_OCTETS = 1 << 12
+_KEPT_BYTES = 1 << 12
 _LAST_WORDS_SECONDS = 0.1
 _SHOWN_CHARACTERS = 200
 # Usual directories of sendmail that a service's PATH may lack.
@@ -60,7 +60,7 @@ class RefusedError(HookError):
     """The receiver has permanently rejected this notification's content."""
 
 
-class PartlyError(HookError):
+class PartialDeliveryError(HookError):
     """Only some recipients have the notification; it is retried for those in `deferred`."""
 
     def __init__(self, text: str, deferred: Sequence[str] = ()) -> None:
@@ -145,7 +145,7 @@ class Mail:
                 smtp_error = f"{error}; "
         try:
             await _send_by_sendmail(program, message, recipients)
-        except PartlyError:
+        except PartialDeliveryError:
             raise
         except HookError as error:
             raise HookError(f"{smtp_error}{error}") from None
@@ -169,7 +169,7 @@ async def _send_by_sendmail(program: str, message: Document, recipients: Sequenc
         raise errors[recipients[0]]
     if errors:
         text = "; ".join(f"{recipient}: {error}" for recipient, error in errors.items())
-        raise PartlyError(f"only some recipients were accepted: {text}", list(errors))
+        raise PartialDeliveryError(f"only some recipients were accepted: {text}", list(errors))
 
 
 def _mail(message: Document, recipients: Sequence[str], sender: str | None = None) -> bytes:
@@ -225,7 +225,9 @@ def _send_by_smtp(message: Document, recipients: Sequence[str]) -> None:
         raise HookError(f"{_NOT_TAKEN}: {_refusals(refused)}")
     if refused:
         deferred = [recipient for recipient, (code, _) in refused.items() if code < 500]
-        raise PartlyError(f"only some recipients were accepted: {_refusals(refused)}", deferred)
+        raise PartialDeliveryError(
+            f"only some recipients were accepted: {_refusals(refused)}", deferred
+        )
 
 
 def _transaction(
@@ -321,7 +323,7 @@ class Page:
                 if 300 <= response.status < 400:
                     raise HookError(f"{answered}: configure the URL that it redirects to")
                 if not response.ok:
-                    detail = _error_detail(await response.content.read(_KEPT_OCTETS))
+                    detail = _error_detail(await response.content.read(_KEPT_BYTES))
                     raise _error_of_status(response.status)(answered + detail)
         except FetchError as error:
             raise HookError(str(error)) from None
@@ -380,7 +382,7 @@ class Apprise:
         if len(errors) == len(digests):
             raise HookError(text)
         if errors:
-            raise PartlyError(f"only some URLs were notified: {text}", list(errors))
+            raise PartialDeliveryError(f"only some URLs were notified: {text}", list(errors))
 
     async def _send_to(self, line: int, url: str, message: Document) -> str | None:
         """Send a notification to one Apprise URL; return the error, or None on success.
@@ -436,14 +438,14 @@ class _Program(asyncio.SubprocessProtocol):
 
     def pipe_data_received(self, fd: int, data: bytes) -> None:  # noqa: ARG002 - stderr alone
         """Keep the last few kilobytes of stderr."""
-        self._stderr = (self._stderr + data)[-_KEPT_OCTETS:]
+        self._stderr = (self._stderr + data)[-_KEPT_BYTES:]
 
     def process_exited(self) -> None:
         """Signal that the child process has exited."""
         self.ended.set()
 
     @property
-    def said(self) -> str:
+    def stderr_suffix(self) -> str:
         """The last line of stderr as a suffix for an error message; empty if there is none."""
         last = one_line(self._stderr.decode("utf-8", "replace").strip().rpartition("\n")[2])
         return f": {last[:_SHOWN_CHARACTERS]}" if last else ""
@@ -470,7 +472,9 @@ async def _run(words: Sequence[str], given: bytes) -> None:
         # After a failure, wait briefly: the last stderr output may arrive after the exit.
         await asyncio.sleep(_LAST_WORDS_SECONDS if transport.get_returncode() else 0)
     except TimeoutError:
-        raise HookError(f"{words[0]} did not finish within {_SECONDS:g} s{program.said}") from None
+        raise HookError(
+            f"{words[0]} did not finish within {_SECONDS:g} s{program.stderr_suffix}"
+        ) from None
     finally:
         # Kill the process group only if the command is still running. After a normal exit its
         # children may continue, for example to deliver the mail.
@@ -480,4 +484,6 @@ async def _run(words: Sequence[str], given: bytes) -> None:
             await program.ended.wait()
         transport.close()
     if code := transport.get_returncode():
-        raise _ExitError(f"{words[0]} {how_ended(code)}{program.said}", program.said[2:])
+        raise _ExitError(
+            f"{words[0]} {how_ended(code)}{program.stderr_suffix}", program.stderr_suffix[2:]
+        )

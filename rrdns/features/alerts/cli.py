@@ -34,8 +34,8 @@ def alerts(path: str, test: bool, as_json: bool) -> None:
     if as_json:
         print_json({**document, "ok": is_ok})
     elif test:
-        for hook, trouble in troubles.items():
-            click.echo(f"{hook}: {trouble or 'sent'}")
+        for hook, error_text in troubles.items():
+            click.echo(f"{hook}: {error_text or 'sent'}")
     else:
         _show(document)
     if not troubles:
@@ -44,16 +44,16 @@ def alerts(path: str, test: bool, as_json: bool) -> None:
         sys.exit(EXIT_REFUSED)
 
 
-def _show(told: dict[str, list[dict[str, object]]]) -> None:
+def _show(document: dict[str, list[dict[str, object]]]) -> None:
     """Print active alerts and channel states."""
-    for alert in told["active"]:
+    for alert in document["active"]:
         click.echo(f"{alert['summary']}, since {_time(alert['since'])}")
-    for hook in told["hooks"]:
+    for hook in document["hooks"]:
         # Do not report "works" while a message is pending: a command may hang for 30 seconds before
         # it fails.
         is_fine = "a notification is being sent" if hook["waiting"] else "works"
-        trouble = hook["trouble"] and f"{hook['trouble']} ({hook['waiting']} waiting)"
-        click.echo(f"{hook['hook']}: {trouble or is_fine}")
+        error_text = hook["trouble"] and f"{hook['trouble']} ({hook['waiting']} waiting)"
+        click.echo(f"{hook['hook']}: {error_text or is_fine}")
 
 
 def _time(at: object) -> str:

@@ -13,10 +13,10 @@ from rrdns.model.names import suffix_offsets
 from rrdns.model.rrtypes import MX
 
 if TYPE_CHECKING:
-    from rrdns.config.lint import World
+    from rrdns.config.lint import ServedNames
 
 
-def _is_filtered(recipient: str, world: "World") -> bool:
+def _is_filtered(recipient: str, world: "ServedNames") -> bool:
     """Return whether the recipient's domain has an MX host that this server manages."""
     domain = recipient.rpartition("@")[2]
     served = None if domain == recipient else world.contents(absolute(domain))
@@ -30,7 +30,7 @@ def _is_filtered(recipient: str, world: "World") -> bool:
     )
 
 
-def _is_parent_of_hosts(recipient: str, world: "World") -> bool:
+def _is_parent_of_hosts(recipient: str, world: "ServedNames") -> bool:
     """Return whether the recipient's domain delegates a host name (likely its MX) to rrdns."""
     _, at, domain = recipient.rpartition("@")
     if not at or absolute(domain) in world:
@@ -39,7 +39,7 @@ def _is_parent_of_hosts(recipient: str, world: "World") -> bool:
     return absolute(domain) in parents
 
 
-def _lint_recipients(report: Report, recipients: list[str], world: "World") -> None:
+def _lint_recipients(report: Report, recipients: list[str], world: "ServedNames") -> None:
     """Warn if mail, the only notification channel, depends on the nodes that it reports on."""
     others = [each for each in recipients if not _is_filtered(each, world)]
     place = report.at("alerts", "mail")
@@ -55,7 +55,7 @@ def _lint_recipients(report: Report, recipients: list[str], world: "World") -> N
 
 
 def alert_settings(
-    report: Report, alerts: AlertsModel, config_path: str, world: "World"
+    report: Report, alerts: AlertsModel, config_path: str, world: "ServedNames"
 ) -> AlertSettings:
     """Validate the section `alerts` and return its settings, with absolute paths."""
     directory = posixpath.dirname(config_path)

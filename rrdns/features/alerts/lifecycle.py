@@ -27,7 +27,7 @@ class Alert:
     - `held_seconds`: how long the condition has held.
     - `away_seconds`: how long the condition has been clear.
     - `told`: the ID of the notification group in which the alert fired; None while it is pending.
-    - `told_as`: the server's name in that notification; empty while the alert is pending.
+    - `sent_as`: the server's name in that notification; empty while the alert is pending.
     """
 
     key: Key
@@ -36,7 +36,7 @@ class Alert:
     held_seconds: float = 0.0
     away_seconds: float = 0.0
     told: str | None = None
-    told_as: str = ""
+    sent_as: str = ""
 
 
 class Change(NamedTuple):
@@ -47,7 +47,7 @@ class Change(NamedTuple):
     ended: tuple[Alert, ...]
 
 
-def look(
+def advance_alerts(
     before: Mapping[Key, Alert],
     found: Mapping[Key, float],
     unsure: Collection[Key],

@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.model import Key, with_instance
 from rrdns.features.alerts.outage import ADVICE, OUTAGE_RULES, RUNBOOK, down_nodes
-from rrdns.features.alerts.promql import Condition, History, Moment, Selector, seconds_of
+from rrdns.features.alerts.promql import Condition, EvaluationInput, History, Selector, seconds_of
 from rrdns.features.alerts.reasons import Reasons
 from rrdns.features.alerts.rules import RULES, Rule
 from rrdns.features.alerts.runbooks import runbook_line
@@ -33,14 +33,14 @@ Samples = Iterator[tuple[Mapping[str, str], float]]
 _JOB: Final = "rrdns"
 # Alertmanager's `endsAt` value for an alert that is still firing.
 _NO_END: Final = "0001-01-01T00:00:00Z"
-_MOST_UNSURE_SECONDS: Final = 600.0
+_MAX_UNSURE_SECONDS: Final = 600.0
 # After startup it takes this long until all metrics have meaningful values.
 _FIRST_SECONDS: Final = 30.0
 # This metric is 1 for a node until its first health check after startup has a result.
 _UNCHECKED: Final = "rrdns_node_unchecked"
-_MOST_ALERTS: Final = 100
-_MOST_PARAGRAPHS: Final = 10
-_MOST_NODES: Final = 100
+_MAX_ALERTS: Final = 100
+_MAX_PARAGRAPHS: Final = 10
+_MAX_NODES: Final = 100
 _WIDTH: Final = 76
 _SUBJECT_CHARACTERS: Final = 200
 _ANNOTATION_CHARACTERS: Final = 600
@@ -53,7 +53,7 @@ _CHAT_CHARACTERS: Final = 3900
 _CALL: Final = re.compile(r"(?<!\w)@")
 
 
-class Found(NamedTuple):
+class RuleResults(NamedTuple):
     """The result of evaluating the rules: conditions that hold, and alerts in an unknown state."""
 
     values: Mapping[Key, float]
@@ -104,7 +104,7 @@ class Conditions:
         """Return whether a rule is cluster-wide, so that only one member sends its alerts."""
         return name in self._rules and self._rules[name].shared
 
-    def ask(self, view: View, known: Collection[Key]) -> Found:
+    def evaluate(self, view: View, known: Collection[Key]) -> RuleResults:
         """Evaluate all alert rules against the server's state.
 
         `known` are the alerts that are already pending or firing. The result says which of them
@@ -115,12 +115,12 @@ class Conditions:
             return self._evaluate(view, known, view.name)
         keys = [with_instance(key, self._instance) for key in known]
         values, unsure = self._evaluate(view, keys, self._instance)
-        return Found(
+        return RuleResults(
             {with_instance(key, view.name): value for key, value in values.items()},
             {with_instance(key, view.name) for key in unsure},
         )
 
-    def _evaluate(self, view: View, known: Collection[Key], instance: str) -> Found:
+    def _evaluate(self, view: View, known: Collection[Key], instance: str) -> RuleResults:
         scrape = Scrape(view, uses(view.config), in_rotation(view))
         families = self._families | {family.name: family for family in view.feature_metrics}
 
@@ -136,7 +136,7 @@ class Conditions:
         now = view.unix_now
         self._history.note(now, samples)
         self._since = now if self._since is None else min(self._since, now)
-        moment = Moment(now, samples, self._history)
+        moment = EvaluationInput(now, samples, self._history)
         holding = {
             (name, labels): value
             for name, condition in self._conditions.items()
@@ -145,7 +145,7 @@ class Conditions:
         active_rules = {name for name, _ in known} & self._unsure.keys()
         doubts = {name: self._unsure[name].at(moment) for name in active_rules}
         self._seen = self._seen.intersection(known).union(holding)
-        return Found(
+        return RuleResults(
             holding,
             {
                 (name, labels)
@@ -161,7 +161,7 @@ class Conditions:
             return False
         far = max(self._conditions[name].kept_seconds.values(), default=0.0)
         seen = now - (self._since or now)
-        return seen < min(max(far, _FIRST_SECONDS), _MOST_UNSURE_SECONDS)
+        return seen < min(max(far, _FIRST_SECONDS), _MAX_UNSURE_SECONDS)
 
     # --- building the JSON notification ---------------------------------------------------------
 
@@ -180,18 +180,18 @@ class Conditions:
             reasons = Reasons(document, over=over)
             # Reserve one entry for a firing alert, so that a truncated notification about a firing
             # group does not list only resolved alerts.
-            capacity = _MOST_ALERTS - len(entries) - (over and bool(firing))
+            capacity = _MAX_ALERTS - len(entries) - (over and bool(firing))
             entries += [
                 self._entry(each, reasons, flow, view.unix_now, over=over)
                 for each in sorted(alerts, key=self._urgency)[:capacity]
             ]
         labels = _common([each["labels"] for each in entries])
         # Receivers match a resolution to its incident by the group's key, so that must not change.
-        instance = (*resolved, *firing)[0].told_as or view.name
+        instance = (*resolved, *firing)[0].sent_as or view.name
         outage: Document = {}
         is_outage = not resolved and is_alarming(flow) and any(map(_is_about_outage, entries))
         if is_outage and (nodes := down_nodes(document["nodes"])):
-            lines = [_cut(line, _ANNOTATION_CHARACTERS) for line in nodes[:_MOST_NODES]]
+            lines = [_cut(line, _ANNOTATION_CHARACTERS) for line in nodes[:_MAX_NODES]]
             outage = {"outage": {"nodes": lines, "truncatedNodes": len(nodes) - len(lines)}}
         return {
             "version": "4",
@@ -229,7 +229,7 @@ class Conditions:
         severity = {} if rule is None else {"severity": rule.severity}
         shown = {"alertname": name, **dict(sorted(labels)), **severity}
         # Like the group key, the fingerprint must stay the same when the server is renamed.
-        first_key = with_instance(alert.key, alert.told_as) if alert.told_as else alert.key
+        first_key = with_instance(alert.key, alert.sent_as) if alert.sent_as else alert.key
         identity = {**shown, **dict(first_key[1])}
         return {
             "status": "resolved" if over else "firing",
@@ -328,7 +328,7 @@ def _about_alerts(message: Mapping[str, Any]) -> tuple[str, list[str]]:
 
 def _paragraphs(alerts: Sequence[Document], truncated: int, *, is_partial: bool) -> list[str]:
     lines: list[str] = []
-    shown = alerts[:_MOST_PARAGRAPHS]
+    shown = alerts[:_MAX_PARAGRAPHS]
     for advice, alike in groupby(shown, _advice):
         for each in alike:
             heading = "Resolved: " if _is_over(each) else "Still firing: " if is_partial else ""

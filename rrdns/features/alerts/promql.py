@@ -54,7 +54,7 @@ class Selector(NamedTuple):
     matchers: tuple[tuple[str, str, str], ...]
 
 
-class Moment(NamedTuple):
+class EvaluationInput(NamedTuple):
     """The input of one evaluation: the time, the current samples and their history."""
 
     now: float
@@ -70,7 +70,7 @@ class Moment(NamedTuple):
         }
 
 
-Term = Callable[[Moment], Value]
+Term = Callable[[EvaluationInput], Value]
 
 
 class History:
@@ -82,7 +82,7 @@ class History:
 
     def note(self, now: float, samples: Samples) -> None:
         """Record the current samples, for later use by range selectors."""
-        moment = Moment(now, samples, self)
+        moment = EvaluationInput(now, samples, self)
         for selector, seconds in self._kept_seconds.items():
             before = self._series.get(selector, {})
             self._series[selector] = updated = {}
@@ -113,7 +113,7 @@ class Condition:
         if self._words:
             raise ValueError(f"{self._words[0][1]!r} is not understood in {text!r}")
 
-    def at(self, moment: Moment) -> Vector:
+    def at(self, moment: EvaluationInput) -> Vector:
         """Evaluate the condition; return the label sets for which it holds, with their values."""
         vector = self._term(moment)
         assert isinstance(vector, Mapping)  # noqa: S101 - a condition is about series
@@ -196,7 +196,7 @@ class Condition:
         inner = self._binary(0)
         self._take(")")
 
-        def aggregate(moment: Moment) -> Value:
+        def aggregate(moment: EvaluationInput) -> Value:
             groups: dict[Labels, list[float]] = {}
             vector = inner(moment)
             assert isinstance(vector, Mapping)  # noqa: S101
@@ -249,7 +249,7 @@ def _joined(sign: str, on: tuple[str, ...] | None, left: Term, right: Term) -> T
     def key(labels: Labels) -> Labels:
         return labels if on is None else _only(labels, on)
 
-    def join(moment: Moment) -> Value:
+    def join(moment: EvaluationInput) -> Value:
         one = left(moment)
         if one == {} and sign != "or":
             # If the operator's left operand is empty, which is the usual case, do not evaluate the

@@ -15,7 +15,7 @@ from rrdns.features.alerts.channels import (
     PENDING_RECIPIENTS,
     Hook,
     HookError,
-    PartlyError,
+    PartialDeliveryError,
     RefusedError,
     UnavailableError,
 )
@@ -114,7 +114,7 @@ class AlertQueue:
                     break
                 if entry in self._entries:
                     error = await self._deliver(entry)
-                    if entry not in self._entries or isinstance(error, PartlyError):
+                    if entry not in self._entries or isinstance(error, PartialDeliveryError):
                         on_change()
                     if isinstance(error, UnavailableError):
                         break
@@ -139,9 +139,9 @@ class AlertQueue:
         # The queue may have overflowed and dropped this notification while it was being sent.
         if entry not in self._entries:
             return error
-        if error is None or (isinstance(error, PartlyError) and not error.deferred):
+        if error is None or (isinstance(error, PartialDeliveryError) and not error.deferred):
             self._remove_delivered(entry)
-        elif isinstance(error, PartlyError):
+        elif isinstance(error, PartialDeliveryError):
             entry.message = {**message, PENDING_RECIPIENTS: error.deferred}
         elif entry.is_overtaken and not isinstance(error, UnavailableError):
             entry.failures += 1

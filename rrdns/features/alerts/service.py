@@ -13,23 +13,23 @@ from itertools import groupby
 from typing import Any
 
 from rrdns.features.alerts import channels
-from rrdns.features.alerts.lifecycle import Alert, Change, is_worth_keeping, look, renamed
+from rrdns.features.alerts.lifecycle import Alert, Change, advance_alerts, is_worth_keeping, renamed
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import AlertSettings, Key
 from rrdns.features.alerts.queue import AlertQueue
 from rrdns.features.alerts.rules import TEST
-from rrdns.features.alerts.sharing import Sharing, told_here
-from rrdns.features.alerts.store import AlertFile, KeptAlerts
+from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
+from rrdns.features.alerts.store import AlertFile, SavedAlerts
 from rrdns.model.settings import Config
 from rrdns.service.component import Component
 from rrdns.service.features import Context
 from rrdns.service.publisher import Publisher
 from rrdns.store.saver import Saver
-from rrdns.web.view import Told, View
+from rrdns.web.view import AlertStatus, View
 
 _log = logging.getLogger("rrdns.alerts")
 
-LOOK_SECONDS = 5.0
+EVALUATION_SECONDS = 5.0
 _LAST_SECONDS = 1.0
 # A server that rejoins its cluster needs this long to learn which alerts its peers sent.
 _RETURN_SECONDS = 20.0
@@ -42,7 +42,7 @@ def create(context: Context) -> "Alerts":
 
     def share(alerts: frozenset[str]) -> None:
         if (cluster := context.features.get("cluster")) is not None:
-            cluster.tell(alerts)
+            cluster.publish_sent_alerts(alerts)
 
     return Alerts(
         context.publisher, context.view, lambda: context.state_directory.file(AlertFile), share
@@ -54,7 +54,7 @@ class Alerts(Component):
 
     - `view`: returns the server's current state.
     - `open_file`: returns the file that records sent alerts, or None to save nothing.
-    - `tell_others`: called with the cluster-wide names of the alerts that this server has sent on
+    - `share_sent`: called with the cluster-wide names of the alerts that this server has sent on
       behalf of its cluster.
     """
 
@@ -63,19 +63,19 @@ class Alerts(Component):
         publisher: Publisher,
         view: Callable[[], View],
         open_file: Callable[[], AlertFile | None],
-        tell_others: Callable[[frozenset[str]], None] = lambda _: None,
+        share_sent: Callable[[frozenset[str]], None] = lambda _: None,
     ) -> None:
         self._publisher = publisher
         self._view = view
         self._open_file = open_file
         self._has_started = False
-        self._tell_others = tell_others
+        self._share_sent = share_sent
         self._file: AlertFile | None = None
         self._settings = AlertSettings()
         self._alerts: Mapping[Key, Alert] = {}
         self._queues: dict[str, AlertQueue] = {}
         self._tasks: list[asyncio.Task[None]] = []
-        self._saver: Saver[KeptAlerts] | None = None
+        self._saver: Saver[SavedAlerts] | None = None
         self._returned_at = 0.0
 
     async def start(self, stack: contextlib.AsyncExitStack) -> None:
@@ -116,7 +116,7 @@ class Alerts(Component):
             for name, hook in channels.hooks(config.alerts)
         }
         self._tasks = [
-            asyncio.create_task(self._keep_looking(Conditions()), name="alerts"),
+            asyncio.create_task(self._poll_forever(Conditions()), name="alerts"),
             *(
                 asyncio.create_task(queue.keep_sending(self._note_change), name=f"alerts-{name}")
                 for name, queue in self._queues.items()
@@ -135,11 +135,11 @@ class Alerts(Component):
             self._note_change()
 
     @property
-    def told(self) -> Told | None:
+    def told(self) -> AlertStatus | None:
         """The alert state for the HTTP endpoints; None if no notification channel is configured."""
         if not self._queues:
             return None
-        return Told(
+        return AlertStatus(
             tuple(each for each in self._alerts.values() if each.told is not None),
             tuple(queue.state for queue in self._queues.values()),
         )
@@ -162,26 +162,26 @@ class Alerts(Component):
 
     # --- evaluating the alert rules -------------------------------------------------------------
 
-    async def _keep_looking(self, conditions: Conditions) -> None:
-        looked_at, stood_still = time.monotonic(), False
-        self._returned_at = looked_at
+    async def _poll_forever(self, conditions: Conditions) -> None:
+        evaluated_at, stood_still = time.monotonic(), False
+        self._returned_at = evaluated_at
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(EVALUATION_SECONDS)
             now = time.monotonic()
-            passed, looked_at = now - looked_at, now
+            passed, evaluated_at = now - evaluated_at, now
             # After a stall, skip one evaluation to learn which alerts peers sent meanwhile. Never
             # skip two in a row, or a server that is always late would never alert.
-            before, stood_still = stood_still, passed > 2 * LOOK_SECONDS
+            before, stood_still = stood_still, passed > 2 * EVALUATION_SECONDS
             if stood_still and not before:
                 self._returned_at = now
                 continue
-            passed = min(passed, 2 * LOOK_SECONDS)
+            passed = min(passed, 2 * EVALUATION_SECONDS)
             try:
-                await self._look(conditions, passed)
+                await self._evaluate(conditions, passed)
             except Exception:
                 _log.exception("event=alerts_failed: please report it")
 
-    async def _look(self, conditions: Conditions, passed_seconds: float) -> None:
+    async def _evaluate(self, conditions: Conditions, passed_seconds: float) -> None:
         view, before = self._view(), self._alerts
         now = time.monotonic()
         if view.cluster is not None and view.cluster.alone_since is not None:
@@ -193,7 +193,7 @@ class Alerts(Component):
         )
         self._alerts = change.alerts
         if view.cluster is not None:
-            self._tell_others(told_here(change.alerts, conditions.is_shared))
+            self._share_sent(sent_by_this_server(change.alerts, conditions.is_shared))
         for message in messages:
             for queue in self._queues.values():
                 queue.add(message)
@@ -208,9 +208,9 @@ class Alerts(Component):
         if self._saver is not None:
             self._saver.note_change()
 
-    def _kept(self) -> KeptAlerts:
+    def _kept(self) -> SavedAlerts:
         waiting = {name: queue.waiting for name, queue in self._queues.items()}
-        return KeptAlerts(self._alerts, waiting)
+        return SavedAlerts(self._alerts, waiting)
 
 
 def _judge(
@@ -227,7 +227,7 @@ def _judge(
     notifications in its place.
     """
     before = renamed(before, view.name)
-    found = conditions.ask(view, before)
+    found = conditions.evaluate(view, before)
     sharing = Sharing(view, conditions.is_shared)
 
     def after_seconds(key: Key) -> float:
@@ -237,7 +237,9 @@ def _judge(
         return [each for each in alerts if sharing.is_ours(each.key)]
 
     before = sharing.with_those_of_others(before, has_returned=has_returned)
-    change = look(before, found.values, found.unsure, after_seconds, passed_seconds, view.unix_now)
+    change = advance_alerts(
+        before, found.values, found.unsure, after_seconds, passed_seconds, view.unix_now
+    )
     messages = []
     group = f"{view.unix_now:.3f}"
     if begun := ours(change.begun):
@@ -245,7 +247,7 @@ def _judge(
     # Mark the new alerts as sent. An alert that another cluster member sends gets the empty string
     # as its notification group.
     told = {
-        each.key: replace(each, told=group if sharing.is_ours(each.key) else "", told_as=view.name)
+        each.key: replace(each, told=group if sharing.is_ours(each.key) else "", sent_as=view.name)
         for each in change.begun
     }
     for group, alerts in groupby(sorted(ours(change.ended), key=_group), key=_group):

@@ -11,7 +11,9 @@ from rrdns.web.view import View
 _OTHER_SECONDS = 5.0
 
 
-def told_here(alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool]) -> frozenset[str]:
+def sent_by_this_server(
+    alerts: Mapping[Key, Alert], is_shared: Callable[[str], bool]
+) -> frozenset[str]:
     """Return the cluster-wide names of the shared alerts that this server marks as sent."""
     sent = (key for key, each in alerts.items() if each.told and is_shared(key[0]))
     return frozenset(map(common_name, sent))
@@ -69,7 +71,7 @@ class Sharing:
             # server's addresses: they may belong to another cluster that uses the same etcd prefix.
             return address in checked if address else not (own and own.isdisjoint(checked))
 
-        able = [name for name in cluster.tellers if knows(name)] or cluster.tellers
+        able = [name for name in cluster.alert_senders if knows(name)] or cluster.alert_senders
         return min(able, key=lambda name: (cluster.members[name][0], name), default=None)
 
     def patience_seconds(self, key: Key) -> float:

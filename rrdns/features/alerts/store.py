@@ -9,14 +9,14 @@ from rrdns.features.alerts.model import Key
 from rrdns.store.json_files import restored, write_json
 
 
-class KeptAlerts(NamedTuple):
+class SavedAlerts(NamedTuple):
     """The saved alerts, and the undelivered notifications by channel name."""
 
     alerts: Mapping[Key, Alert]
     waiting: Mapping[str, Sequence[dict[str, Any]]]
 
 
-NOTHING = KeptAlerts({}, {})
+NOTHING = SavedAlerts({}, {})
 
 
 class AlertFile:
@@ -25,7 +25,7 @@ class AlertFile:
     def __init__(self, directory: Path) -> None:
         self.path = directory / "alerts.json"
 
-    def save(self, kept: KeptAlerts) -> None:
+    def save(self, kept: SavedAlerts) -> None:
         """Write the alert state and the queued notifications to the file. Raises OSError."""
         alerts = [
             {
@@ -36,19 +36,19 @@ class AlertFile:
                 "held_seconds": each.held_seconds,
                 "away_seconds": each.away_seconds,
                 "told": each.told,
-                "told_as": each.told_as,
+                "told_as": each.sent_as,
             }
             for (rule, labels), each in kept.alerts.items()
         ]
         write_json(self.path, {"alerts": alerts, "waiting": dict(kept.waiting)})
 
-    def load(self) -> KeptAlerts:
+    def load(self) -> SavedAlerts:
         """Return the saved state, or an empty one if the file is missing or damaged."""
 
-        def make(found: Mapping[str, Any]) -> KeptAlerts:
+        def make(found: Mapping[str, Any]) -> SavedAlerts:
             alerts = [_restored(entry) for entry in found["alerts"]]
             waiting = {str(hook): list(messages) for hook, messages in found["waiting"].items()}
-            return KeptAlerts({each.key: each for each in alerts}, waiting)
+            return SavedAlerts({each.key: each for each in alerts}, waiting)
 
         return restored(self.path, make) or NOTHING
 
@@ -64,7 +64,7 @@ def _restored(entry: Mapping[str, Any]) -> Alert:
         # Files from older releases have no `away_seconds`.
         float(entry.get("away_seconds", 0.0)),
         told=None if group is None else str(group),
-        # Files from older releases have no `told_as`: take the server's name from the label
+        # Files from older releases have no `sent_as`: take the server's name from the label
         # `instance`.
-        told_as=str(entry.get("told_as", dict(labels).get("instance", ""))),
+        sent_as=str(entry.get("told_as", dict(labels).get("instance", ""))),
     )

@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 
-from rrdns.dns.client.resolver import CannotAskError
+from rrdns.dns.client.resolver import ResolverUnavailableError
 from rrdns.features.audit.codes import Finding
 from rrdns.features.audit.report import entry
 from rrdns.features.audit.survey import Subject, survey
@@ -56,7 +56,7 @@ class _Lines:
         self._flushed_at = time.monotonic()
 
 
-def _give_way() -> None:
+def _use_idle_priority() -> None:
     """Use only idle CPU time: even a niced process delays the server's responses."""
     with suppress(OSError):
         os.nice(_NICENESS)
@@ -66,12 +66,12 @@ def _give_way() -> None:
 
 def main() -> int:
     """Audit the domains given on stdin, and return the exit status."""
-    _give_way()
+    _use_idle_priority()
     terms = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the server itself
     lines = _Lines()
     try:
         asyncio.run(survey(_subjects(), terms, lines.add))
-    except CannotAskError as error:
+    except ResolverUnavailableError as error:
         sys.stderr.write(f"{error}\n")
         return 2
     except KeyboardInterrupt:

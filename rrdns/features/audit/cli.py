@@ -17,7 +17,7 @@ from rrdns.cli.terminal import for_colours
 from rrdns.config.document import Scalar
 from rrdns.config.files.loader import load
 from rrdns.config.scalars import resolver as read_resolver
-from rrdns.features.audit.cli_domains import accepted, expected_by_domain, tell
+from rrdns.features.audit.cli_domains import accepted, expected_by_domain, print_problems
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.report import Document, allowed, entry, summary, worst_first
 from rrdns.model.errors import RrdnsError
@@ -25,7 +25,7 @@ from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Endpoint
 
 EXIT_FINDINGS = 1
-EXIT_NOT_ASKED = 2
+EXIT_LOOKUP_FAILED = 2
 COLUMNS = ("domain", "code", "severity", "text", "seen")
 
 
@@ -108,23 +108,23 @@ def audit(
     Examples: rrdns audit customer.test
               rrdns audit --file customers.txt --csv > findings.csv
     """
-    from rrdns.dns.client.resolver import CannotAskError, system_resolvers
-    from rrdns.features.audit.survey import Subject, Terms, survey
+    from rrdns.dns.client.resolver import ResolverUnavailableError, system_resolvers
+    from rrdns.features.audit.survey import Subject, SurveySettings, survey
 
     with _beginning():
         config = load(path, tolerant=True).config
         wanted = expected_by_domain(path, config, domains, file)
         exceptions, problems = accepted(config)
-        tell(problems)
+        print_problems(problems)
         settings = config.audit
         named = resolver or settings.resolver
         first, *more = system_resolvers() if named is None else (named,)
         per_second = rate or settings.queries_per_second
-        terms = Terms(first, per_second, settings.spf_include, recheck, tuple(more))
+        terms = SurveySettings(first, per_second, settings.spf_include, recheck, tuple(more))
     results = {} if resume is None else _resumed(resume, wanted)
     subjects = (Subject(*pair) for pair in wanted.items() if pair[0] not in results)
     with contextlib.ExitStack() as stack:
-        keep = _keeper(stack, resume)
+        keep = _report_writer(stack, resume)
         progress = _progress(stack, len(wanted), len(results))
 
         def note(domain: Name, findings: Any) -> None:
@@ -134,10 +134,10 @@ def audit(
 
         try:
             asyncio.run(survey(subjects, terms, note))
-        except CannotAskError as error:
+        except ResolverUnavailableError as error:
             stack.close()
             print_error(error)
-            sys.exit(EXIT_NOT_ASKED)
+            sys.exit(EXIT_LOOKUP_FAILED)
         except KeyboardInterrupt:
             stack.close()
             _show([results[domain] for domain in wanted if domain in results], form)
@@ -158,7 +158,7 @@ def _beginning() -> Iterator[None]:
         yield
     except RrdnsError as error:
         print_error(error)
-        sys.exit(EXIT_NOT_ASKED)
+        sys.exit(EXIT_LOOKUP_FAILED)
 
 
 # --- progress bar, and resuming an interrupted audit ----------------------------------------------
@@ -177,7 +177,7 @@ def _resumed(file: str, wanted: Mapping[Name, Expected]) -> dict[Name, Document]
     return results
 
 
-def _keeper(stack: contextlib.ExitStack, file: str | None) -> Callable[[Document], None]:
+def _report_writer(stack: contextlib.ExitStack, file: str | None) -> Callable[[Document], None]:
     if file is None:
         return lambda _: None
     output = stack.enter_context(Path(file).open("a", encoding="utf-8", buffering=1))  # noqa: SIM115

@@ -11,7 +11,7 @@ import click
 
 from rrdns.cli import client
 from rrdns.config.files.reading import read_bytes, read_limited
-from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.config.lists.websites import about_websites, websites
 from rrdns.features.audit.expected import Expected, expected, expected_of_zone, expected_of_zones
 from rrdns.features.audit.input_files import (
@@ -43,14 +43,14 @@ def expected_by_domain(
     Without `domains` and `file`, all domains of the configuration at `path` are audited. Raises
     RrdnsError.
     """
-    served = _Served(path, config)
+    served = _ExpectedRecords(path, config)
     listed_profiles = _listed_quietly(config) if domains else {}
     wanted = {
         each: None if config.profile_of(each) else listed_profiles.get(each) for each in domains
     }
     if file is not None or not wanted:
         listed, problems = _listed(config, file)
-        tell(problems)
+        print_problems(problems)
         wanted |= listed
     expectations = {domain: served.one(domain, name) for domain, name in wanted.items()}
     if about := websites(expectations, expectations.get):
@@ -64,7 +64,7 @@ def expected_by_domain(
     return expectations
 
 
-class _Served:
+class _ExpectedRecords:
     """Looks up the expected DNS records of each served domain.
 
     Domains from databases, the API and primaries are known only to the running server.
@@ -160,7 +160,7 @@ def about_files(path: str, config: Config) -> Iterator[Problem]:
         problems += bad_lines
     except UnreadableError as error:
         problems.append(Problem(path, 1, 1, "audit.file", str(error)))
-    for problem in problems[:MAX_TOLD]:
+    for problem in problems[:MAX_REPORTED]:
         yield replace(problem, severity=Severity.WARNING)
 
 
@@ -187,7 +187,7 @@ def read_list(file: str) -> bytes:
         raise UnreadableError(f"cannot read {file}: {error.strerror}") from None
 
 
-def tell(problems: Iterable[Problem]) -> None:
+def print_problems(problems: Iterable[Problem]) -> None:
     """Print problems to stderr."""
     for problem in problems:
         click.echo(str(problem), err=True)

@@ -18,7 +18,7 @@ _DIGESTS: Mapping[int, Callable[[bytes], bytes]] = {
     4: lambda data: hashlib.sha384(data).digest(),
 }
 
-_WAY_AROUND = "spam can use it to bypass the filter"
+_BYPASS_RISK = "spam can use it to bypass the filter"
 
 
 def judge(
@@ -113,7 +113,7 @@ def _exchanges(name: str, expected: Expected, observed: Observed) -> Iterator[Fi
         return
     if foreign:
         text = (
-            f"{name} has an MX record in addition to ours, and {typo or _WAY_AROUND}. Remove:"
+            f"{name} has an MX record in addition to ours, and {typo or _BYPASS_RISK}. Remove:"
             f" {listed(foreign).removesuffix('.')}."
         )
         yield Finding(Code.MX_FOREIGN, text, listed(observed.mx))

@@ -41,8 +41,8 @@ def read_exceptions(data: bytes, file: str) -> tuple[Exceptions, tuple[Problem, 
     """Read lines of ``DOMAIN CODE`` or ``DOMAIN *``; a comma or colon may stand between them."""
     ignored: dict[Name, set[str]] = {}
     problems = []
-    for number, octets in enumerate(in_utf_8(data).splitlines(), start=1):
-        line = without_comment(octets).decode("utf-8", "surrogateescape")
+    for number, raw in enumerate(in_utf_8(data).splitlines(), start=1):
+        line = without_comment(raw).decode("utf-8", "surrogateescape")
         if not (words := line.lower().translate(_SEPARATORS).split()):
             continue
         try:

@@ -6,7 +6,7 @@ import re
 import socket
 from typing import TYPE_CHECKING
 
-from rrdns.dns.client.resolver import Asker
+from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit.observed import StsPolicy
 from rrdns.model.names import Name, from_text, to_text
 
@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     import aiohttp
 
 _TIMEOUT_SECONDS = 20.0
-_MOST_OCTETS = 65_536
-_MOST_AT_ONCE = 20
+_MAX_BYTES = 65_536
+_MAX_AT_ONCE = 20
 # The grammar of the MTA-STS TXT record allows blanks before the semicolon.
 _ANNOUNCEMENT = re.compile(r"v=STSv1[ \t]*;")
 _ID = re.compile(r";\s*id\s*=\s*[A-Za-z0-9]{1,32}\s*(?:;|$)")
@@ -24,10 +24,10 @@ _ID = re.compile(r";\s*id\s*=\s*[A-Za-z0-9]{1,32}\s*(?:;|$)")
 class Policies:
     """Fetches MTA-STS policies over HTTPS; aiohttp is imported only once a domain has one."""
 
-    def __init__(self, asker: Asker) -> None:
-        self._asker = asker
+    def __init__(self, dns_client: DnsClient) -> None:
+        self._dns_client = dns_client
         self._session: aiohttp.ClientSession | None = None
-        self._at_once = asyncio.Semaphore(_MOST_AT_ONCE)
+        self._at_once = asyncio.Semaphore(_MAX_AT_ONCE)
 
     async def close(self) -> None:
         """Close the connections."""
@@ -36,7 +36,7 @@ class Policies:
 
     async def find(self, domain: Name) -> StsPolicy | None:
         """Return a domain's MTA-STS policy, or None if it has none that a sender could read."""
-        texts = await self._asker.texts(b"\x08_mta-sts" + domain)
+        texts = await self._dns_client.texts(b"\x08_mta-sts" + domain)
         # Senders ignore the policy if there are several TXT records or no id (RFC 8461, section
         # 3.1).
         announcements = [text for text in texts or () if _ANNOUNCEMENT.match(text)]
@@ -53,7 +53,9 @@ class Policies:
 
         if self._session is None:
             self._session = aiohttp.ClientSession(
-                connector=aiohttp.TCPConnector(resolver=_resolver(self._asker), ssl=tls_context()),
+                connector=aiohttp.TCPConnector(
+                    resolver=_resolver(self._dns_client), ssl=tls_context()
+                ),
                 timeout=aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS),
                 raise_for_status=True,
             )
@@ -72,7 +74,7 @@ async def _text(stream: "aiohttp.StreamReader") -> str | None:
     content = b""
     async for piece in stream.iter_any():
         content += piece
-        if len(content) > _MOST_OCTETS:
+        if len(content) > _MAX_BYTES:
             return None
     return content.decode("utf-8", "replace")
 
@@ -95,7 +97,7 @@ def parse_policy(text: str) -> StsPolicy | None:
     return StsPolicy(mode, patterns) if is_valid else None
 
 
-def _resolver(asker: Asker) -> "aiohttp.abc.AbstractResolver":
+def _resolver(dns_client: DnsClient) -> "aiohttp.abc.AbstractResolver":
     """Return an aiohttp resolver that uses the audit's DNS resolver, not the system's."""
     from aiohttp.abc import AbstractResolver, ResolveResult
 
@@ -103,7 +105,7 @@ def _resolver(asker: Asker) -> "aiohttp.abc.AbstractResolver":
         async def resolve(
             self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
         ) -> list[ResolveResult]:
-            addresses = await asker.addresses(from_text(host))
+            addresses = await dns_client.addresses(from_text(host))
             if not addresses:
                 raise OSError(f"{host} has no address")
             return [

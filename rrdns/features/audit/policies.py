@@ -6,7 +6,7 @@ from rrdns.features.audit.codes import Code, Finding, shown
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.observed import Observed, SpfRecord, StsPolicy
 from rrdns.model.names import Name, from_text
-from rrdns.model.spf import MOST_LOOKUPS
+from rrdns.model.spf import MAX_LOOKUPS
 
 _DAY_SECONDS = 86_400
 # Mailbox providers, keyed by the SPF include that identifies them. Each value is the provider's
@@ -84,8 +84,8 @@ def _spf(name: str, spf: SpfRecord, include: Name | None) -> Iterator[Finding]:
             text += (
                 ". The record has this term, but its position or qualifier makes it ineffective."
             )
-        elif spf.lookups >= MOST_LOOKUPS:
-            text += f", and remove another term: more than {MOST_LOOKUPS} lookups break the record."
+        elif spf.lookups >= MAX_LOOKUPS:
+            text += f", and remove another term: more than {MAX_LOOKUPS} lookups break the record."
         yield Finding(Code.SPF, text, spf.text)
 
 

@@ -4,7 +4,7 @@ import time
 from collections.abc import Iterable
 
 from rrdns.dns.client.replies import Reply, records
-from rrdns.dns.client.resolver import Asker, Shared
+from rrdns.dns.client.resolver import DnsClient, SharedCache
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.mta_sts_lookup import Policies
 from rrdns.features.audit.observed import Observed, Outcome
@@ -35,25 +35,25 @@ _SERVERS_KNOWN = 8
 _RESOLUTION_SECONDS = 20
 
 
-class Looker:
+class DomainInspector:
     """Collects domains' public DNS data; shared lookups such as SPF includes are cached."""
 
-    def __init__(self, asker: Asker, spf_include: Name | None = None) -> None:
-        self._asker = asker
-        self._policies = Policies(asker)
-        self._ends = Shared(self._end_of_chain)
-        self._addresses = Shared(asker.addresses)
-        self._parents = Shared(self._servers_above)
-        self._spf = SpfReader(asker, spf_include)
-        self._failures = Shared(self._resolution_failure)
+    def __init__(self, dns_client: DnsClient, spf_include: Name | None = None) -> None:
+        self._dns_client = dns_client
+        self._policies = Policies(dns_client)
+        self._ends = SharedCache(self._end_of_chain)
+        self._addresses = SharedCache(dns_client.addresses)
+        self._parents = SharedCache(self._servers_above)
+        self._spf = SpfReader(dns_client, spf_include)
+        self._failures = SharedCache(self._resolution_failure)
         self._started_at = time.monotonic()
 
     async def close(self) -> None:
         """Close the connections to web servers."""
         await self._policies.close()
 
-    async def look(self, domain: Name, expected: Expected) -> Observed:
-        """Collect a domain's public DNS data; raises CannotAskError."""
+    async def inspect(self, domain: Name, expected: Expected) -> Observed:
+        """Collect a domain's public DNS data; raises ResolverUnavailableError."""
         reply, bogus = await self._mail_exchanges(domain)
         if reply is None:
             return Observed(Outcome.FAILED, "no answer")
@@ -74,7 +74,7 @@ class Looker:
             bogus=bogus,
             mx=mx,
             mx_ttl_seconds=await self._ttl(domain, max((ttl for _, ttl in answers), default=0)),
-            has_address=bool(mx or await self._asker.addresses(domain)),
+            has_address=bool(mx or await self._dns_client.addresses(domain)),
             aliases=await self._aliases(mx, expected),
             delegation=delegation,
             ds=ds if delegated_to_us else (),
@@ -86,16 +86,16 @@ class Looker:
 
     async def _mail_exchanges(self, domain: Name) -> tuple[Reply | None, bool]:
         """Query MX; return the reply, and whether it needed DNSSEC validation turned off."""
-        reply = await self._asker.ask(domain, MX)
+        reply = await self._dns_client.query(domain, MX)
         if reply is None or reply.rcode != SERVFAIL:
             return reply, False
-        unchecked = await self._asker.ask(domain, MX, validated=False)
+        unchecked = await self._dns_client.query(domain, MX, validated=False)
         if unchecked is None or unchecked.rcode not in (NOERROR, NXDOMAIN):
             return reply, False
         return unchecked, True
 
     async def _rdatas(self, name: Name, rrtype: int) -> tuple[bytes, ...]:
-        return await self._asker.rdatas(name, rrtype) or ()
+        return await self._dns_client.rdatas(name, rrtype) or ()
 
     # --- queries for the MX hosts and the MX TTL --------------------------------------------------
 
@@ -124,7 +124,7 @@ class Looker:
     async def _resolution_failure(self, name_and_period: tuple[Name, int]) -> str:
         """Return why the resolver has no address for a name; empty if it has one."""
         for rrtype in (A, AAAA):
-            reply = await self._asker.ask(name_and_period[0], rrtype)
+            reply = await self._dns_client.query(name_and_period[0], rrtype)
             if reply is not None and records(reply, rrtype):
                 return ""
         if reply is None:
@@ -138,7 +138,7 @@ class Looker:
 
     async def _end_of_chain(self, name: Name) -> tuple[Name, tuple[bytes, ...]]:
         """Follow an MX host's CNAMEs; return the final name (root if NXDOMAIN) and its A data."""
-        reply = await self._asker.ask(name, A)
+        reply = await self._dns_client.query(name, A)
         if reply is None or reply.rcode != NOERROR:
             return ROOT if reply is not None and reply.rcode == NXDOMAIN else name, ()
         aliases = {each.owner: each.rdata for each in reply.answer if each.rrtype == CNAME}
@@ -153,7 +153,7 @@ class Looker:
             return ttl_seconds
         servers = await self._rdatas(domain, NS)
         for address in (await self._addresses_of_some(servers))[:_SERVERS_TRIED]:
-            reply = await self._asker.ask_server(address, domain, MX)
+            reply = await self._dns_client.query_server(address, domain, MX)
             if reply is not None:
                 return max((ttl for _, ttl in records(reply, MX)), default=ttl_seconds)
         return ttl_seconds
@@ -170,7 +170,7 @@ class Looker:
         # Pick the first server by domain name, to spread the load over the registry's servers.
         first = sum(domain) % len(servers) if servers else 0
         for address in (servers[first:] + servers[:first])[:_SERVERS_TRIED]:
-            reply = await self._asker.ask_server(address, domain, NS)
+            reply = await self._dns_client.query_server(address, domain, NS)
             if reply is None:
                 continue
             if below := records(reply, NS, domain):

@@ -13,7 +13,7 @@ from rrdns.model.texts import printable
 Document = dict[str, Any]
 
 # A report keeps at most this many domains, to bound memory even if a million have findings.
-MOST_ENTRIES = 20_000
+MAX_ENTRIES = 20_000
 
 
 def entry(domain: Name, findings: Iterable[Finding]) -> Document:
@@ -67,7 +67,7 @@ class Report:
     """The result of a completed audit; times are Unix seconds.
 
     `counts` has the number of domains by code. `entries` has the domains with findings, most severe
-    first, truncated to MOST_ENTRIES.
+    first, truncated to MAX_ENTRIES.
     """
 
     started_at: float
@@ -95,8 +95,8 @@ class Collector:
             self._bad += 1
             self._counts.update(finding["code"] for finding in entry["findings"])
             self._entries.append(entry)
-            if len(self._entries) > 2 * MOST_ENTRIES:
-                self._entries = worst_first(self._entries)[:MOST_ENTRIES]
+            if len(self._entries) > 2 * MAX_ENTRIES:
+                self._entries = worst_first(self._entries)[:MAX_ENTRIES]
 
     def report(self, completed_at: float) -> Report:
         """Return the report of all entries added so far."""
@@ -106,5 +106,5 @@ class Collector:
             self.done,
             self._bad,
             {code: self._counts[code] for code in RANKS if self._counts[code]},
-            worst_first(self._entries)[:MOST_ENTRIES],
+            worst_first(self._entries)[:MAX_ENTRIES],
         )

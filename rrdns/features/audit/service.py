@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from rrdns.features.audit.expected import Expected
     from rrdns.features.audit.input_files import Exceptions
     from rrdns.features.audit.report import Collector, Report
-    from rrdns.features.audit.survey import Terms
+    from rrdns.features.audit.survey import SurveySettings
 
 _log = logging.getLogger("rrdns.audit")
 
@@ -42,7 +42,7 @@ _SURVEY = (sys.executable, "-P", "-m", "rrdns.features.audit")
 _FIRST_SECONDS = 60.0
 _RETRY_SECONDS = 600.0
 _DOMAINS_AT_ONCE = 1000
-_LINE_OCTETS = 1 << 20
+_LINE_BYTES = 1 << 20
 
 
 def create(context: Context) -> "Audits":
@@ -129,7 +129,7 @@ class Audits(Component):
             stdin=PIPE,
             stdout=PIPE,
             stderr=PIPE,
-            limit=_LINE_OCTETS,
+            limit=_LINE_BYTES,
         )
         # The streams are not None, because the process was started with pipes.
         stdin = cast("asyncio.StreamWriter", process.stdin)
@@ -140,7 +140,7 @@ class Audits(Component):
             exceptions = await asyncio.to_thread(self._exceptions)
             async for line in stdout:
                 collector.add(allowed(exceptions, json.loads(line)))
-            said = (await stderr.read()).decode(errors="replace").strip()
+            error_output = (await stderr.read()).decode(errors="replace").strip()
             status = await process.wait()
             if feeding.done():
                 feeding.result()
@@ -151,7 +151,9 @@ class Audits(Component):
                 process.kill()
                 await process.wait()
         if status != 0:
-            _log.error("event=audit_failed status=%d domains=%d: %s", status, collector.done, said)
+            _log.error(
+                "event=audit_failed status=%d domains=%d: %s", status, collector.done, error_output
+            )
             return False
         self._report = report = collector.report(time.time())
         if self._saver is not None:
@@ -192,17 +194,17 @@ class Audits(Component):
 
         file = self._settings.exceptions_file
         # A missing exceptions file is not an error.
-        data = _octets(file if file is not None and Path(file).exists() else None)
+        data = _file_bytes(file if file is not None and Path(file).exists() else None)
         exceptions, problems = read_exceptions(data, file or "")
-        _tell(problems)
+        _log_problems(problems)
         return exceptions
 
 
-def _terms(resolver: Endpoint, settings: AuditSettings) -> "Terms":
+def _terms(resolver: Endpoint, settings: AuditSettings) -> "SurveySettings":
     # Imported late, because most servers run no audits.
-    from rrdns.features.audit.survey import Terms
+    from rrdns.features.audit.survey import SurveySettings
 
-    return Terms(resolver, settings.queries_per_second, settings.spf_include)
+    return SurveySettings(resolver, settings.queries_per_second, settings.spf_include)
 
 
 def _in_pieces(
@@ -217,12 +219,12 @@ def _in_pieces(
 def _listed(file: str | None, profiles: Collection[str]) -> Mapping[Name, str | None]:
     from rrdns.features.audit.input_files import read_domains
 
-    found, problems = read_domains(_octets(file), file or "", profiles)
-    _tell(problems)
+    found, problems = read_domains(_file_bytes(file), file or "", profiles)
+    _log_problems(problems)
     return found
 
 
-def _octets(file: str | None) -> bytes:
+def _file_bytes(file: str | None) -> bytes:
     """Return the file's contents, or empty bytes if it cannot be read."""
     if file is None:
         return b""
@@ -233,6 +235,6 @@ def _octets(file: str | None) -> bytes:
         return b""
 
 
-def _tell(problems: Iterable[Problem]) -> None:
+def _log_problems(problems: Iterable[Problem]) -> None:
     for problem in problems:
         _log.warning("event=audit_file %s", problem)

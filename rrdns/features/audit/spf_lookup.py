@@ -4,14 +4,14 @@ from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 from ipaddress import ip_address
 
-from rrdns.dns.client.resolver import Asker, Shared
+from rrdns.dns.client.resolver import DnsClient, SharedCache
 from rrdns.features.audit.codes import shown
 from rrdns.features.audit.observed import SpfRecord
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import AAAA, MX, TXT, A
 from rrdns.model.spf import (
-    MOST_LOOKUPS,
-    MOST_VOID_LOOKUPS,
+    MAX_LOOKUPS,
+    MAX_VOID_LOOKUPS,
     Mechanism,
     Network,
     Term,
@@ -27,12 +27,12 @@ from rrdns.model.spf import (
 class SpfReader:
     """Reads SPF records, caching the includes that many domains share."""
 
-    def __init__(self, asker: Asker, include: Name | None = None) -> None:
+    def __init__(self, dns_client: DnsClient, include: Name | None = None) -> None:
         self._include = include
-        self._asker = asker
-        self._texts = Shared(asker.texts)
-        self._rdatas = Shared[tuple[Name, int], tuple[bytes, ...] | None](
-            lambda question: asker.rdatas(*question)
+        self._dns_client = dns_client
+        self._texts = SharedCache(dns_client.texts)
+        self._rdatas = SharedCache[tuple[Name, int], tuple[bytes, ...] | None](
+            lambda question: dns_client.rdatas(*question)
         )
 
     async def read(
@@ -43,7 +43,7 @@ class SpfReader:
         `rotating` are our health-checked hosts. Their addresses change on failover, so SPF terms
         that name them are skipped.
         """
-        published = await self._asker.texts(domain) or ()
+        published = await self._dns_client.texts(domain) or ()
         own = spf_records(published) or meant_as_spf(published)
         if not own:
             return None
@@ -62,7 +62,7 @@ class SpfReader:
             if spf.mistake:
                 place = "" if owner == domain else f"in the record of {shown(owner)}, "
                 mistakes.append(place + spf.mistake)
-            for term in spf.terms[: MOST_LOOKUPS + 1 - len(asked)]:
+            for term in spf.terms[: MAX_LOOKUPS + 1 - len(asked)]:
                 leads_on = term.rrtype == TXT and term.name
                 texts = await self._texts.get(term.name) if leads_on else None
                 name = b"" if term.rrtype == TXT and texts is None else term.name
@@ -74,8 +74,8 @@ class SpfReader:
                     waiting.append((name, below[0], asked[-1].passes, way or term.written))
                 else:
                     mistakes.append(f"{term.written!r} leads to {len(below) or 'no'} SPF records")
-        if len(asked) > MOST_LOOKUPS:
-            mistakes.append(f"it needs more than {MOST_LOOKUPS} lookups; remove what is not used")
+        if len(asked) > MAX_LOOKUPS:
+            mistakes.append(f"it needs more than {MAX_LOOKUPS} lookups; remove what is not used")
         mistakes += await self._miscounts(asked, domain, exchanges)
         names = frozenset(each.name for each in asked if each.passes and each.rrtype == TXT)
         passing = [(owner, record) for owner, record, passes, _ in waiting if passes]
@@ -132,7 +132,7 @@ class SpfReader:
     async def _miscounts(self, asked: Iterable[Term], domain: Name, exchanges: int) -> list[str]:
         """Return errors for `mx` terms with too many hosts, and for too many void lookups."""
         others = [each for each in asked if each.name and each.rrtype in (MX, A)]
-        if len(others) <= MOST_VOID_LOOKUPS:
+        if len(others) <= MAX_VOID_LOOKUPS:
             # With so few SPF terms, the limit on void lookups (those with an empty answer) cannot
             # be exceeded, so the `a` terms need not be resolved.
             others = [each for each in others if each.rrtype == MX]
@@ -140,11 +140,11 @@ class SpfReader:
         for written, name, rrtype, _ in others:
             is_own = exchanges and (name, rrtype) == (domain, MX)
             rdatas = range(exchanges) if is_own else await self._rdatas.get((name, rrtype))
-            if rrtype == MX and len(rdatas or ()) > MOST_LOOKUPS:
-                mistakes.append(f"{written!r} leads to more than {MOST_LOOKUPS} MX hosts")
+            if rrtype == MX and len(rdatas or ()) > MAX_LOOKUPS:
+                mistakes.append(f"{written!r} leads to more than {MAX_LOOKUPS} MX hosts")
             if rdatas is not None and not rdatas:
                 void.append(written)
-        if len(void) > MOST_VOID_LOOKUPS:
+        if len(void) > MAX_VOID_LOOKUPS:
             mistakes.append(f"there is nothing at {', '.join(map(repr, void))}")
         return mistakes
 
@@ -154,8 +154,8 @@ class _Evaluation:
 
     def __init__(
         self,
-        texts: Shared[Name, tuple[str, ...] | None],
-        rdatas: Shared[tuple[Name, int], tuple[bytes, ...] | None],
+        texts: SharedCache[Name, tuple[str, ...] | None],
+        rdatas: SharedCache[tuple[Name, int], tuple[bytes, ...] | None],
         rotating: Collection[Name],
     ) -> None:
         self._texts = texts
@@ -178,11 +178,7 @@ class _Evaluation:
         if mechanism.networks:
             return list(mechanism.networks)
         self._lookups += 1
-        if (
-            mechanism.kind in ("ptr", "exists")
-            or not mechanism.name
-            or self._lookups > MOST_LOOKUPS
-        ):
+        if mechanism.kind in ("ptr", "exists") or not mechanism.name or self._lookups > MAX_LOOKUPS:
             self.is_complete = False
             return []
         if mechanism.kind == "include":
@@ -190,7 +186,7 @@ class _Evaluation:
         hosts = [mechanism.name]
         if mechanism.kind == "mx":
             exchanges = await self._query(mechanism.name, MX)
-            hosts = [rdata[2:].lower() for rdata in exchanges[:MOST_LOOKUPS]]
+            hosts = [rdata[2:].lower() for rdata in exchanges[:MAX_LOOKUPS]]
         self.is_complete &= not any(host in self._rotating for host in hosts)
         return [
             mechanism.around(str(ip_address(rdata)))

@@ -5,16 +5,16 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from rrdns.dns.client.resolver import Asker
+from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit.codes import Code, Finding
 from rrdns.features.audit.expected import Expected
 from rrdns.features.audit.findings import judge
-from rrdns.features.audit.queries import Looker
+from rrdns.features.audit.queries import DomainInspector
 from rrdns.features.audit.report import confirmed
 from rrdns.model.names import Name
 from rrdns.model.settings import Endpoint
 
-SECOND_LOOK_SECONDS = 60.0
+RECHECK_SECONDS = 60.0
 
 
 class Subject(NamedTuple):
@@ -25,7 +25,7 @@ class Subject(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class SurveySettings:
     """The settings of an audit run, such as the resolver and the query rate.
 
     `more_resolvers` are tried in turn if the first one does not respond.
@@ -34,44 +34,46 @@ class Terms:
     resolver: Endpoint
     per_second: float
     spf_include: Name | None = None
-    second_look_seconds: float = SECOND_LOOK_SECONDS
+    recheck_seconds: float = RECHECK_SECONDS
     more_resolvers: tuple[Endpoint, ...] = ()
 
 
 Result = Callable[[Name, tuple[Finding, ...]], None]
 
 
-async def survey(subjects: Iterable[Subject], terms: Terms, on_result: Result) -> int:
+async def survey(subjects: Iterable[Subject], terms: SurveySettings, on_result: Result) -> int:
     """Audit all subjects, calling `on_result` with each domain's confirmed findings.
 
-    Returns the number of DNS queries sent. Raises CannotAskError.
+    Returns the number of DNS queries sent. Raises ResolverUnavailableError.
     """
-    asker = Asker(terms.resolver, terms.per_second, terms.more_resolvers)
-    await asker.check()
-    looker = Looker(asker, terms.spf_include)
+    dns_client = DnsClient(terms.resolver, terms.per_second, terms.more_resolvers)
+    await dns_client.check()
+    inspector = DomainInspector(dns_client, terms.spf_include)
     try:
         async with asyncio.TaskGroup() as group:
             for subject in subjects:
-                await asker.ready_for_more()
-                group.create_task(_examine(subject, looker, terms, on_result))
+                await dns_client.ready_for_more()
+                group.create_task(_examine(subject, inspector, terms, on_result))
     except ExceptionGroup as errors:
         raise errors.exceptions[0] from None
     finally:
-        await looker.close()
-    return asker.asked
+        await inspector.close()
+    return dns_client.asked
 
 
-async def _examine(subject: Subject, looker: Looker, terms: Terms, on_result: Result) -> None:
+async def _examine(
+    subject: Subject, inspector: DomainInspector, terms: SurveySettings, on_result: Result
+) -> None:
     """Audit one domain; if it has findings, recheck later and report those that persist."""
 
     async def look() -> tuple[Finding, ...]:
-        observed = await looker.look(subject.domain, subject.expected)
+        observed = await inspector.inspect(subject.domain, subject.expected)
         return judge(subject.domain, subject.expected, observed, terms.spf_include)
 
     findings = await look()
     # A BYPASS finding (senders can reach the mailbox provider directly) is never transient, so it
     # needs no recheck.
     if any(each.code is not Code.BYPASS for each in findings):
-        await asyncio.sleep(terms.second_look_seconds)
+        await asyncio.sleep(terms.recheck_seconds)
         findings = confirmed(findings, await look())
     on_result(subject.domain, findings)

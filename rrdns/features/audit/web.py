@@ -11,7 +11,7 @@ from rrdns.web.view import Audit
 
 Document = dict[str, Any]
 
-MOST_ROWS: Final = 500
+MAX_ROWS: Final = 500
 POLICY: Final = (
     f"default-src 'none'; style-src 'sha256-{digest(CSS)}'; img-src data:; base-uri 'none';"
     " form-action 'self'; frame-ancestors 'none'"
@@ -51,20 +51,20 @@ def render(audit: Audit, wanted: str, now: float) -> Iterator[str]:
         yield from _counts(audit.report.counts)
         found = [each for each in audit.report.entries if wanted in each["domain"]]
         yield from _search(wanted, len(found))
-        yield from _entries(found[:MOST_ROWS])
+        yield from _entries(found[:MAX_ROWS])
     yield '</main>\n<footer><a href="api/v1/audit">JSON</a></footer>\n</body>\n</html>\n'
 
 
 def _state(audit: Audit, now: float) -> str:
     if not audit.wanted:
         return "Audits are off: set audit.resolver in the configuration."
-    under_way = "" if audit.done is None else f" In progress: {audit.done:,} domains checked."
+    in_progress = "" if audit.done is None else f" In progress: {audit.done:,} domains checked."
     if audit.report is None:
-        return f"The first audit is not complete yet.{under_way}"
+        return f"The first audit is not complete yet.{in_progress}"
     report = audit.report
     return (
         f"{report.domains:,} domains were checked {age(now - report.completed_at)} ago;"
-        f" {report.domains_with_findings:,} of them have findings.{under_way}"
+        f" {report.domains_with_findings:,} of them have findings.{in_progress}"
     )
 
 
@@ -83,8 +83,8 @@ def _search(wanted: str, found: int) -> Iterator[str]:
         f'<form><input type="search" name="domain" value="{escape(wanted)}" placeholder="domain"'
         ' aria-label="domain"> <button>find</button></form>\n'
     )
-    if found > MOST_ROWS:
-        yield f'<p class="soft">The worst {MOST_ROWS} of {found:,} domains are shown.</p>\n'
+    if found > MAX_ROWS:
+        yield f'<p class="soft">The worst {MAX_ROWS} of {found:,} domains are shown.</p>\n'
 
 
 def _entries(entries: Sequence[Document]) -> Iterator[str]:

@@ -6,7 +6,7 @@ from rrdns.features.cluster.etcd import Etcd
 from rrdns.features.cluster.keys import Keys, target_text
 from rrdns.model.targets import TargetKey, Verdict
 
-_MOST_TOLD = _MOST_DAMPED = 10_000
+_MAX_SENT_ALERTS = _MAX_DAMPED = 10_000
 
 
 class Ballot:
@@ -29,7 +29,7 @@ class Ballot:
         self._written: Mapping[TargetKey, Verdict] = {}
         self._written_notes: Mapping[str, bytes] = {}
 
-    def begin_anew(self, known: Iterable[TargetKey] = ()) -> None:
+    def resend_all(self, known: Iterable[TargetKey] = ()) -> None:
         """Have the next write send all keys; `known` are targets with an outdated vote in etcd."""
         self._written = dict.fromkeys(known, Verdict.UNKNOWN)
         self._written_notes = {}
@@ -39,9 +39,9 @@ class Ballot:
         votes, written, wakes = self.votes, self._written, self.wakes.copy()
         notes = {
             self._keys.seen(self._name): str(self.seen).encode(),
-            self._keys.told(self._name): " ".join(sorted(self.told)[:_MOST_TOLD]).encode(),
+            self._keys.told(self._name): " ".join(sorted(self.told)[:_MAX_SENT_ALERTS]).encode(),
             self._keys.damped(self._name): " ".join(
-                map(target_text, sorted(self.damped)[:_MOST_DAMPED])
+                map(target_text, sorted(self.damped)[:_MAX_DAMPED])
             ).encode(),
         }
         changes: dict[str, bytes | None] = {

@@ -8,11 +8,11 @@ from rrdns.model.settings import ClusterSettings, EtcdSettings
 
 
 def cluster_settings(
-    report: Report, cluster: ClusterModel | None, config_path: str, *, tells: bool = False
+    report: Report, cluster: ClusterModel | None, config_path: str, *, sends_alerts: bool = False
 ) -> ClusterSettings | None:
     """Validate the section `cluster` and return its settings, with absolute paths.
 
-    `tells` is true if this server has a notification channel for alerts.
+    `sends_alerts` is true if this server has a notification channel for alerts.
     """
     if cluster is None:
         return None
@@ -42,5 +42,5 @@ def cluster_settings(
         name=cluster.name,
         quorum=cluster.quorum,
         lease_seconds=cluster.lease,
-        tells=tells,
+        sends_alerts=sends_alerts,
     )

@@ -23,7 +23,7 @@ from rrdns.model.texts import in_utf_8
 # switch to another endpoint before the default lease expires.
 DEADLINE_SECONDS = 4.0
 # etcd refuses a transaction of more than 128 operations.
-_MOST_OPERATIONS = 100
+_MAX_OPERATIONS = 100
 _OPTIONS = (
     ("grpc.keepalive_time_ms", 10_000),
     ("grpc.keepalive_timeout_ms", 4_000),
@@ -152,8 +152,8 @@ class Etcd:
             )
             for key, value in values.items()
         ]
-        for start in range(0, len(operations), _MOST_OPERATIONS):
-            part = operations[start : start + _MOST_OPERATIONS]
+        for start in range(0, len(operations), _MAX_OPERATIONS):
+            part = operations[start : start + _MAX_OPERATIONS]
             await self._call(self._kv.Txn, rpc.TxnRequest(success=part))
 
     async def replace(self, key: str, value: bytes, revision: int, lease: int = 0) -> Item | None:
@@ -197,7 +197,7 @@ class Etcd:
         """
         call = self._watches.Watch(metadata=(*self._metadata, ("hasleader", "true")))
         heard = asyncio.Event()
-        asking = asyncio.create_task(self._keep_asking(call, heard, silence_seconds))
+        progress_task = asyncio.create_task(self._request_progress(call, heard, silence_seconds))
         try:
             with _errors():
                 request = rpc.WatchCreateRequest(
@@ -212,14 +212,14 @@ class Etcd:
                         yield [_event(each) for each in reply.events]
             raise EtcdError("the watch ended")
         except asyncio.CancelledError:
-            if asking.done() and not asking.cancelled():
+            if progress_task.done() and not progress_task.cancelled():
                 raise EtcdError("the watch stopped responding") from None
             raise
         finally:
-            asking.cancel()
+            progress_task.cancel()
             call.cancel()
 
-    async def _keep_asking(self, call: Any, heard: asyncio.Event, seconds: float) -> None:
+    async def _request_progress(self, call: Any, heard: asyncio.Event, seconds: float) -> None:
         """Send a progress request every `seconds`, and cancel the watch if etcd is silent."""
         while True:
             heard.clear()

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from rrdns.model.targets import ALL, ANY, MAJORITY, Check, Quorum, TargetKey, Verdict
 
 FORMAT: Final = "1"
-_MOST_OCTETS = 4096
+_MAX_BYTES = 4096
 _VERDICTS = {b"up": Verdict.UP, b"down": Verdict.DOWN}
 
 
@@ -18,14 +18,14 @@ _VERDICTS = {b"up": Verdict.UP, b"down": Verdict.DOWN}
 class Member:
     """One server of a cluster; `id` is unique per start, and `since` is in Unix seconds.
 
-    `tells` says whether the server has a notification channel for alerts.
+    `sends_alerts` says whether the server has a notification channel for alerts.
     """
 
     id: str
     since: float
     version: str
     quorum: Quorum
-    tells: bool = False
+    sends_alerts: bool = False
 
 
 class Keys(NamedTuple):
@@ -104,7 +104,7 @@ def write_member(member: Member) -> bytes:
             "since": member.since,
             "version": member.version,
             "quorum": member.quorum,
-            "alerts": member.tells,
+            "alerts": member.sends_alerts,
         }
     ).encode()
 
@@ -112,7 +112,7 @@ def write_member(member: Member) -> bytes:
 def read_member(value: bytes) -> Member | None:
     """Parse a member from JSON; None if it is invalid."""
     try:
-        fields = json.loads(value) if len(value) <= _MOST_OCTETS else {}
+        fields = json.loads(value) if len(value) <= _MAX_BYTES else {}
         quorum, version, since = fields["quorum"], fields["version"], fields["since"]
         is_number = type(quorum) is int and quorum > 0
         if not is_number and quorum not in (ANY, MAJORITY, ALL):
@@ -120,7 +120,7 @@ def read_member(value: bytes) -> Member | None:
         if not all(isinstance(each, str) for each in (fields["id"], version)):
             return None
         # Members that run an older release do not write the field `alerts`, and send no alerts.
-        tells = fields.get("alerts") is True
-        return Member(fields["id"], float(since), version, quorum, tells)
+        sends_alerts = fields.get("alerts") is True
+        return Member(fields["id"], float(since), version, quorum, sends_alerts)
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError):
         return None

@@ -34,7 +34,7 @@ _RENEWALS = 4
 # Two servers with the same name overwrite each other's key at every renewal. A name conflict counts
 # as over after this many lease periods without an overwrite.
 _NAMESAKE_LEASES = 2
-_MOST_KEYS = 200_000
+_MAX_KEYS = 200_000
 
 
 class Listener(Protocol):
@@ -68,7 +68,9 @@ class Membership:
         self.overrides = SharedOverrides()
         self.settings = settings
         self._listener = listener
-        self._self = Member(uuid.uuid4().hex, time.time(), version, settings.quorum, settings.tells)
+        self._self = Member(
+            uuid.uuid4().hex, time.time(), version, settings.quorum, settings.sends_alerts
+        )
         self._keys = Keys(settings.prefix.rstrip("/"))
         self._ballot = Ballot(self._keys, name)
         self._last_revision = 0
@@ -125,7 +127,7 @@ class Membership:
         self._ballot.wakes.add(target)
         self._to_write.set()
 
-    def tell(self, alerts: frozenset[str]) -> None:
+    def publish_sent_alerts(self, alerts: frozenset[str]) -> None:
         """Publish the alerts that this member has sent on behalf of the cluster."""
         if alerts != self._ballot.told:
             self._ballot.told = alerts
@@ -187,7 +189,7 @@ class Membership:
             revision = await self._catch_up(etcd)
             await etcd.write({self._keys.member(self.name): write_member(self._self)}, lease)
             # Our earlier votes are tied to the previous lease, so rewrite or delete each one.
-            self._ballot.begin_anew(self.pool.votes.get(self.name, ()))
+            self._ballot.resend_all(self.pool.votes.get(self.name, ()))
             self._shown_at = time.monotonic()
             self._to_write.set()
             self._log_connection(None)
@@ -217,7 +219,7 @@ class Membership:
                 await etcd.write({self._keys.member(self.name): write_member(self._self)}, lease)
                 if registered is None:
                     # The member key was deleted externally, and perhaps the votes too.
-                    self._ballot.begin_anew()
+                    self._ballot.resend_all()
                     self._to_write.set()
 
     def _note_namesake(self, found: Member | None) -> None:
@@ -242,11 +244,11 @@ class Membership:
             self.connected = False
             self._listener.on_votes()
 
-    def _log_connection(self, trouble: str | None) -> None:
-        before, self._trouble = self._trouble, trouble
-        if trouble is not None and before is None:
-            _log.warning("event=cluster_disconnected %s", trouble)
-        elif trouble is None:
+    def _log_connection(self, error_text: str | None) -> None:
+        before, self._trouble = self._trouble, error_text
+        if error_text is not None and before is None:
+            _log.warning("event=cluster_disconnected %s", error_text)
+        elif error_text is None:
             _log.info(
                 "event=cluster_connected name=%s members=%d",
                 self.name,
@@ -307,9 +309,9 @@ class Membership:
     async def _catch_up(self, etcd: Etcd) -> int:
         """Read all keys, reconcile local and stored overrides, and return the revision."""
         revision, items = await etcd.read(self._keys.root)
-        if len(items) > _MOST_KEYS:
+        if len(items) > _MAX_KEYS:
             raise EtcdError(f"there are {len(items)} keys below {self._keys.root}")
-        self.pool = self.pool.anew()
+        self.pool = self.pool.emptied()
         overrides: dict[str, Item] = {}
         for key, item in items.items():
             kind, rest = self._keys.split(key)

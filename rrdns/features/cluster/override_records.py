@@ -13,8 +13,8 @@ from rrdns.model.targets import Override, Verdict
 from rrdns.selection.overrides import Place, place_text
 from rrdns.selection.select import Overrides
 
-MOST_OCTETS = 4096
-_MOST_REASON = 1000
+MAX_BYTES = 4096
+_MAX_REASON_LENGTH = 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,14 +73,14 @@ def refreshed(record: Record, since: float, left_seconds: float | None, unix_now
     return replace(record, age_seconds=max(unix_now - since, 0.0), left_seconds=left_seconds)
 
 
-class Settled(NamedTuple):
+class Reconciliation(NamedTuple):
     """The result of reconciling with etcd: records to apply locally and records to write."""
 
     follow: dict[Place, Record]
     write: dict[Place, Record]
 
 
-def settle(known: Records, synced: Records, stored: Records) -> Settled:
+def settle(known: Records, synced: Records, stored: Records) -> Reconciliation:
     """Reconcile the local overrides (`known`) with those in etcd (`stored`).
 
     `synced` is the content of etcd when it was last seen. If only etcd changed, its record wins; if
@@ -99,7 +99,7 @@ def settle(known: Records, synced: Records, stored: Records) -> Settled:
                 write[place] = ours
             else:
                 follow[place] = theirs
-    return Settled(follow, write)
+    return Reconciliation(follow, write)
 
 
 def implied(records: Records, overrides: Overrides, member: str, unix_now: float) -> Records:
@@ -138,7 +138,7 @@ def encode(record: Record) -> bytes:
             "state": "auto" if record.state is None else str(record.state),
             "stamp": record.stamp,
             "member": record.member,
-            "reason": record.reason[:_MOST_REASON],
+            "reason": record.reason[:_MAX_REASON_LENGTH],
             "age": record.age_seconds,
             "left": record.left_seconds,
         }
@@ -148,7 +148,7 @@ def encode(record: Record) -> bytes:
 def decode(value: bytes) -> Record | None:
     """Parse a record from JSON; None if it is invalid, as other programs can write to etcd."""
     try:
-        fields: dict[str, Any] = json.loads(value) if len(value) <= MOST_OCTETS else {}
+        fields: dict[str, Any] = json.loads(value) if len(value) <= MAX_BYTES else {}
         state = None if fields["state"] == "auto" else Verdict(fields["state"])
         left = None if fields["left"] is None else _seconds(fields["left"])
         if state is Verdict.UNKNOWN or not isinstance(fields["reason"], str):

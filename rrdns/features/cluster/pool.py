@@ -7,7 +7,7 @@ from rrdns.features.cluster.etcd import Item
 from rrdns.features.cluster.keys import Member, read_member, read_target, read_verdict
 from rrdns.model.targets import TargetKey, Verdict
 
-_MOST_DIGITS = 20
+_MAX_DIGITS = 20
 
 
 class Pool:
@@ -27,7 +27,7 @@ class Pool:
         self.damped: dict[str, frozenset[TargetKey]] = {}
         self.left: dict[str, float] = {}
 
-    def anew(self) -> "Pool":
+    def emptied(self) -> "Pool":
         """Return an empty pool to be refilled from etcd.
 
         Each current member is marked as having left until its key is read again.
@@ -58,7 +58,7 @@ class Pool:
                 self.left[rest] = time.time()
         elif kind == "seen":
             self.seen.pop(rest, None)
-            if item is not None and item.value.isdigit() and len(item.value) < _MOST_DIGITS:
+            if item is not None and item.value.isdigit() and len(item.value) < _MAX_DIGITS:
                 self.seen[rest] = int(item.value)
         elif kind == "told":
             names = b"" if item is None else item.value

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 from rrdns import __version__
 from rrdns.features.cluster.override_records import Record, implied, record, refreshed
 from rrdns.features.cluster.quorum import pooled, pooled_damping
-from rrdns.features.cluster.store import NOTHING, KeptOverrides, SharedOverridesFile
-from rrdns.health.isolation import Light, Sight, look
+from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
+from rrdns.health.isolation import RecoveryStage, RecoveryState, recovery_state
 from rrdns.health.state import TargetState
 from rrdns.health.votes import is_doubted, vote
 from rrdns.model.conditions import Conditions
@@ -76,7 +76,7 @@ class ClusterMember(Component):
         self._operator_overrides = operator_overrides
         self._open_file = open_file
         self._file: SharedOverridesFile | None = None
-        self._saver: Saver[KeptOverrides] | None = None
+        self._saver: Saver[SavedOverrides] | None = None
         self._shared: SharedOverrides | None = None
         self._settings: ClusterSettings | None = None
         self._has_started = False
@@ -86,7 +86,7 @@ class ClusterMember(Component):
         self._woken: set[TargetKey] = set()
         self._decided: dict[TargetKey, Health] = {}
         self._since: dict[TargetKey, float] = {}
-        self._sight = Sight(Light.DARK, 0.0)
+        self._recovery = RecoveryState(RecoveryStage.ISOLATED, 0.0)
         self._others_quorums: dict[str, Quorum] = {}
         checking.checks.on_states = self._on_states
         conditions.on_change = self._cast_damping
@@ -199,11 +199,14 @@ class ClusterMember(Component):
         self._cast()
         if membership.alone:
             own = self._checks.healths()
-            before, self._sight = self._sees(own), look(self._sight, self._checks.states.values())
+            before, self._recovery = (
+                self._sees(own),
+                recovery_state(self._recovery, self._checks.states.values()),
+            )
             if before != self._sees(own):
                 self.on_votes()
         else:
-            self._sight = Sight(Light.DARK, time.monotonic())
+            self._recovery = RecoveryState(RecoveryStage.ISOLATED, time.monotonic())
 
     def _sees(self, own: Mapping[TargetKey, Health]) -> bool:
         """Return whether this server's own health checks are usable while it is cut off.
@@ -212,7 +215,9 @@ class ClusterMember(Component):
         states, if the event loop has not yet processed the latest results.
         """
         checked = (key for key, state in self._checks.states.items() if state.last is not None)
-        return self._sight.light is Light.DAY or all(own[key] is Health.DOWN for key in checked)
+        return self._recovery.stage is RecoveryStage.NORMAL or all(
+            own[key] is Health.DOWN for key in checked
+        )
 
     def _cast(self) -> None:
         if self._membership is not None:
@@ -248,16 +253,16 @@ class ClusterMember(Component):
             )
         self._others_quorums = others
 
-    def tell(self, alerts: frozenset[str]) -> None:
+    def publish_sent_alerts(self, alerts: frozenset[str]) -> None:
         """Share with the peers which alerts this server has sent on behalf of the cluster."""
         if self._membership is not None:
-            self._membership.tell(alerts)
+            self._membership.publish_sent_alerts(alerts)
 
     def on_wake(self, target: TargetKey) -> None:
         """Check a target at once, because another server saw it fail."""
         if target in self._checks.states:
             self._woken.add(target)
-            self._checks.hurry(target)
+            self._checks.probe_now(target)
 
     # --- sharing overrides ----------------------------------------------------------------------
 
@@ -351,11 +356,11 @@ class ClusterMember(Component):
         if self._saver is not None:
             self._saver.note_change()
 
-    def _kept(self) -> KeptOverrides:
+    def _kept(self) -> SavedOverrides:
         overrides = self._shared
         if overrides is None:
             return NOTHING
-        return KeptOverrides(
+        return SavedOverrides(
             dict(overrides.known), dict(overrides.synced), dict(overrides.revisions)
         )
 
@@ -380,7 +385,9 @@ class ClusterMember(Component):
             healths=self.healths(),
             since=self._since,
             name_taken=membership.name_taken,
-            tellers=frozenset(name for name, one in membership.members.items() if one.tells),
+            alert_senders=frozenset(
+                name for name, one in membership.members.items() if one.sends_alerts
+            ),
             left=self._left(_RESTART_SECONDS),
             why=membership.trouble,
             told=frozenset().union(*membership.pool.told.values()),

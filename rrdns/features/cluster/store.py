@@ -9,7 +9,7 @@ from rrdns.selection.overrides import Place, place_text
 from rrdns.store.json_files import restored, write_json
 
 
-class KeptOverrides(NamedTuple):
+class SavedOverrides(NamedTuple):
     """The saved state of the shared overrides.
 
     - `known`: the records that this server applies.
@@ -22,7 +22,7 @@ class KeptOverrides(NamedTuple):
     revisions: Mapping[Place, int]
 
 
-NOTHING = KeptOverrides({}, {}, {})
+NOTHING = SavedOverrides({}, {}, {})
 
 
 class SharedOverridesFile:
@@ -31,7 +31,7 @@ class SharedOverridesFile:
     def __init__(self, directory: Path) -> None:
         self.path = directory / "orders.json"
 
-    def save(self, kept: KeptOverrides) -> None:
+    def save(self, kept: SavedOverrides) -> None:
         """Write the state of the shared overrides to the file. Raises OSError."""
         document = {
             "known": encode_all(kept.known),
@@ -40,16 +40,16 @@ class SharedOverridesFile:
         }
         write_json(self.path, document)
 
-    def load(self) -> KeptOverrides:
+    def load(self) -> SavedOverrides:
         """Return the saved state, or an empty one if the file is missing or damaged."""
         return restored(self.path, _kept) or NOTHING
 
 
-def _kept(found: Mapping[str, Any]) -> KeptOverrides:
+def _kept(found: Mapping[str, Any]) -> SavedOverrides:
     # Files of earlier versions have no revisions.
     revisions = {
         place: int(at)
         for text, at in found.get("revisions", {}).items()
         if (place := place_of(text)) is not None
     }
-    return KeptOverrides(decode_all(found["known"]), decode_all(found["synced"]), revisions)
+    return SavedOverrides(decode_all(found["known"]), decode_all(found["synced"]), revisions)

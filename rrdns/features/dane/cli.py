@@ -27,7 +27,7 @@ EXIT_MISMATCH = 1
 Ages = Mapping[tuple[str, str], float]
 
 
-class Shown(NamedTuple):
+class AddressResult(NamedTuple):
     """The result of probing one address of a host, with the TLSA records that it matches."""
 
     member: Member
@@ -65,7 +65,7 @@ def tlsa(path: str, host: str | None, as_json: bool) -> None:
     ages = _ages(path)
     failed, entries = False, []
     for each in hosts:
-        probed = asyncio.run(_ask_all(each))
+        probed = asyncio.run(_probe_all(each))
         if as_json:
             entries.append(_host_entry(each, probed, ages))
         else:
@@ -87,21 +87,21 @@ def _ages(path: str) -> Ages:
     return {(each["host"], each["record"]): now - each["since"] for each in records}
 
 
-async def _ask_all(host: Host) -> list[Shown]:
+async def _probe_all(host: Host) -> list[AddressResult]:
     helo = await asyncio.to_thread(full_host_name)
-    return await asyncio.gather(*(_ask(host, member, helo) for member in host.members))
+    return await asyncio.gather(*(_probe(host, member, helo) for member in host.members))
 
 
-async def _ask(host: Host, member: Member, helo: str | None) -> Shown:
+async def _probe(host: Host, member: Member, helo: str | None) -> AddressResult:
     name = to_text(host.name).removesuffix(".")
     settings = replace(member.target.settings, check=Check.STARTTLS, verify=False)
     target = replace(member.target, settings=settings, server_name=name)
     chain: list[bytes] = []
     result = await probe(target, helo=helo, certificates=chain)
-    return Shown(member, fitting(host.tlsa, chain, name, time.time()), result, bool(chain))
+    return AddressResult(member, fitting(host.tlsa, chain, name, time.time()), result, bool(chain))
 
 
-def _host_entry(host: Host, probed: list[Shown], ages: Ages) -> dict[str, Any]:
+def _host_entry(host: Host, probed: list[AddressResult], ages: Ages) -> dict[str, Any]:
     name = to_text(host.name)
     return {
         "host": name,
@@ -122,7 +122,7 @@ def _host_entry(host: Host, probed: list[Shown], ages: Ages) -> dict[str, Any]:
     }
 
 
-def _lines(host: Host, found: list[Shown], ages: Ages) -> Iterator[str]:
+def _lines(host: Host, found: list[AddressResult], ages: Ages) -> Iterator[str]:
     name, unused = to_text(host.name), []
     yield name
     for record in host.tlsa:

@@ -14,7 +14,7 @@ _ACRONYMS = (
     {"CERT": "0", "SPKI": "1"},
     {"FULL": "0", "SHA2-256": "1", "SHA2-512": "2"},
 )
-_DIGEST_OCTETS = {1: 32, 2: 64}
+_DIGEST_BYTES = {1: 32, 2: 64}
 
 
 class TlsaReader:
@@ -76,8 +76,8 @@ def _rdata(text: str) -> bytes:
         )
     if selector not in (0, 1) or matching not in (0, 1, 2):
         raise ValueError("the selector must be 0 or 1, and the matching type 0, 1 or 2")
-    if len(data) != _DIGEST_OCTETS.get(matching, len(data) or 1):
-        wanted = _DIGEST_OCTETS.get(matching)
+    if len(data) != _DIGEST_BYTES.get(matching, len(data) or 1):
+        wanted = _DIGEST_BYTES.get(matching)
         digits = "some" if wanted is None else str(2 * wanted)
         raise ValueError(f"with the matching type {matching} there must be {digits} hex digits")
     return bytes([usage, selector, matching]) + data

@@ -22,7 +22,7 @@ _END_ENTITY = 3
 _WHOLE_CERTIFICATE, _WHOLE_KEY = b"\2\0\0", b"\2\1\0"
 _DIGESTS = {1: sha256, 2: sha512}
 # Limit the chain length: path building is quadratic, and the remote server chooses the length.
-_MOST_CERTIFICATES = 16
+_MAX_CERTIFICATES = 16
 
 
 def fitting(
@@ -38,7 +38,7 @@ def fitting(
     certificates: list[x509.Certificate] = []
     # The library does not document its exceptions, and the bytes come from the peer.
     with suppress(Exception):
-        certificates.extend(map(x509.load_der_x509_certificate, chain[:_MOST_CERTIFICATES]))
+        certificates.extend(map(x509.load_der_x509_certificate, chain[:_MAX_CERTIFICATES]))
     at = datetime.fromtimestamp(now, UTC)
     return tuple(record for record in records if _fits(record, certificates, host, at))
 
@@ -70,11 +70,11 @@ def _fits(
 def _data(certificate: x509.Certificate, selector: int, matching: int) -> bytes:
     """Return the TLSA association data of a certificate (RFC 6698, section 2.1)."""
     if selector == 0:
-        octets = certificate.public_bytes(Encoding.DER)
+        data = certificate.public_bytes(Encoding.DER)
     else:
         key = certificate.public_key()
-        octets = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    return octets if matching == 0 else _DIGESTS[matching](octets).digest()
+        data = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    return data if matching == 0 else _DIGESTS[matching](data).digest()
 
 
 def _paths(certificates: Sequence[x509.Certificate], now: datetime) -> list[list[x509.Certificate]]:

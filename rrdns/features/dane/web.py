@@ -10,7 +10,7 @@ from rrdns.model.names import to_text
 from rrdns.model.targets import Check, Dane
 from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import TARGET, Family, Rows, Scrape
-from rrdns.web.view import Use, View
+from rrdns.web.view import TargetUse, View
 
 MAX_ROWS: Final = 500
 
@@ -90,7 +90,7 @@ def _states(scrape: Scrape) -> Rows:
     for host in scrape.view.config.hosts():
         for member, fitting in _compared(scrape.view, host):
             found = _state(scrape.view, host, fitting)
-            use = Use(member.node, member.role, member.target)
+            use = TargetUse(member.node, member.role, member.target)
             for state in TlsaState:
                 yield (*use.labels, to_text(host.name), str(state)), state is found
 

@@ -13,7 +13,7 @@ from rrdns.features.audit.cli import Resolver
 from rrdns.features.delegation import cli_deployment
 from rrdns.features.delegation.expected import expected
 from rrdns.features.delegation.queries import check_dns, resolvers_of
-from rrdns.features.delegation.report import Report, Unchecked, document, line, report_of
+from rrdns.features.delegation.report import Report, SkippedCheck, document, line, report_of
 from rrdns.model.errors import RrdnsError
 from rrdns.model.settings import Config, Endpoint
 
@@ -46,7 +46,7 @@ def doctor(path: str, resolver: Endpoint | None, as_json: bool) -> None:
     try:
         config = load(path, tolerant=True).config
     except RrdnsError as error:
-        report = Report(unchecked=(Unchecked("", str(error)),))
+        report = Report(unchecked=(SkippedCheck("", str(error)),))
     else:
         resolvers = resolvers or resolvers_of(config)
         report = asyncio.run(_check(path, config, resolvers))

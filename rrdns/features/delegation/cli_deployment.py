@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Iterator
 
 from rrdns.cli import client
-from rrdns.dns.client.direct import ask_server
+from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_this_one
 from rrdns.features.delegation.expected import Expected
-from rrdns.features.delegation.report import Code, Finding, Passed, Result, Unchecked
+from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
 from rrdns.model.errors import RrdnsError, Severity
 from rrdns.model.names import ROOT
 from rrdns.model.rrtypes import SOA
@@ -30,9 +30,9 @@ async def check_nodes(config: Config) -> list[Result]:
             result = await probe_hosts(target, helo=helo)
         place = f"{target.address} port {target.settings.port}"
         if result.ok:
-            return Passed(node, f"{place} passes the {target.settings.check} check")
+            return PassedCheck(node, f"{place} passes the {target.settings.check} check")
         if result.reason is Reason.LOCAL:
-            return Unchecked(node, f"this machine cannot open a connection to {place}")
+            return SkippedCheck(node, f"this machine cannot open a connection to {place}")
         text = f"{place} fails its check: {result.reason} in {result.phase or 'connect'}"
         remedy = (
             f"`rrdns probe {node}` shows the dialogue. If the node works, allow this machine's"
@@ -62,7 +62,7 @@ async def check_peers(path: str, config: Config, expected: Expected) -> list[Res
     apex = expected.zones[0].apex if expected.zones else ROOT
 
     async def check(peer: Endpoint) -> Result:
-        if await ask_server(peer, apex, SOA) is None:
+        if await query_server(peer, apex, SOA) is None:
             remedy = "Start that server, open its port to this machine, or correct the address."
             return Finding(Code.PEER_UNREACHABLE, str(peer), "the peer does not answer", remedy)
         if differing & {str(peer), peer.address}:
@@ -71,7 +71,7 @@ async def check_peers(path: str, config: Config, expected: Expected) -> list[Res
                 "`rrdns compare` lists the differences. Give both servers the same configuration."
             )
             return Finding(Code.PEER_DIFFERS, str(peer), text, remedy, Severity.WARNING)
-        return Passed(str(peer), "the peer answers")
+        return PassedCheck(str(peer), "the peer answers")
 
     return await asyncio.gather(*map(check, peers))
 
@@ -88,7 +88,7 @@ def _differing_peers(path: str) -> set[str]:
 def check_notifications(config: Config) -> Iterator[Result]:
     """Check that the configuration has a notification channel."""
     if config.alerts != type(config.alerts)():
-        yield Passed("alerts", "a channel is configured; test it with `rrdns alerts --test`")
+        yield PassedCheck("alerts", "a channel is configured; test it with `rrdns alerts --test`")
     else:
         text = "no notification channel is configured, so rrdns cannot report outages"
         remedy = "Add a channel under `alerts`, and try it with `rrdns alerts --test`."

@@ -6,7 +6,7 @@ from rrdns.features.audit.codes import names, shown
 from rrdns.features.audit.findings import matches
 from rrdns.features.delegation.expected import ExpectedMx, ExpectedZone
 from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
-from rrdns.features.delegation.report import Code, Finding, Passed, Result, Unchecked
+from rrdns.features.delegation.report import Code, Finding, PassedCheck, Result, SkippedCheck
 from rrdns.model.errors import Severity
 from rrdns.model.names import is_below
 
@@ -26,7 +26,7 @@ def judge_zone(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
             remedy = f"Publish an A or AAAA record for {shown(name)}."
             yield Finding(Code.NS_NO_ADDRESS, subject, text, remedy)
         else:
-            yield Unchecked(subject, f"the resolver cannot look up {shown(name)}", _SERVER_CODES)
+            yield SkippedCheck(subject, f"the resolver cannot look up {shown(name)}", _SERVER_CODES)
     for server in observed.servers:
         yield _server(subject, server, observed)
 
@@ -39,9 +39,9 @@ def _parent(zone: ExpectedZone, parent: Parent) -> Iterator[Result]:
         yield finding._replace(text=finding.text + note)
     if not parent.is_direct:
         text = "no name server of the parent zone replies to this machine on port 53"
-        yield Unchecked(subject, text, _PARENT_CODES)
+        yield SkippedCheck(subject, text, _PARENT_CODES)
     elif not findings:
-        yield Passed(subject, f"the parent delegates it to {names(zone.nameservers)}")
+        yield PassedCheck(subject, f"the parent delegates it to {names(zone.nameservers)}")
 
 
 def _referral(zone: ExpectedZone, referral: Referral) -> Iterator[Finding]:
@@ -82,10 +82,10 @@ def _referral(zone: ExpectedZone, referral: Referral) -> Iterator[Finding]:
 def _ds(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
     subject, ds = shown(zone.apex), observed.parent.ds
     if ds is None:
-        yield Unchecked(subject, "the query for its DS records failed", (Code.DS_MISMATCH,))
+        yield SkippedCheck(subject, "the query for its DS records failed", (Code.DS_MISMATCH,))
         return
     if not ds:
-        yield Passed(subject, "the parent has no DS record, so resolvers do not validate it")
+        yield PassedCheck(subject, "the parent has no DS record, so resolvers do not validate it")
         return
     keys = {each.address: each.dnskeys for each in observed.servers if each.dnskeys is not None}
     wrong = [
@@ -104,15 +104,15 @@ def _ds(zone: ExpectedZone, observed: ObservedZone) -> Iterator[Result]:
         )
         yield Finding(Code.DS_MISMATCH, subject, text, remedy)
     elif keys:
-        yield Passed(subject, "the parent's DS record matches our key")
+        yield PassedCheck(subject, "the parent's DS record matches our key")
     else:
-        yield Unchecked(subject, "no name server returned its keys", (Code.DS_MISMATCH,))
+        yield SkippedCheck(subject, "no name server returned its keys", (Code.DS_MISMATCH,))
 
 
 def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
     label = f"{shown(server.name)} ({server.address})"
     if not server.has_route:
-        return Unchecked(subject, f"this machine has no route to {label}")
+        return SkippedCheck(subject, f"this machine has no route to {label}")
     # An unusable name server address is less serious while another one works, because resolvers try
     # the next server.
     has_spare = any(each.has_route and not (each.silent or each.lame) for each in observed.servers)
@@ -122,11 +122,11 @@ def _server(subject: str, server: Server, observed: ObservedZone) -> Result:
         remedy = f"Add the zone on that server, or correct the address of {shown(server.name)}."
         return Finding(Code.NS_LAME, subject, text, remedy, severity)
     if not server.silent:
-        return Passed(subject, f"{label} answers over UDP and TCP")
+        return PassedCheck(subject, f"{label} answers over UDP and TCP")
     text = f"{label} does not answer over {' or '.join(server.silent)}"
     if "UDP" in server.silent and not (observed.parent.is_direct or server.is_local):
         text += ", but this machine's outgoing DNS traffic may be blocked"
-        return Unchecked(subject, text, _SERVER_CODES)
+        return SkippedCheck(subject, text, _SERVER_CODES)
     remedy = (
         f"Start the server, make it listen on {server.address}, and open port 53 for"
         f" {' and '.join(server.silent)} in its firewall; or correct the address."
@@ -139,7 +139,7 @@ def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
     subject = shown(mx.name)
     if not resolution.is_certain:
         text = f"the resolver fails for other names too ({resolution.failure})"
-        return Unchecked(subject, text, _MX_CODES)
+        return SkippedCheck(subject, text, _MX_CODES)
     if not resolution.addresses:
         text = f"the resolver finds no address ({resolution.failure}), so senders cannot use it"
         remedy = (
@@ -154,7 +154,7 @@ def judge_mx(mx: ExpectedMx, resolution: Resolution) -> Result:
             " until their TTL has passed."
         )
         return Finding(Code.MX_WRONG_ADDRESS, subject, text, remedy)
-    return Passed(subject, f"resolves to {_listed(resolution.addresses)}")
+    return PassedCheck(subject, f"resolves to {_listed(resolution.addresses)}")
 
 
 def _listed(addresses: Iterable[str]) -> str:

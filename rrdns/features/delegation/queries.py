@@ -6,14 +6,19 @@ import socket
 from collections.abc import Collection, Iterable
 from ipaddress import ip_address
 
-from rrdns.dns.client.direct import ask_server
+from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.own_addresses import is_local
 from rrdns.dns.client.replies import Reply, records
-from rrdns.dns.client.resolver import Asker, CannotAskError, Shared, system_resolvers
+from rrdns.dns.client.resolver import (
+    DnsClient,
+    ResolverUnavailableError,
+    SharedCache,
+    system_resolvers,
+)
 from rrdns.features.delegation.expected import Expected, ExpectedMx, ExpectedZone
 from rrdns.features.delegation.findings import judge_mx, judge_zone
 from rrdns.features.delegation.observed import ObservedZone, Parent, Referral, Resolution, Server
-from rrdns.features.delegation.report import Code, Result, Unchecked
+from rrdns.features.delegation.report import Code, Result, SkippedCheck
 from rrdns.model.names import ROOT, Name, is_below, suffix_offsets
 from rrdns.model.rrtypes import AAAA, DNSKEY, DS, NOERROR, NS, NXDOMAIN, RCODE_MNEMONICS, SOA, A
 from rrdns.model.settings import Config, Endpoint
@@ -36,31 +41,31 @@ def resolvers_of(config: Config) -> tuple[Endpoint, ...]:
 
 
 async def check_dns(expected: Expected, resolvers: tuple[Endpoint, ...]) -> list[Result]:
-    """Run all DNS checks; a resolver that is down yields a single `Unchecked`."""
-    asker = Asker(resolvers[0], _QUERIES_PER_SECOND, resolvers[1:])
-    observer = _Observer(asker)
+    """Run all DNS checks; a resolver that is down yields a single `SkippedCheck`."""
+    dns_client = DnsClient(resolvers[0], _QUERIES_PER_SECOND, resolvers[1:])
+    observer = _Observer(dns_client)
     results: list[Result]
     try:
-        await asker.check()
+        await dns_client.check()
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(observer.check_zone(zone)) for zone in expected.zones]
             tasks += [group.create_task(observer.check_mx(mx)) for mx in expected.mx]
         results = [result for task in tasks for result in task.result()]
-    except* CannotAskError:
-        text = f"the resolver {asker.resolver} does not answer, or refuses this machine"
-        results = [Unchecked("", text, tuple(Code))]
+    except* ResolverUnavailableError:
+        text = f"the resolver {dns_client.resolver} does not answer, or refuses this machine"
+        results = [SkippedCheck("", text, tuple(Code))]
     return results
 
 
 class _Observer:
     """Collects the data of one round; lookups that several zones need are made once."""
 
-    def __init__(self, asker: Asker) -> None:
-        self._asker = asker
+    def __init__(self, dns_client: DnsClient) -> None:
+        self._dns_client = dns_client
         self._zones_at_once = asyncio.Semaphore(_ZONES_AT_ONCE)
-        self._nameserver_addresses = Shared(self._resolve_nameserver)
-        self._enclosing_zones = Shared(self._enclosing_zone)
-        self._recursion_tests = Shared(self._recurses_below)
+        self._nameserver_addresses = SharedCache(self._resolve_nameserver)
+        self._enclosing_zones = SharedCache(self._enclosing_zone)
+        self._recursion_tests = SharedCache(self._recurses_below)
 
     async def check_mx(self, mx: ExpectedMx) -> list[Result]:
         return [judge_mx(mx, await self._resolve(mx.name, mx.rrtypes, validated=True))]
@@ -87,7 +92,9 @@ class _Observer:
     # --- queries to the resolver ----------------------------------------------------------------
 
     async def _resolve(self, name: Name, rrtypes: Iterable[int], *, validated: bool) -> Resolution:
-        replies = [await self._asker.ask(name, each, validated=validated) for each in rrtypes]
+        replies = [
+            await self._dns_client.query(name, each, validated=validated) for each in rrtypes
+        ]
         addresses = frozenset(
             address
             for reply in replies
@@ -121,12 +128,12 @@ class _Observer:
     async def _recurses_below(self, ancestor: Name) -> bool:
         label = secrets.token_hex(4).encode()
         uncached = bytes([len(label)]) + label + ancestor
-        return _is_conclusive(await self._asker.ask(uncached, A, validated=False))
+        return _is_conclusive(await self._dns_client.query(uncached, A, validated=False))
 
     async def _enclosing_zone(self, name: Name) -> Referral:
         """Return the closest zone at or above a name whose NS records the resolver returns."""
         for candidate in (name, *_ancestors(name)):
-            reply = await self._asker.ask(candidate, NS, validated=False)
+            reply = await self._dns_client.query(candidate, NS, validated=False)
             if reply is not None and (nameservers := _nameservers(reply, candidate)):
                 return Referral(candidate, nameservers)
         return Referral(ROOT)
@@ -154,7 +161,7 @@ class _Observer:
                 for each in below.values():
                     if each.nameservers & zone.nameservers.keys():
                         return Parent((each,))
-        reply = await ask_server(Endpoint(next(iter(replies)), _PORT), zone.apex, DS)
+        reply = await query_server(Endpoint(next(iter(replies)), _PORT), zone.apex, DS)
         return Parent(tuple(referrals), _ds_records(reply, zone.apex))
 
     async def _descend(self, start: Referral, name: Name) -> tuple[Referral, dict[str, Referral]]:
@@ -163,7 +170,7 @@ class _Observer:
         while True:
             addresses = await self._server_addresses(current)
             replies = await asyncio.gather(
-                *(ask_server(Endpoint(address, _PORT), name, NS) for address in addresses)
+                *(query_server(Endpoint(address, _PORT), name, NS) for address in addresses)
             )
             referrals = {
                 address: referral
@@ -179,7 +186,7 @@ class _Observer:
         """Return whether servers of a zone reply, but none of them authoritatively."""
         addresses = await self._server_addresses(zone)
         replies = await asyncio.gather(
-            *(ask_server(Endpoint(address, _PORT), zone.cut, SOA) for address in addresses)
+            *(query_server(Endpoint(address, _PORT), zone.cut, SOA) for address in addresses)
         )
         return any(replies) and all(_lameness(each, zone.cut) for each in replies if each)
 
@@ -191,8 +198,8 @@ class _Observer:
         return sorted(filter(_has_route, addresses))
 
     async def _parent_by_resolver(self, apex: Name) -> Parent:
-        reply = await self._asker.ask(apex, NS, validated=False)
-        ds = _ds_records(await self._asker.ask(apex, DS, validated=False), apex)
+        reply = await self._dns_client.query(apex, NS, validated=False)
+        ds = _ds_records(await self._dns_client.query(apex, DS, validated=False), apex)
         if reply is None or not _is_conclusive(reply):
             return Parent((), ds, is_direct=False)
         return Parent((Referral(apex, _nameservers(reply, apex)),), ds, is_direct=False)
@@ -203,13 +210,14 @@ async def _query_server(zone: ExpectedZone, name: Name, address: str, parent: Pa
         return Server(name, address, has_route=False)
     endpoint = Endpoint(address, _PORT)
     udp, tcp = await asyncio.gather(
-        ask_server(endpoint, zone.apex, SOA), ask_server(endpoint, zone.apex, SOA, over_tcp=True)
+        query_server(endpoint, zone.apex, SOA),
+        query_server(endpoint, zone.apex, SOA, over_tcp=True),
     )
     silent = tuple(label for label, reply in (("UDP", udp), ("TCP", tcp)) if reply is None)
     lame = next(filter(None, (_lameness(each, zone.apex) for each in (udp, tcp) if each)), "")
     dnskeys = None
     if parent.ds and (udp or tcp) and not lame:
-        reply = await ask_server(endpoint, zone.apex, DNSKEY, over_tcp=udp is None)
+        reply = await query_server(endpoint, zone.apex, DNSKEY, over_tcp=udp is None)
         if reply is not None and reply.rcode == NOERROR:
             dnskeys = tuple(rdata for rdata, _ in records(reply, DNSKEY, zone.apex))
     return Server(name, address, silent, lame, dnskeys, is_local=is_local(address))

@@ -43,7 +43,7 @@ class Finding(NamedTuple):
         return self.subject, self.code
 
 
-class Unchecked(NamedTuple):
+class SkippedCheck(NamedTuple):
     """A check that could not run.
 
     `hides` has the codes of the findings that the check might have produced. An empty `subject`
@@ -55,22 +55,22 @@ class Unchecked(NamedTuple):
     hides: Collection[Code] = ()
 
 
-class Passed(NamedTuple):
+class PassedCheck(NamedTuple):
     """A check that found nothing wrong."""
 
     subject: str
     text: str
 
 
-Result = Finding | Unchecked | Passed
+Result = Finding | SkippedCheck | PassedCheck
 
 
 class Report(NamedTuple):
     """The results of one round of checks."""
 
     findings: tuple[Finding, ...] = ()
-    unchecked: tuple[Unchecked, ...] = ()
-    passed: tuple[Passed, ...] = ()
+    unchecked: tuple[SkippedCheck, ...] = ()
+    passed: tuple[PassedCheck, ...] = ()
 
     def hides(self, finding: Finding) -> bool:
         """Return whether the check that made an earlier finding could not run in this round."""
@@ -86,8 +86,8 @@ def report_of(results: Iterable[Result]) -> Report:
     findings = [each for each in distinct if isinstance(each, Finding)]
     return Report(
         tuple(sorted(findings, key=lambda finding: list(Code).index(finding.code))),
-        tuple(each for each in distinct if isinstance(each, Unchecked)),
-        tuple(each for each in distinct if isinstance(each, Passed)),
+        tuple(each for each in distinct if isinstance(each, SkippedCheck)),
+        tuple(each for each in distinct if isinstance(each, PassedCheck)),
     )
 
 

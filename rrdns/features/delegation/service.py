@@ -14,7 +14,7 @@ from rrdns.features.delegation.report import (
     Code,
     Finding,
     Report,
-    Unchecked,
+    SkippedCheck,
     confirmed,
     document,
     line,
@@ -93,7 +93,7 @@ class DelegationMonitor(Component):
             except Exception:
                 # A bug in one round must not end the monitoring unnoticed.
                 _log.exception("event=delegation_unchecked: please report this error")
-                report = Report(unchecked=(Unchecked("", "internal error", tuple(Code)),))
+                report = Report(unchecked=(SkippedCheck("", "internal error", tuple(Code)),))
             self._record(report)
             if self._has_unconfirmed():
                 await asyncio.sleep(min(interval_seconds, _CONFIRM_SECONDS))

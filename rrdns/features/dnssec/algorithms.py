@@ -19,7 +19,7 @@ MNEMONICS: Final = {
     ED25519: "ED25519",
     16: "ED448",
 }
-PRIVATE_OCTETS: Final = 32
+PRIVATE_BYTES: Final = 32
 
 
 def check_algorithm(number: int) -> None:

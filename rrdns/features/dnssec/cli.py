@@ -65,8 +65,8 @@ def status(path: str, name: str | None, as_json: bool) -> None:
     if as_json:
         print_json(report)
         return
-    for trouble in (*report.get("troubles", ()), *report.get("others", ())):
-        click.echo(trouble)
+    for error_text in (*report.get("troubles", ()), *report.get("others", ())):
+        click.echo(error_text)
     if not zones and not report.get("troubles"):
         click.echo("no zone is signed: set `dnssec: true` for a zone or profile")
     for zone in zones:
@@ -107,8 +107,8 @@ def ds(path: str, name: str | None, digest: str, form: str, as_json: bool) -> No
 
 def _warn(report: dict[str, Any]) -> None:
     """Print the problems that must be fixed before a DS is submitted to the parent."""
-    for trouble in (*report.get("troubles", ()), *report.get("others", ())):
-        click.echo(f"warning: {trouble}", err=True)
+    for error_text in (*report.get("troubles", ()), *report.get("others", ())):
+        click.echo(f"warning: {error_text}", err=True)
 
 
 @dnssec.command(short_help="Start a key rollover.")

@@ -22,7 +22,7 @@ def create(context: Context) -> "Dnssec":
     """Return the feature's component, and have the publisher sign each snapshot."""
     dnssec = Dnssec(context)
     context.publisher.set_inputs(sign=dnssec.signing.sign, signed=dnssec.signing.signed)
-    context.reloads.key_troubles = dnssec.troubles
+    context.reloads.key_problems = dnssec.troubles
     return dnssec
 
 

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from rrdns.config.report import Report
 from rrdns.config.schema import RootModel
-from rrdns.config.zones import Made
+from rrdns.config.zones import BuiltContents
 from rrdns.features.dnssec.model import INCEPTION_SECONDS
 from rrdns.model.errors import Problem
 from rrdns.model.names import Name
@@ -56,7 +56,10 @@ def read_settings(
 
 
 def lint_signatures(
-    report: Report, settings: DnssecSettings, made: Iterable[Made], signed: Collection[Name | str]
+    report: Report,
+    settings: DnssecSettings,
+    made: Iterable[BuiltContents],
+    signed: Collection[Name | str],
 ) -> None:
     """Warn if a secondary could go on serving signatures after they have expired."""
     for each in made:
@@ -72,7 +75,7 @@ def lint_signatures(
 def still_signed(
     report: Report,
     root: RootModel,
-    zones: Mapping[Name, Made],
+    zones: Mapping[Name, BuiltContents],
     signed_before: Collection[Name | str],
 ) -> tuple[Collection[Name | str], list[Problem]]:
     """Return the zones and profiles to sign, and an error for each whose signing was turned off.

@@ -1,7 +1,7 @@
 """Queries a resolver for the DS records that a zone's parent publishes."""
 
 from rrdns.dns.client.replies import records
-from rrdns.dns.client.resolver import Asker, CannotAskError
+from rrdns.dns.client.resolver import DnsClient, ResolverUnavailableError
 from rrdns.features.dnssec.rollover import Parent
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import DS, NOERROR, NXDOMAIN, RCODE_MNEMONICS, RRSIG, SOA
@@ -10,23 +10,23 @@ from rrdns.model.rrtypes import DS, NOERROR, NXDOMAIN, RCODE_MNEMONICS, RRSIG, S
 _COVERED, _TTL = slice(0, 2), slice(4, 8)
 
 
-async def ask_parent(asker: Asker, apex: Name, now: int) -> Parent:
-    """Return the parent's DS records; raises CannotAskError without a reliable answer.
+async def query_parent_ds(dns_client: DnsClient, apex: Name, now: int) -> Parent:
+    """Return the parent's DS records; raises ResolverUnavailableError without a reliable answer.
 
     A cache counts TTLs down, so the original TTL is taken from the RRSIG if there is one (RFC 4034,
     section 3.1.4).
     """
-    reply = await asker.ask(apex, DS, validated=False, dnssec_ok=True)
+    reply = await dns_client.query(apex, DS, validated=False, dnssec_ok=True)
     if reply is None:
-        raise CannotAskError(f"the resolver {asker.resolver} gives no answer")
+        raise ResolverUnavailableError(f"the resolver {dns_client.resolver} gives no answer")
     if reply.rcode not in (NOERROR, NXDOMAIN):
         # An error such as SERVFAIL does not prove that there is no DS.
         rcode = RCODE_MNEMONICS.get(reply.rcode, reply.rcode)
-        raise CannotAskError(f"the resolver {asker.resolver} answers {rcode}")
+        raise ResolverUnavailableError(f"the resolver {dns_client.resolver} answers {rcode}")
     if records(reply, SOA, apex, authority=True):
         # The zone's own SOA: the child answered, and it has no DS (RFC 4035, section 3.1.4.1).
-        raise CannotAskError(
-            f"the resolver {asker.resolver} sends the DS query to the zone's own name servers"
+        raise ResolverUnavailableError(
+            f"the resolver {dns_client.resolver} sends the DS query to the zone's own name servers"
             " instead of the parent's: set dnssec.parent_resolver to another resolver"
         )
     found = records(reply, DS, apex)

@@ -11,12 +11,18 @@ from collections import ChainMap
 from collections.abc import Collection, Iterable, Mapping, Set
 from contextlib import suppress
 
-from rrdns.dns.client.resolver import Asker, CannotAskError
+from rrdns.dns.client.resolver import DnsClient, ResolverUnavailableError
 from rrdns.features.dnssec.algorithms import ALGORITHMS
-from rrdns.features.dnssec.ds_lookup import ask_parent
+from rrdns.features.dnssec.ds_lookup import query_parent_ds
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.keys import Key, file_stem, tag_of
-from rrdns.features.dnssec.peer_key_lookup import Company, Seen, ask_keys, company, secondaries
+from rrdns.features.dnssec.peer_key_lookup import (
+    PeerKeyQuery,
+    Seen,
+    peer_key_query,
+    query_peer_keys,
+    secondaries,
+)
 from rrdns.features.dnssec.rollover import first_timing, has_ds
 from rrdns.features.dnssec.shared_keys import Keys, like_others, profile_of, take
 from rrdns.features.dnssec.signed_zone_list import holder_text
@@ -41,7 +47,7 @@ class FirstKeyError(KeyFileError):
     """The first key of a zone cannot be written, so the zone has never been signed."""
 
 
-class OtherKeyError(KeyFileError):
+class ForeignKeyError(KeyFileError):
     """The zone is signed with a key that this server does not have."""
 
 
@@ -67,14 +73,14 @@ def first_keys(
     keys: dict[Holder, Keys] = {}
     found = ChainMap(keys, dict(known or {}))
     shared = {holder: like_others(config, holder, found, now) for holder in holders}
-    asked, refusals = _plan_queries(config, directory, shared)
-    more, silent = _query_peers(config, asked, shared, is_start=is_start)
+    queries, refusals = _plan_queries(config, directory, shared)
+    more, silent = _query_peers(config, queries, shared, is_start=is_start)
     refusals |= more
-    for holder, each in asked.items():
+    for holder, each in queries.items():
         profile = profile_of(config, holder)
         if profile is not None and profile not in found:
             text = f"profile:{profile} has no key yet, and its hosted zones need that key"
-            refusals[holder] = refusals.get(profile) or OtherKeyError(text)
+            refusals[holder] = refusals.get(profile) or ForeignKeyError(text)
         if holder in refusals or (each.apex is None and each.others):
             continue
         name, like = holder_text(holder), like_others(config, holder, found, now)
@@ -86,7 +92,7 @@ def first_keys(
         except KeyFileError as error:
             refusals[holder] = FirstKeyError(f"{error}; {name} stays unsigned until that is fixed")
             continue
-        line, doubts = "event=key_made zone=%s key=%d file=%s", unasked(holder, each)
+        line, doubts = "event=key_made zone=%s key=%d file=%s", unreachable_warning(holder, each)
         if silent.get(holder):
             doubts = f"{silent[holder]} did not answer; if it signs this zone, use its key instead"
         key, doubts = keys[holder][0], None if like else doubts
@@ -102,58 +108,58 @@ def first_keys(
 
 def _plan_queries(
     config: Config, directory: KeyDirectory, shared: Mapping[Holder, Keys]
-) -> tuple[dict[Holder, Company], dict[Holder, KeyFileError]]:
+) -> tuple[dict[Holder, PeerKeyQuery], dict[Holder, KeyFileError]]:
     """Return the peers to query for each zone or profile, and errors where no key is allowed."""
-    asked: dict[Holder, Company] = {}
+    queries: dict[Holder, PeerKeyQuery] = {}
     refusals: dict[Holder, KeyFileError] = {}
     whole = {profile_of(config, holder): holder for holder in shared if isinstance(holder, bytes)}
     for holder, keys in shared.items():
-        each = company(config, holder, secondaries(config))
+        each = peer_key_query(config, holder, secondaries(config))
         if each.apex is None:
             each = each._replace(apex=whole.get(str(holder)))
         # Peers generate a first key in list order. A server that only copies an existing key need
         # not wait for the peers before it.
-        asked[holder] = each._replace(place=0) if keys else each
+        queries[holder] = each._replace(place=0) if keys else each
         if not (keys or config.dnssec.generate or profile_of(config, holder)):
             refusals[holder] = directory.lacks(holder_text(holder))
-    return asked, refusals
+    return queries, refusals
 
 
 def _query_peers(
     config: Config,
-    asked: Mapping[Holder, Company],
+    queries: Mapping[Holder, PeerKeyQuery],
     shared: Mapping[Holder, Keys],
     *,
     is_start: bool,
 ) -> tuple[dict[Holder, KeyFileError], dict[Holder, str]]:
     """Query peers and parents; return the refusals, and the addresses of silent peers by zone."""
-    asked = {
+    queries = {
         holder: each
-        for holder, each in asked.items()
+        for holder, each in queries.items()
         if each.apex is not None and (each.others or config.dnssec.parent_resolver is not None)
     }
     refusals: dict[Holder, KeyFileError] = {}
     silent: dict[Holder, str] = {}
-    while asked:
+    while queries:
         begun, seconds = time.monotonic(), _START_SECONDS if is_start else _SECONDS
-        seen, parents = asyncio.run(_ask(config, asked, shared, seconds))
+        seen, parents = asyncio.run(_query(config, queries, shared, seconds))
         for holder, each in seen.items():
             why = _foreign_key_message(config, holder, each, shared[holder]) or parents.get(holder)
             if why is not None:
-                refusals[holder] = OtherKeyError(why)
+                refusals[holder] = ForeignKeyError(why)
             silent[holder] = ", ".join(one.address for one, keys in each.items() if keys is None)
         # A peer that is down fails at once. One that timed out may just be slow: retry later.
         is_late = is_start and time.monotonic() - begun >= seconds
-        asked = {
+        queries = {
             holder: each._replace(place=0)
-            for holder, each in asked.items()
+            for holder, each in queries.items()
             if holder not in refusals and (each.place or (is_late and silent[holder]))
         }
         if is_start:
             text = "is not signed yet: rrdns first checks whether its other name servers have a key"
-            refusals |= {each: UndecidedError(f"{holder_text(each)} {text}") for each in asked}
+            refusals |= {each: UndecidedError(f"{holder_text(each)} {text}") for each in queries}
             break
-        if asked:
+        if queries:
             time.sleep(_TURN_SECONDS)
     return refusals, silent
 
@@ -162,12 +168,12 @@ def _foreign_key_message(config: Config, holder: Holder, seen: Seen, ours: Keys)
     """Return a message naming a peer that signs with none of the keys in `ours`, or None."""
     known = {key.dnskey for key in ours}
     strange = {one: keys for one, keys in seen.items() if keys and known.isdisjoint(keys)}
-    return told_key(config, holder, strange, ())
+    return key_mismatch_message(config, holder, strange, ())
 
 
-async def _ask(
+async def _query(
     config: Config,
-    asked: Mapping[Holder, Company],
+    queries: Mapping[Holder, PeerKeyQuery],
     shared: Mapping[Holder, Keys],
     seconds: float,
 ) -> tuple[dict[Holder, Seen], dict[Holder, str]]:
@@ -178,10 +184,10 @@ async def _ask(
     """
     resolver, parents = config.dnssec.parent_resolver, dict[Holder, str]()
 
-    async def ask_parents(asker: Asker) -> None:
-        for holder in asked:
+    async def query_parents(dns_client: DnsClient) -> None:
+        for holder in queries:
             if isinstance(holder, bytes):
-                found = await ask_parent(asker, holder, 0)
+                found = await query_parent_ds(dns_client, holder, 0)
                 if any(has_ds(holder, key, found) for key in shared[holder]):
                     continue
                 for rdata in found.rdatas:
@@ -190,17 +196,17 @@ async def _ask(
                     where = _missing(config, holder, rdata[2], tag)
                     parents[holder] = f"{why}, {where}{_IF_LOST}"
 
-    looking = None
+    poller = None
     if resolver is not None and not is_example(resolver.address):
-        looking = asyncio.create_task(ask_parents(Asker(resolver, _QUESTIONS_PER_SECOND)))
-    found = await ask_keys(asked.values(), seconds)
-    if looking is not None:
-        with suppress(CannotAskError, TimeoutError):
-            await asyncio.wait_for(looking, seconds)
-    return dict(zip(asked, found, strict=True)), parents
+        poller = asyncio.create_task(query_parents(DnsClient(resolver, _QUESTIONS_PER_SECOND)))
+    found = await query_peer_keys(queries.values(), seconds)
+    if poller is not None:
+        with suppress(ResolverUnavailableError, TimeoutError):
+            await asyncio.wait_for(poller, seconds)
+    return dict(zip(queries, found, strict=True)), parents
 
 
-def unasked(holder: Holder, found: Company) -> str | None:
+def unreachable_warning(holder: Holder, found: PeerKeyQuery) -> str | None:
     """Return a warning naming the name servers whose addresses are unknown, or None."""
     if not found.unknown:
         return None
@@ -211,7 +217,9 @@ def unasked(holder: Holder, found: Company) -> str | None:
     )
 
 
-def told_key(config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]) -> str | None:
+def key_mismatch_message(
+    config: Config, holder: Holder, seen: Seen, keys: Iterable[Key]
+) -> str | None:
     """Return a message about the first peer whose DNSKEYs differ from our `keys`, or None."""
     known, now, name = list(keys), int(time.time()), holder_text(holder)
     ours = {key.dnskey for key in known if key.is_published(now)}

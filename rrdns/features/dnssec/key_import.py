@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, fields
 
-from rrdns.features.dnssec.algorithms import PRIVATE_OCTETS, check_algorithm
+from rrdns.features.dnssec.algorithms import PRIVATE_BYTES, check_algorithm
 from rrdns.features.dnssec.keys import TAGS, Key, Timing
 from rrdns.features.dnssec.timestamps import from_stamp
 from rrdns.model.names import Name, from_text
@@ -53,13 +53,13 @@ def read_key(public: bytes, private: bytes) -> Key:
 
     Raises ValueError. The message never contains secret material.
     """
-    owner, flags, algorithm, octets = _read_public(_text(public))
+    owner, flags, algorithm, data = _read_public(_text(public))
     check_algorithm(algorithm)
     fields_found = _private_fields(_text(private))
     if _algorithm(fields_found) != algorithm:
         raise ValueError("the .private file and the .key file have different algorithms")
-    key = Key(owner, flags, algorithm, _private_octets(fields_found), _timing(fields_found))
-    if key.dnskey[4:] != octets:
+    key = Key(owner, flags, algorithm, _private_key_bytes(fields_found), _timing(fields_found))
+    if key.dnskey[4:] != data:
         text = "the .key and .private files belong to different keys, or are damaged"
         raise ValueError(f"{text}: copy both again")
     return key
@@ -89,9 +89,9 @@ def read_private(key_name: KeyFileName, private: bytes) -> Key:
     fields_found = _private_fields(_text(private))
     algorithm = _algorithm(fields_found)
     check_algorithm(algorithm)
-    octets, timing = _private_octets(fields_found), _timing(fields_found)
+    data, timing = _private_key_bytes(fields_found), _timing(fields_found)
     for flags in (KSK, ZSK):
-        key = Key(key_name.owner, flags, algorithm, octets, timing)
+        key = Key(key_name.owner, flags, algorithm, data, timing)
         if key.tag == key_name.tag:
             return key
     raise ValueError(
@@ -111,7 +111,7 @@ def import_key(data: bytes, owner: Name, flags: int, timing: Timing) -> Key:
     found = _private_fields(_text(data))
     algorithm = _algorithm(found)
     check_algorithm(algorithm)
-    return Key(owner, flags, algorithm, _private_octets(found), timing)
+    return Key(owner, flags, algorithm, _private_key_bytes(found), timing)
 
 
 def import_file(name: str, data: bytes, owner: Name, timing: Timing, *, zsk: bool) -> Key:
@@ -135,12 +135,12 @@ def _text(data: bytes) -> str:
 
 
 def _read_public(text: str) -> tuple[Name, int, int, bytes]:
-    owner, flags, algorithm, octets = _public_fields(text)
+    owner, flags, algorithm, data = _public_fields(text)
     if flags not in (KSK, ZSK):
         raise ValueError(
             f"a key with the flags {flags} cannot sign a zone: the flags must be 256 or 257"
         )
-    return owner, flags, algorithm, octets
+    return owner, flags, algorithm, data
 
 
 def _public_fields(text: str) -> tuple[Name, int, int, bytes]:
@@ -151,13 +151,13 @@ def _public_fields(text: str) -> tuple[Name, int, int, bytes]:
     rest = words[words.index("DNSKEY") + 1 :]
     try:
         flags, protocol, algorithm = map(int, rest[:3])
-        octets = base64.b64decode("".join(rest[3:]), validate=True)
+        data = base64.b64decode("".join(rest[3:]), validate=True)
         owner = from_text(words[0])
     except (ValueError, binascii.Error) as error:
         raise ValueError("the DNSKEY record of the .key file is damaged") from error
     if protocol != _PROTOCOL:
         raise ValueError(f"the DNSKEY record of the .key file has the protocol {protocol}, not 3")
-    return owner, flags, algorithm, octets
+    return owner, flags, algorithm, data
 
 
 def _private_fields(text: str) -> Mapping[str, str]:
@@ -178,7 +178,7 @@ def _algorithm(found: Mapping[str, str]) -> int:
     return int(number)
 
 
-def _private_octets(found: Mapping[str, str]) -> bytes:
+def _private_key_bytes(found: Mapping[str, str]) -> bytes:
     """Return the private key as 32 bytes, restoring the leading zeros that BIND may omit."""
     if "Label" in found and "PrivateKey" not in found:
         raise ValueError(
@@ -186,14 +186,14 @@ def _private_octets(found: Mapping[str, str]) -> bytes:
             " file-based key on the old server first, or keep signing there"
         )
     try:
-        octets = base64.b64decode(found.get("PrivateKey", ""), validate=True)
+        data = base64.b64decode(found.get("PrivateKey", ""), validate=True)
     except binascii.Error:
-        octets = b""
-    if not 1 <= len(octets) <= PRIVATE_OCTETS:
+        data = b""
+    if not 1 <= len(data) <= PRIVATE_BYTES:
         raise ValueError(
             "the PrivateKey line is missing or damaged: restore the file from a backup"
         )
-    return octets.rjust(PRIVATE_OCTETS, b"\0")
+    return data.rjust(PRIVATE_BYTES, b"\0")
 
 
 def _timing(found: Mapping[str, str]) -> Timing:

@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric.utils import Prehashed, decode_ds
 from rrdns.features.dnssec.algorithms import (
     ECDSAP256SHA256,
     ED25519,
-    PRIVATE_OCTETS,
+    PRIVATE_BYTES,
     check_algorithm,
     refusal,
 )
@@ -34,7 +34,7 @@ def open_pair(algorithm: int, private: bytes) -> Pair:
     return ec.derive_private_key(int.from_bytes(private, "big"), ec.SECP256R1())
 
 
-def public_octets(pair: Pair) -> bytes:
+def public_key_bytes(pair: Pair) -> bytes:
     """Return the public key in DNSKEY format (RFC 6605, section 4; RFC 8080)."""
     public = pair.public_key()
     if isinstance(public, ed25519.Ed25519PublicKey):
@@ -61,15 +61,15 @@ def read_pem(data: bytes) -> tuple[int, bytes]:
     try:
         pair = serialization.load_pem_private_key(data, None)
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
-        octets = _written_by_gnutls(data)
-        if octets is not None:
-            return ECDSAP256SHA256, octets
+        raw = _written_by_gnutls(data)
+        if raw is not None:
+            return ECDSAP256SHA256, raw
         raise ValueError("this is not a PEM file with an unencrypted private key") from error
     if isinstance(pair, ed25519.Ed25519PrivateKey):
         return ED25519, pair.private_bytes_raw()
     if isinstance(pair, ec.EllipticCurvePrivateKey) and isinstance(pair.curve, ec.SECP256R1):
         private = pair.private_numbers().private_value
-        return ECDSAP256SHA256, private.to_bytes(PRIVATE_OCTETS, "big")
+        return ECDSAP256SHA256, private.to_bytes(PRIVATE_BYTES, "big")
     raise ValueError(refusal(_algorithm(pair)))
 
 
@@ -94,8 +94,8 @@ def _written_by_gnutls(data: bytes) -> bytes | None:
     try:
         size, rest = _EC_KEY.findall(b64decode(body))[0]
         number = int.from_bytes(rest[: size[0]], "big")
-        public = public_octets(ec.derive_private_key(number, ec.SECP256R1()))
+        public = public_key_bytes(ec.derive_private_key(number, ec.SECP256R1()))
     except (IndexError, ValueError):
         return None
     # Verify the extracted private key against the public key, which the file also contains.
-    return number.to_bytes(PRIVATE_OCTETS, "big") if public in rest else None
+    return number.to_bytes(PRIVATE_BYTES, "big") if public in rest else None

@@ -84,10 +84,10 @@ class Key:
     @cached_property
     def dnskey(self) -> bytes:
         """The RDATA of its DNSKEY record (RFC 4034, section 2.1)."""
-        from rrdns.features.dnssec.key_pairs import public_octets
+        from rrdns.features.dnssec.key_pairs import public_key_bytes
 
         start = self.flags.to_bytes(2, "big") + bytes([_PROTOCOL, self.algorithm])
-        return start + public_octets(self.pair)
+        return start + public_key_bytes(self.pair)
 
     @cached_property
     def tag(self) -> int:
@@ -143,7 +143,7 @@ class Key:
 
 def tag_of(dnskey: bytes) -> int:
     """Return the key tag of a DNSKEY record's RDATA (RFC 4034, appendix B)."""
-    total = sum(octet if index & 1 else octet << 8 for index, octet in enumerate(dnskey))
+    total = sum(byte if index & 1 else byte << 8 for index, byte in enumerate(dnskey))
     return total + (total >> 16) & 0xFFFF
 
 
@@ -178,7 +178,7 @@ def last_change(keys: Iterable[Key], now: int) -> int:
 def _file_text(owner: Name) -> str:
     # Like BIND, escape bytes that are unsafe in a file name as %XX.
     texts = (
-        "".join(chr(octet) if octet in _PLAIN else f"%{octet:02X}" for octet in label)
+        "".join(chr(byte) if byte in _PLAIN else f"%{byte:02X}" for byte in label)
         for label in labels(owner)
     )
     return "".join(f"{text}." for text in texts) or "."

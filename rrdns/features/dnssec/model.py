@@ -14,7 +14,7 @@ from rrdns.model.zones import RRset
 # bytes.
 APEX: Final = sha256(b"the apex of a domain").digest()
 # The limit on domains that were signed at query time and still await precomputed signatures.
-MOST_ASKED: Final = 4096
+MAX_QUERIED: Final = 4096
 # Signatures begin in the past, because a resolver's clock may be behind ours.
 INCEPTION_SECONDS: Final = 3600
 # The file in the state directory that lists the signed zones and profiles.
@@ -46,7 +46,8 @@ class Signer(Protocol):
     """Signs the RRsets of a zone. Its results never change, and all threads may use it.
 
     `asked` holds the apexes that were recently signed on demand for a query. The value is the
-    domain's precomputed signatures, if those were made too. `Task.take_asked` removes the entries.
+    domain's precomputed signatures, if those were made too. `Task.take_queried` removes the
+    entries.
     """
 
     asked: dict[Name, bytes | None]

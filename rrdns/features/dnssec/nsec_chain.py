@@ -54,10 +54,10 @@ def _bitmap(types: Iterable[int]) -> bytes:
     """Return the NSEC type bitmap, always including NSEC and RRSIG (RFC 4034, section 4.1.2)."""
     windows: dict[int, bytearray] = {}
     for rrtype in {*types, RRSIG, NSEC}:
-        octets = windows.setdefault(rrtype >> 8, bytearray(32))
-        octets[(rrtype & 0xFF) >> 3] |= 0x80 >> (rrtype & 7)
+        window_bits = windows.setdefault(rrtype >> 8, bytearray(32))
+        window_bits[(rrtype & 0xFF) >> 3] |= 0x80 >> (rrtype & 7)
     found = b""
     for number in sorted(windows):
-        octets = windows[number].rstrip(b"\0")
-        found += bytes([number, len(octets)]) + octets
+        window_bits = windows[number].rstrip(b"\0")
+        found += bytes([number, len(window_bits)]) + window_bits
     return found

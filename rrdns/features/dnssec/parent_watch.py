@@ -12,8 +12,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 
-from rrdns.dns.client.resolver import Asker, CannotAskError
-from rrdns.features.dnssec.ds_lookup import ask_parent
+from rrdns.dns.client.resolver import DnsClient, ResolverUnavailableError
+from rrdns.features.dnssec.ds_lookup import query_parent_ds
 from rrdns.features.dnssec.rollover import (
     PROPAGATION_SECONDS,
     UNKNOWN_TTL_SECONDS,
@@ -33,9 +33,9 @@ from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
 
-_LOOK_SECONDS = 300.0
+_POLL_SECONDS = 300.0
 # The polling interval during a key rollover or withdrawal.
-_LOOK_SOON_SECONDS = 2.0
+_FAST_POLL_SECONDS = 2.0
 _COUNT_SECONDS = 3600.0
 _QUESTIONS_PER_SECOND = 2.0
 
@@ -91,22 +91,22 @@ class Parents(Component):
         served = config.zones.get(above) or config.domains[above]
         return ttl + propagation_seconds(served.contents)
 
-    async def look_again(self, apex: Name) -> Parent | None:
+    async def recheck(self, apex: Name) -> Parent | None:
         """Look up a zone's DS records now; return None if they cannot be determined."""
         try:
-            return await self._fetch_ds(self._asker(), apex)
-        except CannotAskError:
+            return await self._fetch_ds(self._dns_client(), apex)
+        except ResolverUnavailableError:
             return None
 
-    def _asker(self) -> Asker | None:
+    def _dns_client(self) -> DnsClient | None:
         resolver = self._publisher.config.dnssec.parent_resolver
-        return None if resolver is None else Asker(resolver, _QUESTIONS_PER_SECOND)
+        return None if resolver is None else DnsClient(resolver, _QUESTIONS_PER_SECOND)
 
-    async def _fetch_ds(self, asker: Asker | None, apex: Name) -> Parent | None:
+    async def _fetch_ds(self, dns_client: DnsClient | None, apex: Name) -> Parent | None:
         now = int(time.time())
         parent = self._parent_here(apex, now)
-        if parent is None and asker is not None:
-            parent = await ask_parent(asker, apex, now)
+        if parent is None and dns_client is not None:
+            parent = await query_parent_ds(dns_client, apex, now)
         if parent is None:
             self.parents.pop(apex, None)
             return None
@@ -137,29 +137,29 @@ class Parents(Component):
     async def _poll_zones(self) -> None:
         while True:
             self.wake.clear()
-            asker, is_changing = self._asker(), False
+            dns_client, is_changing = self._dns_client(), False
             counts: dict[str, Counter[ParentState]] = {}
             for apex in [each for each in self._signing.current.keys if isinstance(each, bytes)]:
                 try:
-                    is_changing |= await self._poll_zone(asker, apex, counts)
+                    is_changing |= await self._poll_zone(dns_client, apex, counts)
                     self.unknown.pop(apex, None)
                 except Exception as error:
                     self.unknown[apex] = str(error)
                     _log.warning("event=parent_unknown zone=%s: %s", holder_text(apex), error)
             self._of_whole_zones = counts
             with suppress(TimeoutError):
-                async with asyncio.timeout(_LOOK_SOON_SECONDS if is_changing else _LOOK_SECONDS):
+                async with asyncio.timeout(_FAST_POLL_SECONDS if is_changing else _POLL_SECONDS):
                     await self.wake.wait()
 
     async def _poll_zone(
-        self, asker: Asker | None, apex: Name, counts: dict[str, Counter[ParentState]]
+        self, dns_client: DnsClient | None, apex: Name, counts: dict[str, Counter[ParentState]]
     ) -> bool:
         """Poll the DS at a zone's parent; return whether a rollover or withdrawal is running.
 
         For a customer's hosted zone, the state of its DS is also added to its profile's `counts`.
         """
         before = self.old_ds_seconds(apex)
-        parent = await self._fetch_ds(asker, apex)
+        parent = await self._fetch_ds(dns_client, apex)
         if parent is None:
             return False
         await self._follow(apex, parent, before)
@@ -174,13 +174,13 @@ class Parents(Component):
     async def _keep_counting(self) -> None:
         """Query the DS records of all domains of signed profiles, one at a time."""
         while True:
-            asker = self._asker()
+            dns_client = self._dns_client()
             for holder in tuple(self._signing.current.keys):
-                if asker is not None and isinstance(holder, str):
-                    await self._count(asker, holder)
-            await asyncio.sleep(_COUNT_SECONDS if self._of_domains else _LOOK_SOON_SECONDS)
+                if dns_client is not None and isinstance(holder, str):
+                    await self._count(dns_client, holder)
+            await asyncio.sleep(_COUNT_SECONDS if self._of_domains else _FAST_POLL_SECONDS)
 
-    async def _count(self, asker: Asker, profile: str) -> None:
+    async def _count(self, dns_client: DnsClient, profile: str) -> None:
         found: Counter[ParentState] = Counter()
         # During the first pass over the domains, publish the DS counts as they grow. Later passes
         # replace the counts only when they are complete.
@@ -190,6 +190,6 @@ class Parents(Component):
             if own.name != profile or keys is None:
                 continue
             with suppress(Exception):
-                parent = await ask_parent(asker, apex, int(time.time()))
+                parent = await query_parent_ds(dns_client, apex, int(time.time()))
                 found[compare(apex, keys, parent)] += 1
         self._of_domains[profile] = found

@@ -19,14 +19,14 @@ from rrdns.model.settings import Config, Endpoint
 
 _PORT = 53
 _TRY_SECONDS = 0.4
-_MOST_AT_ONCE = 200
+_MAX_AT_ONCE = 200
 
 # Maps each name server of a zone to the RDATA of its DNSKEY records, or to None if it did not
 # answer.
 Seen = Mapping[Endpoint, frozenset[bytes] | None]
 
 
-class Company(NamedTuple):
+class PeerKeyQuery(NamedTuple):
     """The peers to query for the keys of a zone or profile, and the apex to query for.
 
     - `apex`: None for a profile without domains.
@@ -49,7 +49,9 @@ def secondaries(config: Config) -> Iterator[Endpoint]:
             yield Endpoint(address, each.port)
 
 
-def company(config: Config, holder: Name | str, more: Iterable[Endpoint] = ()) -> Company:
+def peer_key_query(
+    config: Config, holder: Name | str, more: Iterable[Endpoint] = ()
+) -> PeerKeyQuery:
     """Return the other name servers of a zone or profile, followed by the servers in `more`."""
     if isinstance(holder, str):
         apex = next((name for name, own in config.domains.items() if own.name == holder), None)
@@ -73,7 +75,7 @@ def company(config: Config, holder: Name | str, more: Iterable[Endpoint] = ()) -
     if len(unknown) == 1 and True not in ours:
         # No known address is ours, so the one unknown name server must be this server.
         unknown.clear()
-    return Company(apex, tuple(dict.fromkeys([*others, *more])), place, tuple(unknown))
+    return PeerKeyQuery(apex, tuple(dict.fromkeys([*others, *more])), place, tuple(unknown))
 
 
 def _addresses(config: Config, name: Name) -> Iterator[str]:
@@ -99,21 +101,23 @@ def _is_ours(config: Config, address: str) -> bool:
     return is_local(address)
 
 
-async def ask_keys(asked: Iterable[Company], seconds: float) -> list[Seen]:
+async def query_peer_keys(queries: Iterable[PeerKeyQuery], seconds: float) -> list[Seen]:
     """Query all peers for DNSKEY records within `seconds`; return one result for each zone."""
     until = asyncio.get_running_loop().time() + seconds
-    at_once = asyncio.Semaphore(_MOST_AT_ONCE)
+    at_once = asyncio.Semaphore(_MAX_AT_ONCE)
 
-    async def ask(each: Company) -> Seen:
+    async def ask(each: PeerKeyQuery) -> Seen:
         if each.apex is None:
             return {}
-        found = await asyncio.gather(*(_ask(each.apex, one, until, at_once) for one in each.others))
+        found = await asyncio.gather(
+            *(_query(each.apex, one, until, at_once) for one in each.others)
+        )
         return {server: keys for seen in found for server, keys in seen.items()}
 
-    return await asyncio.gather(*map(ask, asked))
+    return await asyncio.gather(*map(ask, queries))
 
 
-async def _ask(apex: Name, server: Endpoint, until: float, at_once: asyncio.Semaphore) -> Seen:
+async def _query(apex: Name, server: Endpoint, until: float, at_once: asyncio.Semaphore) -> Seen:
     """Query one server for a zone's DNSKEY records, and return {server: records}.
 
     The value is None if the query failed. The dict is empty if the server does not serve the zone.

@@ -7,8 +7,8 @@ import time
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AsyncExitStack
 
-from rrdns.features.dnssec.first_keys import told_key, unasked
-from rrdns.features.dnssec.peer_key_lookup import ask_keys, company
+from rrdns.features.dnssec.first_keys import key_mismatch_message, unreachable_warning
+from rrdns.features.dnssec.peer_key_lookup import peer_key_query, query_peer_keys
 from rrdns.features.dnssec.rollover import NEW_SECONDS
 from rrdns.features.dnssec.service import Signing
 from rrdns.features.dnssec.zones import Holder
@@ -17,17 +17,17 @@ from rrdns.service.publisher import Publisher
 
 _log = logging.getLogger("rrdns")
 
-_ASK_SECONDS = 1.0
+_QUERY_SECONDS = 1.0
 # A key younger than this is compared with the peers in every round: a peer may have been down when
 # it was generated, or have generated its own at the same moment.
 _OFTEN_SECONDS = 86400
-_LOOK_SECONDS = 15.0
+_POLL_SECONDS = 15.0
 # All keys are compared once in this many rounds, because a peer that was restored from a backup may
 # have keys from before a rollover.
 _ROUNDS = 40
 
 
-class OtherKeys(Component):
+class PeerKeys(Component):
     """Compares our keys with the peers'; `told` has a message for each zone that differs.
 
     `postpone` is called for such a zone in every round, to delay its rollover.
@@ -46,8 +46,8 @@ class OtherKeys(Component):
 
     async def start(self, stack: AsyncExitStack) -> None:
         """Start the periodic comparison."""
-        looking = asyncio.create_task(self._compare_periodically(), name="other-keys")
-        stack.callback(looking.cancel)
+        poller = asyncio.create_task(self._compare_periodically(), name="other-keys")
+        stack.callback(poller.cancel)
 
     def of_zones(self) -> list[Holder]:
         """Return the signed zones and profiles, excluding customers' hosted zones."""
@@ -58,33 +58,37 @@ class OtherKeys(Component):
             if isinstance(holder, str) or holder not in zones or zones[holder].whole is None
         ]
 
-    async def ask(self, holders: Iterable[Holder]) -> dict[Holder, str]:
+    async def query(self, holders: Iterable[Holder]) -> dict[Holder, str]:
         """Query the peers now and return a message for each mismatch; safe on any event loop."""
         config, keys = self._publisher.config, self._signing.current.keys
-        asked = {holder: company(config, holder) for holder in holders if holder in keys}
-        seen = await ask_keys(asked.values(), _ASK_SECONDS)
+        queries = {holder: peer_key_query(config, holder) for holder in holders if holder in keys}
+        seen = await query_peer_keys(queries.values(), _QUERY_SECONDS)
         mismatches = {}
-        for holder, each in zip(asked, seen, strict=True):
-            if text := told_key(config, holder, each, keys[holder]):
+        for holder, each in zip(queries, seen, strict=True):
+            if text := key_mismatch_message(config, holder, each, keys[holder]):
                 mismatches[holder] = text
         return mismatches
 
-    def unasked(self, holders: Iterable[Holder]) -> list[str]:
+    def unreachable_warning(self, holders: Iterable[Holder]) -> list[str]:
         """Return warnings about name servers that cannot be queried, for zones with new keys."""
         since, keys = time.time() - NEW_SECONDS, self._signing.current.keys
         new = [
             each for each in holders if any((key.timing.created or 0) > since for key in keys[each])
         ]
         config = self._publisher.config
-        return [text for each in new if (text := unasked(each, company(config, each)))]
+        return [
+            text
+            for each in new
+            if (text := unreachable_warning(each, peer_key_query(config, each)))
+        ]
 
     async def _compare_periodically(self) -> None:
         before: dict[Holder, str] = {}
         for number in itertools.count():
-            await asyncio.sleep(_LOOK_SECONDS)
+            await asyncio.sleep(_POLL_SECONDS)
             since = time.time() - _OFTEN_SECONDS
             keys = self._signing.current.keys
-            asked = [
+            queries = [
                 holder
                 for holder in self.of_zones()
                 if number % _ROUNDS == 0
@@ -92,7 +96,7 @@ class OtherKeys(Component):
                 or any((key.timing.created or 0) > since for key in keys[holder])
             ]
             try:
-                found = await self.ask(asked)
+                found = await self.query(queries)
                 # Report only mismatches seen twice in a row: a secondary lags by some seconds.
                 mismatches = {
                     each: text for each, text in found.items() if before.get(each) == text

@@ -4,14 +4,14 @@ from collections.abc import Iterator
 from hashlib import blake2b
 from pathlib import Path
 
-from rrdns.model.presignatures import LAYOUT_OCTETS, NO_PRESIGNATURES, Presignatures
+from rrdns.model.presignatures import LAYOUT_BYTES, NO_PRESIGNATURES, Presignatures
 from rrdns.store.files import replace_file
 from rrdns.store.guard import guard
 
 FILE_NAME = "seals"
 _FORMAT = b"rrdns seals 1\n"
-_DIGEST_OCTETS = 16
-_LENGTH_OCTETS = 2
+_DIGEST_BYTES = 16
+_LENGTH_BYTES = 2
 
 
 class PresignatureFile:
@@ -33,7 +33,7 @@ class PresignatureFile:
 
     def _read(self) -> bytes:
         content = self.path.read_bytes()
-        body = content[:-_DIGEST_OCTETS]
+        body = content[:-_DIGEST_BYTES]
         if not content.startswith(_FORMAT) or content[len(body) :] != _digest(body):
             raise ValueError("it is damaged")
         return body
@@ -43,7 +43,7 @@ class PresignatureFile:
         # Append to one buffer, so that the large content is in memory only once.
         content = bytearray(_FORMAT)
         for record in presignatures:
-            content += len(record).to_bytes(_LENGTH_OCTETS, "big")
+            content += len(record).to_bytes(_LENGTH_BYTES, "big")
             content += record
         content += _digest(content)
         with guard(self.path).writing(self._read):
@@ -51,18 +51,18 @@ class PresignatureFile:
 
 
 def _digest(body: bytes | bytearray) -> bytes:
-    return blake2b(body, digest_size=_DIGEST_OCTETS).digest()
+    return blake2b(body, digest_size=_DIGEST_BYTES).digest()
 
 
 def _records(body: bytes) -> Iterator[bytes]:
     start = len(_FORMAT)
     while start < len(body):
-        end = start + _LENGTH_OCTETS + int.from_bytes(body[start : start + _LENGTH_OCTETS], "big")
-        yield body[start + _LENGTH_OCTETS : end]
+        end = start + _LENGTH_BYTES + int.from_bytes(body[start : start + _LENGTH_BYTES], "big")
+        yield body[start + _LENGTH_BYTES : end]
         start = end
 
 
 def _end(record: bytes) -> int:
     """Return when the signatures of a record expire, in unix seconds."""
-    start = record.index(0) + 1 + LAYOUT_OCTETS
+    start = record.index(0) + 1 + LAYOUT_BYTES
     return int.from_bytes(record[start : start + 4], "big")

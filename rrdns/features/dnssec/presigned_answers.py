@@ -9,14 +9,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 
-from rrdns.dns.message import Encoded
-from rrdns.dns.query import HEADER_OCTETS, MAX_POINTER, POINTER, pointer_to
-from rrdns.model.names import MAX_NAME_OCTETS, Name, labels
-from rrdns.model.presignatures import FIRST_SIGNATURE, LAYOUT_OCTETS, SIGNATURE_OCTETS
+from rrdns.dns.message import EncodedReply
+from rrdns.dns.query import HEADER_BYTES, MAX_POINTER, POINTER, pointer_to
+from rrdns.model.names import MAX_NAME_BYTES, Name, labels
+from rrdns.model.presignatures import FIRST_SIGNATURE, LAYOUT_BYTES, SIGNATURE_BYTES
 from rrdns.model.rrtypes import NSEC, RRSIG
 
 # The size of a record's fixed fields: type, class, TTL and RDATA length.
-_RECORD_OCTETS = 10
+_RECORD_BYTES = 10
 # Offsets of the label count, the times and the signer's name in RRSIG RDATA (RFC 4034, section
 # 3.1).
 _LABELS_AT, _TIMES_AT, _SIGNER_AT = 3, 8, 18
@@ -64,11 +64,11 @@ class PresignedAnswer:
     octets: int
     apexes: int
 
-    def at(self, name_octets: int, apex: Name, presignature: bytes) -> bytes | None:
+    def at(self, name_bytes: int, apex: Name, presignature: bytes) -> bytes | None:
         """Render the body for a QNAME length and an apex; None if the layout does not match."""
         if not presignature.startswith(self.layout):
             return None
-        body_start, apex_at = HEADER_OCTETS + name_octets + 4, HEADER_OCTETS + name_octets
+        body_start, apex_at = HEADER_BYTES + name_bytes + 4, HEADER_BYTES + name_bytes
         apex_at -= len(apex)
         body = bytearray()
         for step in self.steps:
@@ -98,12 +98,12 @@ class Sample:
     name: Name
     apex: Name
     presignature: bytes
-    encoded: Encoded
+    encoded: EncodedReply
 
     @property
     def body_start(self) -> int:
         """The offset of the first record after the question."""
-        return HEADER_OCTETS + len(self.name) + 4
+        return HEADER_BYTES + len(self.name) + 4
 
 
 def presigned(samples: Sequence[Sample]) -> PresignedAnswer | None:
@@ -119,7 +119,7 @@ def presigned(samples: Sequence[Sample]) -> PresignedAnswer | None:
         body = found.at(len(sample.name), sample.apex, sample.presignature)
         if body != sample.encoded.wire[sample.body_start :]:
             return None
-    longest = HEADER_OCTETS + 2 * MAX_NAME_OCTETS + found.octets + found.apexes * MAX_NAME_OCTETS
+    longest = HEADER_BYTES + 2 * MAX_NAME_BYTES + found.octets + found.apexes * MAX_NAME_BYTES
     return found if longest <= MAX_POINTER else None
 
 
@@ -128,44 +128,46 @@ _Mark = tuple[int, int, Kind, int, int]
 
 
 def _read(sample: Sample) -> PresignedAnswer | None:
-    wire, start, apex_octets = sample.encoded.wire, sample.body_start, len(sample.apex)
+    wire, start, apex_bytes = sample.encoded.wire, sample.body_start, len(sample.apex)
     marks: list[_Mark] = []
     for rrtype, rdata, end in _records(wire, start):
         if rrtype not in (RRSIG, NSEC):
             continue
         depth = len(labels(sample.apex))
-        marks.append((rdata - 2, 2, Kind.LENGTH, end - rdata - apex_octets, 0))
+        marks.append((rdata - 2, 2, Kind.LENGTH, end - rdata - apex_bytes, 0))
         if rrtype == NSEC:
-            marks.append((wire.index(sample.apex, rdata), apex_octets, Kind.APEX, 0, 0))
+            marks.append((wire.index(sample.apex, rdata), apex_bytes, Kind.APEX, 0, 0))
             continue
-        place = _place(sample.presignature, wire[end - SIGNATURE_OCTETS : end])
+        place = _place(sample.presignature, wire[end - SIGNATURE_BYTES : end])
         if place is None:
             return None
-        times = 8 << 16 | LAYOUT_OCTETS
-        ours = SIGNATURE_OCTETS << 16 | place
+        times = 8 << 16 | LAYOUT_BYTES
+        ours = SIGNATURE_BYTES << 16 | place
         marks += (
             (rdata + _LABELS_AT, 1, Kind.LABELS, wire[rdata + _LABELS_AT] - depth, 0),
             (rdata + _TIMES_AT, 8, Kind.PRESIGNATURE, times, 0),
-            (rdata + _SIGNER_AT, apex_octets, Kind.APEX, 0, 0),
-            (end - SIGNATURE_OCTETS, SIGNATURE_OCTETS, Kind.PRESIGNATURE, ours, 0),
+            (rdata + _SIGNER_AT, apex_bytes, Kind.APEX, 0, 0),
+            (end - SIGNATURE_BYTES, SIGNATURE_BYTES, Kind.PRESIGNATURE, ours, 0),
         )
     apexes = sorted(offset for offset, _, kind, _, _ in marks if kind is Kind.APEX)
-    apex_at = HEADER_OCTETS + len(sample.name) - apex_octets
+    apex_at = HEADER_BYTES + len(sample.name) - apex_bytes
     for offset in sample.encoded.pointers:
         target = int.from_bytes(wire[offset : offset + 2], "big") & MAX_POINTER
         if target >= start:
             before = sum(each < target for each in apexes)
-            value = target - start - before * apex_octets
+            value = target - start - before * apex_bytes
             marks.append((offset, 2, Kind.OWN, value, before))
-        elif target > HEADER_OCTETS:
+        elif target > HEADER_BYTES:
             marks.append((offset, 2, Kind.QNAME, apex_at - target, 0))
     steps, end = [], start
     for offset, size, kind, value, before in sorted(marks):
         steps.append(Step(wire[end:offset], kind, value, before))
         end = offset + size
     steps.append(Step(wire[end:], Kind.END))
-    octets = len(wire) - start - len(apexes) * apex_octets
-    return PresignedAnswer(sample.presignature[:LAYOUT_OCTETS], tuple(steps), octets, len(apexes))
+    size_bytes = len(wire) - start - len(apexes) * apex_bytes
+    return PresignedAnswer(
+        sample.presignature[:LAYOUT_BYTES], tuple(steps), size_bytes, len(apexes)
+    )
 
 
 def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
@@ -174,7 +176,7 @@ def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
         while 0 < wire[start] < POINTER:
             start += 1 + wire[start]
         start += 2 if wire[start] else 1
-        rdata = start + _RECORD_OCTETS
+        rdata = start + _RECORD_BYTES
         end = rdata + int.from_bytes(wire[rdata - 2 : rdata], "big")
         yield int.from_bytes(wire[start : start + 2], "big"), rdata, end
         start = end
@@ -182,5 +184,5 @@ def _records(wire: bytes, start: int) -> Iterator[tuple[int, int, int]]:
 
 def _place(presignature: bytes, signature: bytes) -> int | None:
     """Return the offset of a signature among a domain's precomputed ones, or None if absent."""
-    places = range(FIRST_SIGNATURE, len(presignature), SIGNATURE_OCTETS)
+    places = range(FIRST_SIGNATURE, len(presignature), SIGNATURE_BYTES)
     return next((place for place in places if presignature.startswith(signature, place)), None)

@@ -9,30 +9,30 @@ from dataclasses import replace
 from hashlib import blake2b
 
 from rrdns.dns.places import cut_above
-from rrdns.features.dnssec.model import APEX, MOST_ASKED, Signed
+from rrdns.features.dnssec.model import APEX, MAX_QUERIED, Signed
 from rrdns.features.dnssec.signer import canonical
 from rrdns.model.names import ROOT, Name, Prefix
-from rrdns.model.presignatures import LAYOUT_OCTETS, Presignatures
+from rrdns.model.presignatures import LAYOUT_BYTES, Presignatures
 from rrdns.model.rrtypes import DNSKEY, NS, NSEC, SOA
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Contents, Profile, RRset
 
 # If a profile needs more signatures than this for each domain, none are precomputed.
-MOST_SIGNATURES = 32
+MAX_SIGNATURES = 32
 
 
 class Presigner:
     """Precomputes signatures for the domains of one profile.
 
     `layout` is a digest of the signed RRsets and key tags, so it changes with the profile's records
-    or keys. It is None if a domain would need more than `MOST_SIGNATURES`.
+    or keys. It is None if a domain would need more than `MAX_SIGNATURES`.
     """
 
     def __init__(self, profile: Profile, signed: Signed) -> None:
         self.signed = signed
         self._series = signed.signer.series(list(_rrsets(profile.contents, signed)))
-        digest = blake2b(self._series.told.encode(), digest_size=LAYOUT_OCTETS).digest()
-        self.layout = digest if self._series.count <= MOST_SIGNATURES else None
+        digest = blake2b(self._series.told.encode(), digest_size=LAYOUT_BYTES).digest()
+        self.layout = digest if self._series.count <= MAX_SIGNATURES else None
 
     def presignature(self, apex: Name) -> bytes:
         """Sign a domain and return its presignature: all its precomputed signatures."""
@@ -105,7 +105,7 @@ class Task:
     def presign_queried(self, name: Name, known: bytes | None) -> bytes | None:
         """Return a queried domain's signatures: `known` if they fit its records, else new ones.
 
-        New signatures are remembered for `take_asked`. Returns None if the domain does not use
+        New signatures are remembered for `take_queried`. Returns None if the domain does not use
         precomputed signatures.
         """
         presigner = self.presigner(name)
@@ -113,26 +113,26 @@ class Task:
             return None
         if known is not None and known.startswith(presigner.layout):
             return known
-        asked = presigner.signed.signer.asked
-        presignature = asked.get(name)
+        queried = presigner.signed.signer.asked
+        presignature = queried.get(name)
         if presignature is None or not presigner.is_current(name, presignature):
             presignature = presigner.presignature(name)
             self.made += 1
-            if len(asked) < MOST_ASKED:
-                asked[name] = presignature
+            if len(queried) < MAX_QUERIED:
+                queried[name] = presignature
         return presignature
 
-    def take_asked(self) -> dict[Name, bytes | None]:
+    def take_queried(self) -> dict[Name, bytes | None]:
         """Return and forget the domains signed at query time, each with its presignature.
 
         The value is None if only a single answer was signed, or the presignature is outdated.
         """
         found: dict[Name, bytes | None] = {}
         for presigner in self.presigners.values():
-            asked = presigner.signed.signer.asked
+            queried = presigner.signed.signer.asked
             # Iterate over a copy, because other threads add names meanwhile.
-            for name in list(asked):
-                presignature = asked.pop(name)
+            for name in list(queried):
+                presignature = queried.pop(name)
                 found[name] = presignature if presigner.is_current(name, presignature) else None
         return found
 

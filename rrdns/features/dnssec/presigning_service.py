@@ -115,7 +115,7 @@ class PresigningService(Component):
             changed = dict.fromkeys(
                 differing(newer_domains(old.domains), newer_domains(new.domains))
             )
-            _tell_unsigned(
+            _log_unsigned(
                 [
                     name
                     for name in changed
@@ -183,11 +183,11 @@ class PresigningService(Component):
         """Sign the next batch into `made`; return the seconds to pause, or None when finished."""
         started, started_at = time.thread_time(), time.monotonic()
         worker_seconds = self._worker.used_seconds
-        asked = task.take_asked()
-        due = [*task.missing(asked, lambda: self._presignatures), *islice(names, _PIECE)]
+        queried = task.take_queried()
+        due = [*task.missing(queried, lambda: self._presignatures), *islice(names, _PIECE)]
         if not due:
             return None
-        new = {name: asked.get(name) for name in due if name not in made}
+        new = {name: queried.get(name) for name in due if name not in made}
         missing = [name for name, presignature in new.items() if presignature is None]
         if len(missing) < _PIECE // 2:
             made |= {name: task.presignature(name) for name in missing}
@@ -226,7 +226,7 @@ def _save(file: PresignatureFile, presignatures: Presignatures) -> None:
     give_back_free_pages()
 
 
-def _tell_unsigned(names: Sequence[Name]) -> None:
+def _log_unsigned(names: Sequence[Name]) -> None:
     if names:
         _log.warning(
             "event=domains_changed_key count=%d: these domains fail DNSSEC validation while the"

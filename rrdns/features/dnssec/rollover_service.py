@@ -17,7 +17,7 @@ from rrdns.features.dnssec.algorithms import ALGORITHMS
 from rrdns.features.dnssec.key_directory import KeyDirectory, KeyFileError
 from rrdns.features.dnssec.keys import Key
 from rrdns.features.dnssec.parent_watch import Parents
-from rrdns.features.dnssec.peer_keys import OtherKeys
+from rrdns.features.dnssec.peer_keys import PeerKeys
 from rrdns.features.dnssec.report import describe, records
 from rrdns.features.dnssec.rollover import (
     Parent,
@@ -57,7 +57,7 @@ class Rollovers(Component):
 
     def __init__(self, publisher: Publisher, signing: Signing) -> None:
         self.looking = Parents(publisher, signing, self._follow)
-        self._others = OtherKeys(publisher, signing, self._postpone)
+        self._others = PeerKeys(publisher, signing, self._postpone)
         self._publisher = publisher
         self._signing = signing
         self._changing = asyncio.Lock()
@@ -104,7 +104,10 @@ class Rollovers(Component):
         May be called on any event loop.
         """
         holders = self._others.of_zones() if name is None else [self._find(name)[0]]
-        return [*(await self._others.ask(holders)).values(), *self._others.unasked(holders)]
+        return [
+            *(await self._others.query(holders)).values(),
+            *self._others.unreachable_warning(holders),
+        ]
 
     def _describe(self, holder: Holder) -> dict[str, Any]:
         now = int(time.time())
@@ -176,7 +179,7 @@ class Rollovers(Component):
     ) -> dict[str, Any]:
         """Continue once the operator confirms the parent's DS, unless a lookup disagrees."""
         holder, _ = self._find(name)
-        parent = await self.looking.look_again(holder) if isinstance(holder, bytes) else None
+        parent = await self.looking.recheck(holder) if isinstance(holder, bytes) else None
 
         def checked(holder: Holder, keys: Sequence[Key], now: int) -> Sequence[Key]:
             if isinstance(holder, bytes) and parent is not None:

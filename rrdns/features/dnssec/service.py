@@ -17,7 +17,7 @@ from pathlib import Path
 
 from rrdns.features.dnssec.first_keys import (
     FirstKeyError,
-    OtherKeyError,
+    ForeignKeyError,
     UndecidedError,
     first_keys,
 )
@@ -28,13 +28,13 @@ from rrdns.features.dnssec.shared_keys import following, profile_of, with_earlie
 from rrdns.features.dnssec.signed_zone_list import holder_text
 from rrdns.features.dnssec.signer import Signer, Windows
 from rrdns.features.dnssec.store import SignedFile
-from rrdns.features.dnssec.zones import Holder, World, sign_all
+from rrdns.features.dnssec.zones import Holder, ServedZones, sign_all
 from rrdns.model.index import Index
 from rrdns.model.presignatures import NO_PRESIGNATURES, Presignatures
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.state_files import StateFileProblem
-from rrdns.process.threads import Patience, run_in_thread
+from rrdns.process.threads import TimeoutRunner, run_in_thread
 from rrdns.service.component import Component
 from rrdns.service.publisher import Publisher
 from rrdns.service.state_directory import StateDirectory
@@ -125,7 +125,7 @@ class Signing(Component):
         self._saver: Saver[frozenset[Holder]] | None = None
         self._are_keys_lost = False
         self._adopted = asyncio.Event()
-        self._patience = Patience()
+        self._patience = TimeoutRunner()
         self._read: dict[str, tuple[object, Key]] = {}
 
     async def start(self, stack: AsyncExitStack) -> None:
@@ -145,7 +145,7 @@ class Signing(Component):
         )
         self._config = config
         self._remember()
-        self._tell(())
+        self._log_problems(())
         renewing = asyncio.create_task(self._keep_renewing(), name="signing")
         stack.callback(renewing.cancel)
 
@@ -174,24 +174,24 @@ class Signing(Component):
     def adopt(self, config: Config) -> None:
         """Use the signatures that were prepared for this configuration."""
         if self._prepared is not None and self._prepared[0] is config:
-            before, told = self._signers(), self.current.troubles
+            before, problems = self._signers(), self.current.troubles
             self.current = self._prepared[1]
             self._made_before += sum(signer.made for signer in before - self._signers())
-            self._tell(told)
+            self._log_problems(problems)
         self._config, self._prepared = config, None
         self._adopted.set()
         self._remember()
 
-    def _tell(self, told: Collection[str]) -> None:
+    def _log_problems(self, problems: Collection[str]) -> None:
         """Log the key problems that have not been logged yet."""
         withheld = {self.current.refusals[each] for each in self.current.withheld}
-        for trouble in self.current.troubles:
-            if trouble in told:
+        for error_text in self.current.troubles:
+            if error_text in problems:
                 continue
-            if trouble in withheld:
-                _log.error("event=zone_withheld %s", trouble)
+            if error_text in withheld:
+                _log.error("event=zone_withheld %s", error_text)
             else:
-                _log.error("event=key_unusable %s", trouble)
+                _log.error("event=key_unusable %s", error_text)
 
     @property
     def signatures(self) -> int:
@@ -277,24 +277,26 @@ class Signing(Component):
             )
             keys |= made
             troubles |= refusals
-        refused = [each for each in troubles.values() if not isinstance(each, OtherKeyError)]
+        refused = [each for each in troubles.values() if not isinstance(each, ForeignKeyError)]
         if refused and not tolerant:
             raise KeyFileError("\n".join(dict.fromkeys(map(str, refused))))
         windows = Windows(settings.validity_seconds, settings.refresh_seconds)
-        world = World(config.zones, config.profiles, config.domains, index.ancestors.below)
+        world = ServedZones(config.zones, config.profiles, config.domains, index.ancestors.below)
         signed = sign_all(world, keys, windows, now, cds=settings.cds, before=self.current.signed)
         times = [time for own in keys.values() for time in changes(own) if time > now]
         until = min([windows.next_step(now), *times])
         if any(isinstance(error, UndecidedError) for error in troubles.values()):
             until = now + 1
-        told = {holder: str(error) for holder, error in troubles.items()}
+        problems = {holder: str(error) for holder, error in troubles.items()}
         withheld = self._withheld(troubles)
         remarks, ended_ones = directory.remarks, tuple(ended)
         unreadable = tuple(
             StateFileProblem(str(Path(directory.path.name, name)), "unreadable", message)
             for name, message in directory.unreadable.items()
         )
-        return Signings(signed, withheld, keys, told, remarks, ended_ones, now, until, unreadable)
+        return Signings(
+            signed, withheld, keys, problems, remarks, ended_ones, now, until, unreadable
+        )
 
     def _find(
         self, config: Config, directory: KeyDirectory, holder: Holder, now: int
@@ -321,7 +323,7 @@ class Signing(Component):
             holder
             for holder, error in troubles.items()
             if not isinstance(error, FirstKeyError)
-            and not (isinstance(error, OtherKeyError) and self._is_unsigned(holder))
+            and not (isinstance(error, ForeignKeyError) and self._is_unsigned(holder))
         )
 
     def _is_unsigned(self, holder: Holder) -> bool:

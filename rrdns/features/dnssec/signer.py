@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from hashlib import blake2b
 
 from rrdns.features.dnssec.keys import Key, last_change
-from rrdns.features.dnssec.model import APEX, INCEPTION_SECONDS, MOST_ASKED
+from rrdns.features.dnssec.model import APEX, INCEPTION_SECONDS, MAX_QUERIED
 from rrdns.features.dnssec.records import key_rrsets
 from rrdns.model.canonical import canonical_rdata
 from rrdns.model.names import ROOT, WILDCARD, Name, Prefix, labels
@@ -88,7 +88,7 @@ class KeyRing:
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class SignerInputs:
     """The inputs of a signer: equal inputs give equal signatures.
 
     `keys` are all keys of the zone, and `ttl_seconds` the TTL of their records. `now` (unix
@@ -105,7 +105,7 @@ class Terms:
 class Signer:
     """Signs for one zone, or for all domains of a profile; see `model.signed.Signer`."""
 
-    def __init__(self, terms: Terms) -> None:
+    def __init__(self, terms: SignerInputs) -> None:
         self.terms = terms
         self.ring = KeyRing.of(terms.keys, terms.now)
         # How many signatures were made, for the metrics.
@@ -158,7 +158,7 @@ class Signer:
             if len(self._remembered) >= _MAX_REMEMBERED:
                 self._remembered.clear()
             self._remembered[owner, rrset] = found
-            if len(self.asked) < MOST_ASKED:
+            if len(self.asked) < MAX_QUERIED:
                 self.asked.setdefault(apex, None)
         return found
 
@@ -208,7 +208,7 @@ class Series:
 
 
 def _sign_all(
-    terms: Terms, rrsets: Sequence[tuple[Prefix, RRset]], apexes: Sequence[Name]
+    terms: SignerInputs, rrsets: Sequence[tuple[Prefix, RRset]], apexes: Sequence[Name]
 ) -> list[bytes]:
     series = Signer(terms).series(rrsets)
     return [series.sign(apex) for apex in apexes]
@@ -230,10 +230,10 @@ class _Draft:
     parts: tuple[bytes, ...]
 
     @classmethod
-    def of(cls, key: Key, owner: Prefix, rrset: RRset, apex: Name, octets: int) -> "_Draft":
+    def of(cls, key: Key, owner: Prefix, rrset: RRset, apex: Name, size_bytes: int) -> "_Draft":
         """Return the template for a canonical RRset and its owner, relative to the apex.
 
-        In the RDATA, `apex` is a placeholder for any apex of `octets` bytes.
+        In the RDATA, `apex` is a placeholder for any apex of `size_bytes` bytes.
         """
         from rrdns.features.dnssec.key_pairs import signing
 
@@ -241,7 +241,7 @@ class _Draft:
         # The signed data begins with the signer's name, which is the apex.
         text = [apex]
         for rdata in rrset.rdatas:
-            size = len(rdata) + rdata.count(apex) * (octets - len(apex))
+            size = len(rdata) + rdata.count(apex) * (size_bytes - len(apex))
             text.append(owner + apex + head + size.to_bytes(2, "big") + rdata)
         kind = struct.pack("!HB", rrset.rrtype, key.algorithm)
         depth = len(labels(owner + ROOT)) - owner.startswith(WILDCARD)

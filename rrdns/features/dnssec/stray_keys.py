@@ -11,7 +11,7 @@ from pathlib import Path
 from rrdns.features.dnssec.key_import import is_secret, read_file_name
 from rrdns.model.names import Name
 
-_MAX_OCTETS = 65536
+_MAX_BYTES = 65536
 # Search subdirectories too: a copy of Knot's directory has its keys in keys/keys.
 _FOLDERS = ("*", "*/*", "*/*/*")
 _USUAL_NAME = re.compile(r"K.+\+[0-9]{3}\+[0-9]{5}\.private")
@@ -62,4 +62,4 @@ class StrayKeys:
 def start_of(path: Path) -> bytes:
     """Return the first 64 KiB of a file, which is more than any key file has."""
     with path.open("rb") as file:
-        return file.read(_MAX_OCTETS)
+        return file.read(_MAX_BYTES)

@@ -11,7 +11,7 @@ from functools import partial
 
 from rrdns.features.dnssec.model import Link, Signed
 from rrdns.model.names import (
-    MAX_LABEL_OCTETS,
+    MAX_LABEL_BYTES,
     ROOT,
     WILDCARD,
     Prefix,
@@ -27,7 +27,7 @@ from rrdns.table.templates import is_cut_off, node_of, types_at
 
 # For zones with a longer NSEC chain, the responder answers nonexistent names at query time:
 # precompiling every gap would take seconds.
-MOST_LINKS = 1000
+MAX_LINKS = 1000
 
 
 def denial_of(
@@ -38,7 +38,7 @@ def denial_of(
     `ask` returns the table entry for a nonexistent name and a type, or None if it cannot be
     compiled.
     """
-    if len(signed.links) > MOST_LINKS:
+    if len(signed.links) > MAX_LINKS:
         return None
     nodes: dict[tuple[int, Prefix], Node] = {}
     for gap, link in enumerate(signed.links):
@@ -83,5 +83,5 @@ def _name_behind(link: Link, encloser: Prefix) -> Prefix:
         label = labels(link.owner[: len(link.owner) - len(encloser)] + ROOT)[-1]
     # A label of maximum length cannot be extended. The result is then an existing name, which the
     # caller skips.
-    label = (label + b"\0")[:MAX_LABEL_OCTETS]
+    label = (label + b"\0")[:MAX_LABEL_BYTES]
     return bytes([len(label)]) + label + encloser

@@ -8,19 +8,25 @@ from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.presigned_answers import Kind, PresignedAnswer, Sample, Step, presigned
 from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.table_denial import denial_of
-from rrdns.model.names import MAX_NAME_OCTETS, Name, Prefix
-from rrdns.model.presignatures import LAYOUT_OCTETS
+from rrdns.model.names import MAX_NAME_BYTES, Name, Prefix
+from rrdns.model.presignatures import LAYOUT_BYTES
 from rrdns.model.rrtypes import DNSKEY
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import Profile
 from rrdns.table.table import UNKNOWN, Branch, Entry, Node, tally
-from rrdns.table.templates import SAMPLE_APEXES, absent_type, ask, heads_of, type_and_class
+from rrdns.table.templates import (
+    SAMPLE_APEXES,
+    absent_type,
+    encoded_reply_for,
+    heads_of,
+    type_and_class,
+)
 
 # A layout that matches no precomputed signatures, so that the query is passed on to the responder.
 _MISS: Final = Entry(
     0,
     (bytes(10),) * 4,
-    presigned=PresignedAnswer(bytes(LAYOUT_OCTETS), (Step(b"", Kind.END),), 0, 0),
+    presigned=PresignedAnswer(bytes(LAYOUT_BYTES), (Step(b"", Kind.END),), 0, 0),
 )
 
 
@@ -61,10 +67,13 @@ def _entry(
     """Return the entry for one name and type in all domains; None if there is no template."""
     samples = [
         Sample(
-            prefix + apex, apex, presignature, ask(stage, prefix + apex, rrtype, 0, dnssec_ok=True)
+            prefix + apex,
+            apex,
+            presignature,
+            encoded_reply_for(stage, prefix + apex, rrtype, 0, dnssec_ok=True),
         )
         for apex, presignature in apexes
-        if len(prefix + apex) <= MAX_NAME_OCTETS
+        if len(prefix + apex) <= MAX_NAME_BYTES
     ]
     found = presigned(samples) if samples else None
     if found is None:

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from rrdns.dns.query import HEADER_OCTETS
+from rrdns.dns.query import HEADER_BYTES
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.table_denial import denial_of
 from rrdns.model.names import Name
@@ -10,7 +10,13 @@ from rrdns.model.rrtypes import DNSKEY
 from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset, Zone
 from rrdns.table.table import Branch, Entry, Node, tally
-from rrdns.table.templates import absent_type, ask, heads_of, proved_absence, type_and_class
+from rrdns.table.templates import (
+    absent_type,
+    encoded_reply_for,
+    heads_of,
+    proved_absence,
+    type_and_class,
+)
 from rrdns.table.variants import answer_counts, signed_bodies
 
 # A placeholder for the unsigned DNSKEY answer, because DNSKEY is precompiled only for DO queries.
@@ -55,11 +61,11 @@ def alone_signed(snapshot: Snapshot, zone: Zone, signed: Signed) -> Snapshot:
 
 def signed_entry(alone: Snapshot, zone: Zone, name: Name, rrtype: int, plain: Entry) -> Entry:
     """Return the precompiled answer to DO queries; it rotates in step with the unsigned answer."""
-    body_start = HEADER_OCTETS + len(name) + 4
+    body_start = HEADER_BYTES + len(name) + 4
     wires: list[bytes] = []
 
     def say(step: int) -> bytes:
-        wires.append(ask(alone, name, rrtype, step, dnssec_ok=True).wire)
+        wires.append(encoded_reply_for(alone, name, rrtype, step, dnssec_ok=True).wire)
         return wires[-1][body_start:]
 
     def sign(variant: tuple[bytes, ...]) -> tuple[bytes, ...]:

@@ -35,7 +35,7 @@ def table(view: View) -> Iterator[str]:
     yield from html_table(headers, rows)
 
 
-def in_trouble(view: View) -> Iterator[dict[str, Any]]:
+def zones_at_risk(view: View) -> Iterator[dict[str, Any]]:
     """Yield the zones in the status that may fail validation at resolvers."""
     for zone in view.signed.zones:
         if zone["trouble"] is not None:
@@ -156,11 +156,11 @@ def add_routes(routes: Routes, backend: Callable[[], SignedZones | None], *, con
             return error_reply(404, error)
 
     async def change(request: Request) -> Reply:
-        name, verb = request.parts["name"], request.segments[-1]
+        name, action = request.parts["name"], request.segments[-1]
         try:
             body = json.loads(await request.read() or b"{}")
             confirmed = isinstance(body, dict) and body.get("confirmed") is True
-            if verb == "roll":
+            if action == "roll":
                 return json_reply(await zones().roll(name, ds_seen=confirmed))
             return json_reply(await zones().withdraw(name, ds_gone=confirmed))
         except ValueError:

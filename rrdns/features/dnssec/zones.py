@@ -8,7 +8,7 @@ from rrdns.features.dnssec.keys import Key, last_change
 from rrdns.features.dnssec.model import Signed
 from rrdns.features.dnssec.nsec_chain import make_links
 from rrdns.features.dnssec.records import ds_rrset
-from rrdns.features.dnssec.signer import Signer, Terms, Windows
+from rrdns.features.dnssec.signer import Signer, SignerInputs, Windows
 from rrdns.model.names import ROOT, Name, Prefix, from_text, suffix_offsets
 from rrdns.model.settings import Config
 from rrdns.model.zones import Contents, Profile, RRset, Zone
@@ -30,7 +30,7 @@ def contents_of(config: Config, holder: Holder) -> Contents:
 
 
 @dataclass(frozen=True, slots=True)
-class World:
+class ServedZones:
     """All zones, profiles and domains of a server, signed or not.
 
     `above` holds every name that is an ancestor of some apex.
@@ -52,7 +52,7 @@ class World:
 
 
 def sign_all(
-    world: World,
+    world: ServedZones,
     keys: Keys,
     windows: Windows,
     now: int,
@@ -70,7 +70,7 @@ def sign_all(
     found: dict[Holder, Signed] = {}
     for holder, own in keys.items():
         known = before.get(holder)
-        signers[holder] = _signer(world, holder, Terms(own, windows, 0, cds, now), known)
+        signers[holder] = _signer(world, holder, SignerInputs(own, windows, 0, cds, now), known)
         if isinstance(holder, str):
             contents = world.profiles[holder].contents
             found[holder] = _signed(ROOT, contents, signers[holder], {}, known)
@@ -85,7 +85,9 @@ def sign_all(
     return before if found == before else found
 
 
-def _signer(world: World, holder: Holder, terms: Terms, known: Signed | None) -> Signer:
+def _signer(
+    world: ServedZones, holder: Holder, terms: SignerInputs, known: Signed | None
+) -> Signer:
     """Return the signer for a zone or profile, reusing the one in `known` if nothing changed."""
     windows, now = terms.windows, terms.now
     if isinstance(holder, str):
@@ -118,12 +120,14 @@ def _signed(
     return Signed(signer, links, delegations)
 
 
-def _delegated(world: World, keys: Keys, child: Name, ttl_seconds: int, now: int) -> RRset | None:
+def _delegated(
+    world: ServedZones, keys: Keys, child: Name, ttl_seconds: int, now: int
+) -> RRset | None:
     own = keys.get(world.holder(child))
     return None if own is None else ds_rrset(child, own, ttl_seconds, now)
 
 
-def _apexes_below(world: World, keys: Keys) -> dict[Name, list[Name]]:
+def _apexes_below(world: ServedZones, keys: Keys) -> dict[Name, list[Name]]:
     """Return the child apexes of each signed zone or domain that has any."""
     # Check cheaply first: even among a million domains, few have another apex below them.
     upper = {
@@ -145,7 +149,7 @@ def _apexes_below(world: World, keys: Keys) -> dict[Name, list[Name]]:
     return found
 
 
-def _nearest(world: World, keys: Keys, name: Name) -> Name | None:
+def _nearest(world: ServedZones, keys: Keys, name: Name) -> Name | None:
     """Return the apex that a name falls under, if that zone or domain is signed."""
     for offset in suffix_offsets(name):
         apex = name[offset:]

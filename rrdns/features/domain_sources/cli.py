@@ -4,7 +4,7 @@ import asyncio
 from collections import Counter
 from typing import NamedTuple
 
-from rrdns.config.files.loader import Loaded
+from rrdns.config.files.loader import LoadResult
 from rrdns.config.lists.claims import merged
 from rrdns.config.lists.name_validation import read_texts
 from rrdns.config.lists.reserved_names import taken_by
@@ -42,7 +42,7 @@ class FetchedList(NamedTuple):
         )
 
 
-def not_asked(config: Config) -> str:
+def unfetched_suffix(config: Config) -> str:
     """Return the summary suffix that counts the sources that were not fetched, if any."""
     words = Counter(origin.what for _, origin in _kinds(config))
     listed = [f"{count} {word}{'' if count == 1 else 's'}" for word, count in words.items()]
@@ -58,7 +58,7 @@ def fetch_lists(config: Config) -> list[FetchedList]:
     return asyncio.run(fetch())
 
 
-def count_domains(loaded: Loaded, fetched: list[FetchedList]) -> int:
+def count_domains(loaded: LoadResult, fetched: list[FetchedList]) -> int:
     """Return the number of distinct domains in all lists."""
     return len(merged({**loaded.lists, **{each.source: each.domains for each in fetched}}))
 

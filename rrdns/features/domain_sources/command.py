@@ -12,21 +12,21 @@ from pathlib import Path
 from typing import ClassVar, Self
 
 from rrdns.config import fields
-from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.config import SourceLocation
 from rrdns.features.domain_sources.fetcher import (
-    MAX_OCTETS,
+    MAX_BYTES,
+    FailureReason,
     Fetcher,
     FetchError,
     Kind,
     Texts,
-    Trouble,
     check_text,
     in_thread,
 )
 from rrdns.model.texts import in_utf_8
 from rrdns.process.programs import how_ended, why_not_started
 
-_PIECE_OCTETS = 1 << 16
+_PIECE_BYTES = 1 << 16
 _SHOWN_CHARACTERS = 200
 
 
@@ -54,7 +54,7 @@ class Command(Kind):
         """The program's path, unless it is looked up in PATH."""
         return self.run[:1] if "/" in self.shown else ()
 
-    def checked(self, here: Here) -> Self:
+    def checked(self, here: SourceLocation) -> Self:
         """Validate the settings, and make a relative program path absolute."""
         if not self.shown:
             here.error("run", "name a program to run")
@@ -85,7 +85,7 @@ class CommandFetcher(Fetcher):
             )
         except (OSError, ValueError) as error:
             reason = await in_thread(partial(_why_not, run, error), timeout)
-            raise FetchError(Trouble.LOCAL, f"cannot run {run[0]}: {reason}") from None
+            raise FetchError(FailureReason.LOCAL, f"cannot run {run[0]}: {reason}") from None
         try:
             async with asyncio.timeout(timeout):
                 printed, stderr_tail = await asyncio.gather(
@@ -93,7 +93,7 @@ class CommandFetcher(Fetcher):
                 )
                 code = await process.wait()
         except TimeoutError:
-            raise FetchError(Trouble.TIMEOUT, f"not done within {timeout:g} s") from None
+            raise FetchError(FailureReason.TIMEOUT, f"not done within {timeout:g} s") from None
         finally:
             await _end(process)
         last = (
@@ -101,12 +101,13 @@ class CommandFetcher(Fetcher):
         )
         if code:
             why = f"it {how_ended(code)}" + (f": {last}" if last else "")
-            raise FetchError(Trouble.REFUSED, why)
+            raise FetchError(FailureReason.REFUSED, why)
         if last and not printed.strip():
             # Error output without any domains counts as a failure: a shell pipeline exits with 0
             # even if its first command failed.
             raise FetchError(
-                Trouble.REFUSED, f"the command printed no domains; its error output was: {last}"
+                FailureReason.REFUSED,
+                f"the command printed no domains; its error output was: {last}",
             )
         text = in_utf_8(printed)
         check_text(text)
@@ -127,12 +128,14 @@ def _why_not(run: Sequence[str], error: Exception) -> str:
 async def _read(stream: asyncio.StreamReader | None, *, keep_all: bool = True) -> bytes:
     """Read a stream to its end; without `keep_all`, keep only the last 64 KiB."""
     content = bytearray()
-    while stream is not None and (piece := await stream.read(_PIECE_OCTETS)):
+    while stream is not None and (piece := await stream.read(_PIECE_BYTES)):
         content += piece
         if not keep_all:
-            del content[:-_PIECE_OCTETS]
-        if len(content) > MAX_OCTETS:
-            raise FetchError(Trouble.INVALID, f"the command printed more than {MAX_OCTETS} bytes")
+            del content[:-_PIECE_BYTES]
+        if len(content) > MAX_BYTES:
+            raise FetchError(
+                FailureReason.INVALID, f"the command printed more than {MAX_BYTES} bytes"
+            )
     return bytes(content)
 
 

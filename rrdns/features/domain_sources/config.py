@@ -20,7 +20,7 @@ from rrdns.model.sources import Source
 _DIGITS = 16
 
 
-class Here(NamedTuple):
+class SourceLocation(NamedTuple):
     """Where a source is defined in the configuration, for error messages and relative paths."""
 
     report: Report
@@ -66,7 +66,7 @@ class Origin(Model, ABC):
         """The names that earlier releases gave the same source."""
         return ()
 
-    def checked(self, here: Here) -> Self:  # noqa: ARG002
+    def checked(self, here: SourceLocation) -> Self:  # noqa: ARG002
         """Report inconsistent keys, and return the settings with absolute paths."""
         return self
 
@@ -100,7 +100,7 @@ def read_sources(
             while unique in sources:
                 number += 1
                 unique = f"{origin.shown}#{number}"
-            checked = origin.checked(Here(report, ("domains", index, key), directory))
+            checked = origin.checked(SourceLocation(report, ("domains", index, key), directory))
             digest = sha256("\0".join(checked.decisive).encode()).hexdigest()[:_DIGITS]
             sources[unique] = Source(unique, entry.profile, checked, origin.shown_before, digest)
     return tuple(sources.values())

@@ -26,8 +26,8 @@ T = TypeVar("T")
 Texts: TypeAlias = Mapping[str | None, bytes]
 
 # The size limit of a list: about six million domains. Two such lists must fit into memory.
-MAX_OCTETS = 128 * 1024 * 1024
-_HEAD_OCTETS = 1 << 14
+MAX_BYTES = 128 * 1024 * 1024
+_HEAD_BYTES = 1 << 14
 # The length limit of an error message, which may quote a database, a web server or a command.
 _TEXT_CHARACTERS = 1000
 
@@ -36,7 +36,7 @@ _TEXT_CHARACTERS = 1000
 _LIBRARIES = threading.Lock()
 
 
-class Trouble(StrEnum):
+class FailureReason(StrEnum):
     """Why a list could not be fetched; a label of a metric."""
 
     UNREACHABLE = "unreachable"
@@ -53,9 +53,11 @@ class FetchError(Exception):
     `wait_seconds` is the delay that the server requested before a retry, or None.
     """
 
-    def __init__(self, trouble: Trouble, text: str, wait_seconds: float | None = None) -> None:
+    def __init__(
+        self, error_text: FailureReason, text: str, wait_seconds: float | None = None
+    ) -> None:
         super().__init__(printable(text, _TEXT_CHARACTERS))
-        self.trouble = trouble
+        self.trouble = error_text
         self.wait_seconds = wait_seconds
 
 
@@ -130,17 +132,17 @@ def fetcher_for(source: Source) -> Fetcher | None:
             f"{error.name} is not installed: run make install EXTRAS={kind.extra}, or install the"
             " Debian package"
         )
-        raise FetchError(Trouble.LOCAL, text) from None
+        raise FetchError(FailureReason.LOCAL, text) from None
 
 
 def check_text(text: bytes) -> None:
     """Raise FetchError if a response or command output is no domain list, like a login page."""
-    head = text[:_HEAD_OCTETS]
+    head = text[:_HEAD_BYTES]
     if any(piece.names for piece in parse_domain_file(head)):
         return
     kind = what_else(text)
     if kind is not None:
-        raise FetchError(Trouble.INVALID, kind)
+        raise FetchError(FailureReason.INVALID, kind)
 
 
 def read_secret(path: str) -> str:
@@ -149,7 +151,7 @@ def read_secret(path: str) -> str:
         return read_text(path)
     except (OSError, UnicodeDecodeError) as error:
         reason = getattr(error, "strerror", None) or "it is not UTF-8 text"
-        raise FetchError(Trouble.LOCAL, f"cannot read {path}: {reason}") from None
+        raise FetchError(FailureReason.LOCAL, f"cannot read {path}: {reason}") from None
 
 
 async def in_thread(work: Callable[[], T], timeout_seconds: float) -> T:
@@ -158,4 +160,4 @@ async def in_thread(work: Callable[[], T], timeout_seconds: float) -> T:
         async with asyncio.timeout(timeout_seconds):
             return await in_background(work)
     except TimeoutError:
-        raise FetchError(Trouble.TIMEOUT, f"no answer within {timeout_seconds:g} s") from None
+        raise FetchError(FailureReason.TIMEOUT, f"no answer within {timeout_seconds:g} s") from None

@@ -2,7 +2,7 @@
 
 import re
 
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, read_secret
 
 # Matches a curl option such as -H "Authorization: Bearer ...".
 _OPTION = re.compile(r"""(?:-H|--header)[\s=]*(["']?)(.*)\1""")
@@ -24,6 +24,6 @@ def read_headers(path: str | None) -> dict[str, str]:
         if not colon or not _NAME.fullmatch(name) or not value.isprintable():
             # Do not quote the line in the error: it may contain a secret.
             text = f"{path}, line {number}: write one header per line, as NAME: VALUE"
-            raise FetchError(Trouble.LOCAL, text)
+            raise FetchError(FailureReason.LOCAL, text)
         headers[name] = value
     return headers

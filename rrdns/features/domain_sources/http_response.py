@@ -8,18 +8,18 @@ from contextlib import suppress
 from io import BytesIO
 from typing import TYPE_CHECKING
 
-from rrdns.features.domain_sources.fetcher import MAX_OCTETS, FetchError, Trouble
+from rrdns.features.domain_sources.fetcher import MAX_BYTES, FailureReason, FetchError
 from rrdns.model.texts import in_utf_8
 
 if TYPE_CHECKING:
     from aiohttp import ClientResponse
 
-_PIECE_OCTETS = 1 << 16
-_MOST_WAIT_SECONDS = 86_400.0
+_PIECE_BYTES = 1 << 16
+_MAX_WAIT_SECONDS = 86_400.0
 _GZIP, _ZLIB = 31, 15
 _GZIP_MARK, _ZLIB_METHOD = b"\x1f\x8b", 8
-_MOST_TIMES = 3
-_NOT_ASKED_FOR = frozenset({"br", "zstd", "compress", "x-compress", "dcb", "dcz"})
+_MAX_TIMES = 3
+_UNREQUESTED_ENCODINGS = frozenset({"br", "zstd", "compress", "x-compress", "dcb", "dcz"})
 # Unicode encodings are detected from the bytes, because Content-Type may name the wrong one.
 _UNICODE = frozenset({"utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "ascii"})
 
@@ -27,16 +27,16 @@ _UNICODE = frozenset({"utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", 
 async def read_body(response: "ClientResponse") -> bytes:
     """Return the raw response body; raises FetchError if it exceeds the size limit."""
     body = BytesIO()
-    async for piece in response.content.iter_chunked(_PIECE_OCTETS):
+    async for piece in response.content.iter_chunked(_PIECE_BYTES):
         body.write(piece)
-        if body.tell() > MAX_OCTETS:
+        if body.tell() > MAX_BYTES:
             raise too_long()
     return body.getvalue()
 
 
 def too_long() -> FetchError:
     """Return the error for a page that is too long."""
-    return FetchError(Trouble.INVALID, f"the response is larger than {MAX_OCTETS} bytes")
+    return FetchError(FailureReason.INVALID, f"the response is larger than {MAX_BYTES} bytes")
 
 
 def unpacked(body: bytes, codings: str) -> bytes:
@@ -48,15 +48,15 @@ def unpacked(body: bytes, codings: str) -> bytes:
     it.
     """
     for coding in reversed(codings.lower().split(",")):
-        if coding.strip() in _NOT_ASKED_FOR:
+        if coding.strip() in _UNREQUESTED_ENCODINGS:
             text = f"the response is compressed with {coding.strip()}, but only gzip was requested"
-            raise FetchError(Trouble.INVALID, text)
+            raise FetchError(FailureReason.INVALID, text)
         if coding.strip() == "deflate" and body:
             # Some servers send raw deflate data without the zlib header (RFC 9110, section
             # 8.4.1.2).
             has_frame = body[0] & 15 == _ZLIB_METHOD and int.from_bytes(body[:2], "big") % 31 == 0
             body = _inflated(body, _ZLIB if has_frame else -_ZLIB)
-    for _ in range(_MOST_TIMES):
+    for _ in range(_MAX_TIMES):
         if not body.startswith(_GZIP_MARK):
             break
         body = _inflated(body, _GZIP)
@@ -69,14 +69,14 @@ def _inflated(rest: bytes, window: int) -> bytes:
         while rest:
             inflate = zlib.decompressobj(window)
             # Limit the output, as a defence against decompression bombs.
-            output.write(inflate.decompress(rest, MAX_OCTETS + 1 - output.tell()))
-            if output.tell() > MAX_OCTETS:
+            output.write(inflate.decompress(rest, MAX_BYTES + 1 - output.tell()))
+            if output.tell() > MAX_BYTES:
                 raise too_long()
             if not inflate.eof:
-                raise FetchError(Trouble.INVALID, "the compressed response is truncated")
+                raise FetchError(FailureReason.INVALID, "the compressed response is truncated")
             rest = inflate.unused_data.lstrip(b"\0")
     except zlib.error:
-        raise FetchError(Trouble.INVALID, "the compressed response is damaged") from None
+        raise FetchError(FailureReason.INVALID, "the compressed response is damaged") from None
     return output.getvalue()
 
 
@@ -106,9 +106,9 @@ def again_after(headers: Mapping[str, str]) -> float | None:
     """Return the seconds to wait from Retry-After (RFC 9110, section 10.2.3), or None."""
     value = headers.get("Retry-After", "").strip()
     if value.isascii() and value.isdigit():
-        return min(float(value), _MOST_WAIT_SECONDS)
+        return min(float(value), _MAX_WAIT_SECONDS)
     until = _seconds(value)
-    return None if until is None else min(max(until - time.time(), 0.0), _MOST_WAIT_SECONDS)
+    return None if until is None else min(max(until - time.time(), 0.0), _MAX_WAIT_SECONDS)
 
 
 def _seconds(date: str | None) -> float | None:

@@ -8,7 +8,7 @@ from urllib.parse import urljoin, urlsplit, urlunsplit
 
 # APIs put pagination fields next to the list, above it, or inside one of these keys. Keys are
 # compared in lowercase, without underscores and hyphens.
-_BESIDE = frozenset({
+_METADATA_KEYS = frozenset({
     "links", "meta", "metadata", "pagination", "paging", "paginator", "page", "pages", "pageinfo",
     "resultinfo",
 })  # fmt: skip
@@ -35,7 +35,7 @@ _LINK = re.compile(r'<([^<>]*)>((?:"[^"]*"|[^"<])*)')
 _RELATIONS = re.compile(r""";\s*rel\s*=\s*("[^"]*"|'[^']*'|[^\s;,]*)""", re.IGNORECASE)
 
 
-class Next(NamedTuple):
+class PageInfo(NamedTuple):
     """The pagination data of a response.
 
     - `link`: the link to the next page.
@@ -50,7 +50,7 @@ class Next(NamedTuple):
     is_more: bool = False
 
 
-def following(*levels: Any, headers: Mapping[str, str] = MappingProxyType({})) -> Next:
+def following(*levels: Any, headers: Mapping[str, str] = MappingProxyType({})) -> PageInfo:
     """Extract pagination from the headers and the JSON objects (`levels`) around the list."""
     words = dict(_header_words(headers))
     for level in levels:
@@ -60,13 +60,13 @@ def following(*levels: Any, headers: Mapping[str, str] = MappingProxyType({})) -
     if isinstance(following, dict):
         link = next((following[key] for key in _ADDRESS if following.get(key)), None)
     if isinstance(link, str) and ("/" in link or "?" in link):
-        return Next(link)
+        return PageInfo(link)
     pages, page, total = (_largest(words, keys) for keys in (_PAGES, _PAGE, _TOTAL))
     if not total and words.keys() & _PART:
         total = _largest(words, {"count"})
     is_part = any(words.get(key) in (True, "true", "1") for key in _IS_MORE)
     is_part |= words.get("last") is False
-    return Next(None, total, pages if pages > max(page, 1) else 0, bool(following) or is_part)
+    return PageInfo(None, total, pages if pages > max(page, 1) else 0, bool(following) or is_part)
 
 
 def next_link(header: str) -> str | None:
@@ -94,12 +94,12 @@ def _words(found: Mapping[str, Any], depth: int = 0) -> Iterator[tuple[str, Any]
     for key, value in found.items():
         word = key.lower().replace("_", "").replace("-", "")
         yield word, value
-        if word in _BESIDE and isinstance(value, list):
+        if word in _METADATA_KEYS and isinstance(value, list):
             # Links as a JSON list, modelled on the Link header: [{"rel": "next", "href":
             # "?page=2"}].
             links = (each for each in value if isinstance(each, dict))
             yield from (("next", each) for each in links if each.get("rel") == "next")
-        if word in _BESIDE and isinstance(value, dict) and depth < 3:
+        if word in _METADATA_KEYS and isinstance(value, dict) and depth < 3:
             yield from _words(value, depth + 1)
 
 

@@ -9,7 +9,13 @@ from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
 
-from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Texts, Trouble, fetcher_for
+from rrdns.features.domain_sources.fetcher import (
+    FailureReason,
+    Fetcher,
+    FetchError,
+    Texts,
+    fetcher_for,
+)
 from rrdns.model.sources import Source, SourceState
 from rrdns.process.threads import in_background, run_in_thread
 
@@ -27,7 +33,7 @@ _LISTEN_AGAIN_SECONDS = 5.0
 _DEAF_SECONDS = 60.0
 
 # With more changed names than this, fetch the whole list instead of single names.
-_MOST_NAMES = 1000
+_MAX_NAMES = 1000
 
 Take = Callable[[Source, Texts], Awaitable[SourceState]]
 TakeSome = Callable[[Source, Texts], Awaitable[bool]]
@@ -63,18 +69,18 @@ class ListSource:
         self._deaf: str | None = None
         # Each failure counter must start at 0, or Prometheus's rate() would miss its first
         # increase.
-        self._failures: Counter[str] = Counter({str(trouble): 0 for trouble in Trouble})
+        self._failures: Counter[str] = Counter({str(error_text): 0 for error_text in FailureReason})
         self._tasks = [asyncio.create_task(self._run(), name=f"source {source.name}")]
 
     def refresh(self, *names: str) -> None:
         """Fetch the list now, or only its entries for the given names."""
         self._names |= dict.fromkeys(names)
-        if len(self._names) > _MOST_NAMES:
+        if len(self._names) > _MAX_NAMES:
             self._names = {}
         self._is_due = self._is_due or not names or not self._names
         self._stirred.set()
 
-    def look_again(self) -> None:
+    def recheck(self) -> None:
         """Apply the next list even if it is unchanged, because the configuration has changed."""
         self._taken = b""
         if self._failed:
@@ -160,7 +166,7 @@ class ListSource:
         except Exception as error:
             _log.exception("event=source_failed source=%s: please report it", self.source.name)
             self._fail(
-                FetchError(Trouble.LOCAL, f"internal error in rrdns: {type(error).__name__}")
+                FetchError(FailureReason.LOCAL, f"internal error in rrdns: {type(error).__name__}")
             )
         else:
             if self._failed:
@@ -175,15 +181,15 @@ class ListSource:
         self._failed += 1
         self._wait_seconds = error.wait_seconds or 0.0
         self._failures[str(error.trouble)] += 1
-        said = str(error)
-        if said != self.state.trouble:
+        message = str(error)
+        if message != self.state.trouble:
             _log.error(
                 "event=source_failed source=%s reason=%s: %s; its last good list stays active",
                 self.source.name,
                 error.trouble,
-                said,
+                message,
             )
-        self.state = replace(self.state, trouble=said, failures=self._failures)
+        self.state = replace(self.state, trouble=message, failures=self._failures)
 
     async def _listen(self, fetcher: Fetcher) -> None:
         pause = _LISTEN_AGAIN_SECONDS
@@ -208,17 +214,17 @@ class ListSource:
             self._set_deaf(None)
         self.refresh(*names)
 
-    def _note_deaf(self, said: str) -> None:
-        self._failures[str(Trouble.LISTEN)] += 1
-        text = f"change notifications do not work: {said}"
+    def _note_deaf(self, message: str) -> None:
+        self._failures[str(FailureReason.LISTEN)] += 1
+        text = f"change notifications do not work: {message}"
         if text != self._deaf:
-            _log.warning("event=listen_failed source=%s: %s", self.source.name, said)
+            _log.warning("event=listen_failed source=%s: %s", self.source.name, message)
         self._set_deaf(text)
 
     def _set_deaf(self, text: str | None) -> None:
         self._deaf = text
-        trouble = self.state.trouble if self._failed else text
-        self.state = replace(self.state, trouble=trouble, failures=self._failures)
+        error_text = self.state.trouble if self._failed else text
+        self.state = replace(self.state, trouble=error_text, failures=self._failures)
         # Wake the polling loop, because its interval has changed.
         self._stirred.set()
 
@@ -226,8 +232,8 @@ class ListSource:
 def pause_after(failed: int, usual_seconds: float) -> float:
     """Return the delay after consecutive failures, with exponential backoff."""
     first = min(usual_seconds, _RETRY_SECONDS)
-    most = min(max(usual_seconds, _DEAF_SECONDS), _LONGEST_RETRY_SECONDS)
-    return min(first * 2.0 ** min(failed - 1, 16), most)
+    longest = min(max(usual_seconds, _DEAF_SECONDS), _LONGEST_RETRY_SECONDS)
+    return min(first * 2.0 ** min(failed - 1, 16), longest)
 
 
 def _digest(texts: Texts) -> bytes:

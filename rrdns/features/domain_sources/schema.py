@@ -14,7 +14,7 @@ from rrdns.config.schema import DomainsModel
 from rrdns.config.schema_reader import Read, WrapValidator, accepts, reshapes
 
 
-class _Later:
+class _LazyModel:
     """Stands in for a schema class of this package, and imports its module on first use."""
 
     def __init__(self, module: str, name: str) -> None:
@@ -43,7 +43,7 @@ def _unless_none(value: Any, read: Read) -> Any:
 
 
 def _kind(module: str, name: str) -> Any:
-    return Annotated[_Later(module, name), WrapValidator(_unless_none)]
+    return Annotated[_LazyModel(module, name), WrapValidator(_unless_none)]
 
 
 @accepts(BOOLEAN)

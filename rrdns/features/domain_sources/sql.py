@@ -10,15 +10,15 @@ from rrdns.config import fields, urls
 from rrdns.config.files.reading import stamp
 from rrdns.config.lists.domains import written_lines
 from rrdns.features.domain_sources import sql_notifications as sqllisten
-from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.config import SourceLocation
 from rrdns.features.domain_sources.fetcher import (
-    MAX_OCTETS,
+    MAX_BYTES,
+    FailureReason,
     Fetcher,
     FetchError,
     Kind,
     OnChange,
     Texts,
-    Trouble,
     in_thread,
 )
 from rrdns.features.domain_sources.sql_connection import (
@@ -92,7 +92,7 @@ class SqlQuery(Kind):
         """The names that earlier releases gave this source."""
         return urls.shown_before(self.url)
 
-    def checked(self, here: Here) -> Self:
+    def checked(self, here: SourceLocation) -> Self:
         """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "password_file")
         if self.listen is not None and not self.url.startswith("postgresql://"):
@@ -137,7 +137,7 @@ class SqlFetcher(Fetcher):
         before = stamp(path)
         texts = self._fetch_from(immutable(url))
         if stamp(path) != before or not is_wal_at_rest(path):
-            raise FetchError(Trouble.INVALID, "the database changed while it was read")
+            raise FetchError(FailureReason.INVALID, "the database changed while it was read")
         return texts
 
     def _fetch_from(self, url: "URL") -> Texts:
@@ -205,7 +205,7 @@ class SqlFetcher(Fetcher):
         connection = connection.execution_options(no_parameters=not some, stream_results=True)
         result = connection.exec_driver_sql(query, (list(some),) if some else None)
         if not result.returns_rows:
-            raise FetchError(Trouble.INVALID, "the statement has no result set: use a SELECT")
+            raise FetchError(FailureReason.INVALID, "the statement has no result set: use a SELECT")
         buffers, total = dict[str | None, BytesIO](), 0
         # Read in batches: a million Python strings take many times the memory of their bytes.
         for rows in result.partitions(_ROWS):
@@ -225,10 +225,10 @@ class SqlFetcher(Fetcher):
             await sqllisten.listen(self._url(), self._query.listen, on_change)
 
 
-def _checked(octets: int) -> int:
-    if octets > MAX_OCTETS:
-        raise FetchError(Trouble.INVALID, f"the result is larger than {MAX_OCTETS} bytes")
-    return octets
+def _checked(size_bytes: int) -> int:
+    if size_bytes > MAX_BYTES:
+        raise FetchError(FailureReason.INVALID, f"the result is larger than {MAX_BYTES} bytes")
+    return size_bytes
 
 
 def _by_profile(texts: Texts) -> Texts:

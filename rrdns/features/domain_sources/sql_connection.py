@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, unquote
 
 from rrdns.config import urls
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble, read_secret
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, read_secret
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Connection
@@ -32,7 +32,7 @@ _LIVELINESS = {
 # Error codes for a timeout: PostgreSQL's SQLSTATE, then MariaDB's and MySQL's error numbers.
 _TOO_LONG = frozenset({"57014", 1969, 3024, 1205})
 # Advice appended to PostgreSQL errors, by SQLSTATE.
-_WAYS_OUT = {
+_REMEDIES = {
     "42601": "; the query must be a single SELECT",
     "22021": "; if the database has no encoding, add client_encoding=latin1 to its URL",
 }
@@ -68,7 +68,7 @@ def read_address(written: str, password_file: str | None) -> "URL":
                 pass
         except OSError as error:
             text = f"cannot read {path}: {error.strerror}"
-            raise FetchError(Trouble.UNREACHABLE, text) from None
+            raise FetchError(FailureReason.UNREACHABLE, text) from None
         # Read-only: a missing file must not become an empty database.
         path = f"file:{quote(path)}"
         return URL.create("sqlite", database=path, query={"mode": "ro", "uri": "true"})
@@ -81,7 +81,7 @@ def read_address(written: str, password_file: str | None) -> "URL":
         # Insert dummy credentials, so that a later "@" in the URL is not parsed as their end.
         url = make_url(f"{_DRIVERS[scheme]}://user:password@{place}")
     except (ValueError, SQLAlchemyError):
-        raise FetchError(Trouble.LOCAL, "its URL is invalid") from None
+        raise FetchError(FailureReason.LOCAL, "its URL is invalid") from None
     host, query = unquote(url.host or "") or None, dict(url.query)
     if len(hosts) > 1:
         query["host"] = tuple(hosts)
@@ -99,7 +99,7 @@ def _for_mysql(host: str | None, query: dict[str, Any]) -> tuple[str | None, dic
     """Translate a host and URL options for PyMySQL; raises FetchError for unsupported ones."""
     if words := sorted(_TLS & query.keys()):
         text = f"for TLS with MySQL, use ssl_ca=FILE in the URL instead of {words[0]}"
-        raise FetchError(Trouble.LOCAL, text)
+        raise FetchError(FailureReason.LOCAL, text)
     if "charset" in query:
         # The driver spells UTF-8 as "utf8".
         query["charset"] = str(query["charset"]).replace("-", "").lower()
@@ -131,13 +131,13 @@ def connected(url: "URL", seconds: float) -> "Iterator[Connection]":
                 "; the password file must contain only the password, without quotes, spaces or a"
                 " prefix"
             )
-        raise FetchError(Trouble.UNREACHABLE, message) from None
+        raise FetchError(FailureReason.UNREACHABLE, message) from None
     except Exception as error:
         # Any other connection failure is local, such as an unknown URL option or a missing
         # authentication library.
         options = f" with {', '.join(url.query)}" if url.query else ""
         text = f"the driver cannot connect{options}: {reason(error, url)}"
-        raise FetchError(Trouble.LOCAL, text) from None
+        raise FetchError(FailureReason.LOCAL, text) from None
     with connection:
         try:
             limit(connection, seconds)
@@ -190,11 +190,13 @@ def _failed(error: Exception, url: "URL") -> FetchError:
     cause = getattr(error, "orig", None) or error
     codes = {getattr(cause, "sqlstate", None), *getattr(cause, "args", ())[:1]}
     if codes & _TOO_LONG or str(cause) == "interrupted":
-        return FetchError(Trouble.TIMEOUT, f"the query took too long: {reason(error, url)}")
+        return FetchError(FailureReason.TIMEOUT, f"the query took too long: {reason(error, url)}")
     if isinstance(error, SQLAlchemyError):
-        way_out = _WAYS_OUT.get(str(getattr(cause, "sqlstate", None)), "")
-        return FetchError(Trouble.REFUSED, reason(error, url) + way_out)
-    return FetchError(Trouble.INVALID, f"the query's result cannot be read: {reason(error, url)}")
+        remedy = _REMEDIES.get(str(getattr(cause, "sqlstate", None)), "")
+        return FetchError(FailureReason.REFUSED, reason(error, url) + remedy)
+    return FetchError(
+        FailureReason.INVALID, f"the query's result cannot be read: {reason(error, url)}"
+    )
 
 
 def reason(error: Exception, url: "URL") -> str:

@@ -5,7 +5,7 @@ import json
 from secrets import token_hex
 from typing import TYPE_CHECKING, Any
 
-from rrdns.features.domain_sources.fetcher import FetchError, OnChange, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, OnChange
 from rrdns.features.domain_sources.sql_connection import CONNECT_SECONDS, parameters, reason
 
 if TYPE_CHECKING:
@@ -48,14 +48,14 @@ async def listen(url: "URL", channel: str, on_change: OnChange) -> None:
                 async with asyncio.timeout(CONNECT_SECONDS):
                     await connection.execute("SELECT 1")
     except TimeoutError:
-        raise FetchError(Trouble.TIMEOUT, "the LISTEN connection is not responding") from None
+        raise FetchError(FailureReason.TIMEOUT, "the LISTEN connection is not responding") from None
     except ReadOnlySqlTransaction:
         text = (
             "a replica does not forward notifications: connect to the primary, or remove `listen`"
         )
-        raise FetchError(Trouble.REFUSED, text) from None
+        raise FetchError(FailureReason.REFUSED, text) from None
     except Error as error:
-        raise FetchError(Trouble.UNREACHABLE, reason(error, url)) from None
+        raise FetchError(FailureReason.UNREACHABLE, reason(error, url)) from None
 
 
 async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) -> None:
@@ -78,7 +78,7 @@ async def _check_that_it_hears(connection: "AsyncConnection[Any]", wanted: str) 
             "no notification arrives: a pooler such as pgbouncer needs pool_mode=session. Set"
             " that, or connect directly to the database"
         )
-        raise FetchError(Trouble.REFUSED, text)
+        raise FetchError(FailureReason.REFUSED, text)
     await connection.execute(f"UNLISTEN {channel}")
 
 

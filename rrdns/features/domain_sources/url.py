@@ -16,14 +16,14 @@ from rrdns.config import fields, scalars, urls
 from rrdns.config.lists.domains import written_lines
 from rrdns.config.lists.wrong_file import is_json, is_markup
 from rrdns.features.domain_sources import jsonpath
-from rrdns.features.domain_sources.config import Here
+from rrdns.features.domain_sources.config import SourceLocation
 from rrdns.features.domain_sources.fetcher import (
-    MAX_OCTETS,
+    MAX_BYTES,
+    FailureReason,
     Fetcher,
     FetchError,
     Kind,
     Texts,
-    Trouble,
     check_text,
     in_thread,
 )
@@ -36,7 +36,7 @@ from rrdns.features.domain_sources.http_response import (
     unpacked,
     validators,
 )
-from rrdns.features.domain_sources.pagination import Next, following, next_link, on_same_host
+from rrdns.features.domain_sources.pagination import PageInfo, following, next_link, on_same_host
 
 if TYPE_CHECKING:
     from ssl import SSLContext
@@ -46,17 +46,17 @@ if TYPE_CHECKING:
 _TIMEOUT_SECONDS = 60.0
 # The timeout for all pages of a paginated list together.
 _ALL_SECONDS = 600.0
-_MOST_PAGES = 10_000
-_MOST_READINGS = 4
+_MAX_PAGES = 10_000
+_MAX_READINGS = 4
 # Statuses of a complete response. A proxy that transformed the response sends 203.
 _WHOLE = (200, 203)
 # A generous header limit: control panels and proxies send long policies and cookies.
-_HEADER_OCTETS = 1 << 16
+_HEADER_BYTES = 1 << 16
 _REFUSALS = frozenset({errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ETIMEDOUT})
 # The estimated memory use of parsed JSON, in bytes per structural character (such as a comma or a
 # bracket), and the limit for the total.
 _MARKS = {b"{": 240, b"[": 64, b",": 112}
-_JSON_OCTETS = 200_000_000
+_JSON_BYTES = 200_000_000
 
 
 class WebPage(Kind):
@@ -85,7 +85,7 @@ class WebPage(Kind):
         """The names that earlier releases gave this source."""
         return urls.shown_before(self.url)
 
-    def checked(self, here: Here) -> Self:
+    def checked(self, here: SourceLocation) -> Self:
         """Validate the settings and make paths absolute; warn of a password in the URL."""
         here.warn_of_password(self.url, "headers_file")
         if self.path and self.format == "text":
@@ -102,7 +102,7 @@ class _Page(NamedTuple):
 
     lines: bytes
     items: int
-    next: Next
+    next: PageInfo
 
 
 class WebFetcher(Fetcher):
@@ -121,15 +121,15 @@ class WebFetcher(Fetcher):
         """Return the domains of the page, None if it has not changed."""
         import aiohttp
 
-        with _naming_the_proxy(self._url), _troubles():
+        with _naming_the_proxy(self._url), _as_fetch_errors():
             async with (
                 asyncio.timeout(_ALL_SECONDS),
                 aiohttp.ClientSession(
                     timeout=aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS),
                     headers=self._headers(),
                     auto_decompress=False,
-                    max_line_size=_HEADER_OCTETS,
-                    max_field_size=_HEADER_OCTETS,
+                    max_line_size=_HEADER_BYTES,
+                    max_field_size=_HEADER_BYTES,
                 ) as session,
             ):
                 pages = await self._pages(session)
@@ -144,13 +144,13 @@ class WebFetcher(Fetcher):
         other pages, so a single read could miss one.
         """
         self._known = {}
-        for _ in range(_MOST_READINGS):
+        for _ in range(_MAX_READINGS):
             digest = sha256(lines).digest()
             if digest == self._settled:
                 return lines
             self._settled = digest
             lines = b"\n".join(await self._pages(session))
-        raise FetchError(Trouble.INVALID, "the list kept changing while its pages were read")
+        raise FetchError(FailureReason.INVALID, "the list kept changing while its pages were read")
 
     async def _pages(self, session: "ClientSession") -> list[bytes]:
         """Return the domains of each page; empty if the first page has not changed."""
@@ -161,7 +161,7 @@ class WebFetcher(Fetcher):
             if fetched is None:
                 return []
             pages.append(fetched)
-            if sum(len(page.lines) for page in pages) > MAX_OCTETS:
+            if sum(len(page.lines) for page in pages) > MAX_BYTES:
                 raise too_long()
             if fetched.next.link is None:
                 break
@@ -171,10 +171,12 @@ class WebFetcher(Fetcher):
                     "the next page of the list is on another host: use a URL that returns the"
                     " whole list"
                 )
-                raise FetchError(Trouble.INVALID, text)
+                raise FetchError(FailureReason.INVALID, text)
             url = link
-            if len(seen) == _MOST_PAGES:
-                raise FetchError(Trouble.INVALID, f"the list has more than {_MOST_PAGES} pages")
+            if len(seen) == _MAX_PAGES:
+                raise FetchError(
+                    FailureReason.INVALID, f"the list has more than {_MAX_PAGES} pages"
+                )
         _check_whole(pages)
         return [page.lines for page in pages]
 
@@ -194,7 +196,7 @@ class WebFetcher(Fetcher):
             link = next_link(", ".join(response.headers.getall("Link", ())))
         read = partial(self._read, body, response.charset, response.headers)
         page = await in_thread(read, _TIMEOUT_SECONDS)
-        return page if link is None else page._replace(next=Next(link))
+        return page if link is None else page._replace(next=PageInfo(link))
 
     def _refused(self, response: "ClientResponse") -> FetchError:
         where = ", a part of the page" if response.status == 206 else ""
@@ -205,16 +207,16 @@ class WebFetcher(Fetcher):
         if wait is None and response.status == 429:
             wait = self.refresh_seconds
         text = f"it answered {response.status} {response.reason}{where}"
-        return FetchError(Trouble.REFUSED, text, wait)
+        return FetchError(FailureReason.REFUSED, text, wait)
 
     def _read(self, body: bytes, charset: str | None, headers: Mapping[str, str]) -> _Page:
         body = in_charset(unpacked(body, headers.get("Content-Encoding", "")), charset)
         if self._page.format == "json":
             return _from_json(body, self._page.path, headers)
         if is_json(body):
-            raise FetchError(Trouble.INVALID, "the response is JSON: set `format: json`")
+            raise FetchError(FailureReason.INVALID, "the response is JSON: set `format: json`")
         check_text(body)
-        return _Page(body, 0, Next())
+        return _Page(body, 0, PageInfo())
 
     def _headers(self) -> dict[str, str]:
         json_or_text = "application/json" if self._page.format == "json" else "text/plain"
@@ -247,13 +249,13 @@ def _naming_the_proxy(url: str) -> Iterator[None]:
     try:
         yield
     except FetchError as error:
-        if error.trouble is not Trouble.LOCAL:
+        if error.trouble is not FailureReason.LOCAL:
             error.args = (f"{error}{via_proxy(url)}",)
         raise
 
 
 @contextmanager
-def _troubles() -> Iterator[None]:
+def _as_fetch_errors() -> Iterator[None]:
     """Convert aiohttp errors to FetchError, keeping the URL and its secrets out of the text."""
     import aiohttp
 
@@ -261,20 +263,22 @@ def _troubles() -> Iterator[None]:
         yield
     except TimeoutError:
         text = f"no complete response within {_TIMEOUT_SECONDS:g} s"
-        raise FetchError(Trouble.TIMEOUT, text) from None
+        raise FetchError(FailureReason.TIMEOUT, text) from None
     except aiohttp.ClientSSLError as error:
-        raise FetchError(Trouble.REFUSED, f"TLS failed: {about_tls(error)}") from None
+        raise FetchError(FailureReason.REFUSED, f"TLS failed: {about_tls(error)}") from None
     except aiohttp.ClientPayloadError:
-        raise FetchError(Trouble.INVALID, "the response is truncated") from None
+        raise FetchError(FailureReason.INVALID, "the response is truncated") from None
     except (aiohttp.InvalidURL, UnicodeError):
-        raise FetchError(Trouble.LOCAL, "its URL is invalid") from None
+        raise FetchError(FailureReason.LOCAL, "its URL is invalid") from None
     except aiohttp.ClientHttpProxyError as error:
-        raise FetchError(Trouble.UNREACHABLE, f"the proxy answered {error.status}") from None
+        raise FetchError(FailureReason.UNREACHABLE, f"the proxy answered {error.status}") from None
     except aiohttp.ClientResponseError:
         text = "the response is not HTTP, or its headers are too long: check the port"
-        raise FetchError(Trouble.INVALID, text) from None
+        raise FetchError(FailureReason.INVALID, text) from None
     except (aiohttp.ClientError, OSError) as error:
-        raise FetchError(Trouble.UNREACHABLE, f"cannot be reached: {reason_of(error)}") from None
+        raise FetchError(
+            FailureReason.UNREACHABLE, f"cannot be reached: {reason_of(error)}"
+        ) from None
 
 
 def _check_whole(pages: list[_Page]) -> None:
@@ -288,23 +292,23 @@ def _check_whole(pages: list[_Page]) -> None:
             f"the response has {has}, but no link to the next page: use a URL that returns the"
             " whole list"
         )
-        raise FetchError(Trouble.INVALID, text)
+        raise FetchError(FailureReason.INVALID, text)
 
 
 def _from_json(body: bytes, path: str, headers: Mapping[str, str]) -> _Page:
-    octets = sum(body.count(mark) * octets for mark, octets in _MARKS.items())
-    if len(body) * (1 if body.isascii() else 4) + octets > _JSON_OCTETS:
+    size_bytes = sum(body.count(mark) * size_bytes for mark, size_bytes in _MARKS.items())
+    if len(body) * (1 if body.isascii() else 4) + size_bytes > _JSON_BYTES:
         text = "the JSON is too large: request fewer fields, or use pagination"
-        raise FetchError(Trouble.INVALID, text)
+        raise FetchError(FailureReason.INVALID, text)
     try:
         document = _document(body)
         lines = written_lines(jsonpath.find(document, path))
         above, items = jsonpath.first_list(document, path)
         return _Page(lines, items, following(*above, headers=headers))
     except RecursionError:
-        raise FetchError(Trouble.INVALID, "the JSON is nested too deep") from None
+        raise FetchError(FailureReason.INVALID, "the JSON is nested too deep") from None
     except ValueError as error:
-        raise FetchError(Trouble.INVALID, str(error)) from None
+        raise FetchError(FailureReason.INVALID, str(error)) from None
 
 
 def _document(body: bytes) -> Any:

@@ -10,7 +10,7 @@ from rrdns.cli.options import CustomerName, json_option, print_json
 from rrdns.config.document import Scalar
 from rrdns.config.hostnames import host_name
 from rrdns.config.scalars import checked_address
-from rrdns.dns.client.resolver import CannotAskError, system_resolvers
+from rrdns.dns.client.resolver import ResolverUnavailableError, system_resolvers
 from rrdns.features.audit.cli import Resolver
 from rrdns.features.init import plan, text
 from rrdns.features.init.lookup import Lookup
@@ -85,7 +85,7 @@ def init(
     lookup = Lookup([resolver] if resolver else system_resolvers())
     try:
         survey = asyncio.run(lookup.survey(domain, nameservers))
-    except CannotAskError as error:
+    except ResolverUnavailableError as error:
         raise UnreadableError(str(error)) from None
     configuration = text.configuration(survey, resolver)
     if output is not None:

@@ -7,7 +7,7 @@ from rrdns.config.hostnames import check_hostname
 from rrdns.config.scalars import checked_address
 from rrdns.dns.client.exchange import RECURSION_DESIRED, encoded, exchange
 from rrdns.dns.client.replies import Reply, read_reply, records
-from rrdns.dns.client.resolver import CannotAskError
+from rrdns.dns.client.resolver import ResolverUnavailableError
 from rrdns.features.init.model import MxHost, NameServer, Record, Survey
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import ROOT, Name, is_below, suffix_offsets, to_text
@@ -35,7 +35,7 @@ _HIDDEN = ((b"", MX), (b"", type_number("CAA")), (b"\x03_25\x04_tcp", TLSA))
 
 
 class Lookup:
-    """Looks up a mail domain's DNS records; raises CannotAskError if no resolver responds."""
+    """Looks up a mail domain's DNS records; may raise ResolverUnavailableError."""
 
     def __init__(self, resolvers: Sequence[Endpoint]) -> None:
         self._resolvers = list(resolvers)
@@ -58,7 +58,7 @@ class Lookup:
 
     async def _own_exchanges(self, domain: Name) -> list[Name]:
         """Return the MX host names by preference, without those of a third party."""
-        reply = await self._ask(domain, MX)
+        reply = await self._query(domain, MX)
         rdatas = sorted(rdata for rdata, _ in records(reply, MX))
         names = list(dict.fromkeys(rdata[2:] for rdata in rdatas if rdata[2:] != ROOT))
         if not names:
@@ -151,14 +151,14 @@ class Lookup:
         """Return a name's addresses in order, IPv4 first; an alias has those of its target."""
         rdatas = []
         for rrtype, length in ((A, 4), (AAAA, 16)):
-            reply = await self._ask(name, rrtype)
+            reply = await self._query(name, rrtype)
             rdatas += sorted(rdata for rdata, _ in records(reply, rrtype) if len(rdata) == length)
         return tuple(str(ipaddress.ip_address(rdata)) for rdata in rdatas)
 
     async def _rdatas(self, name: Name, rrtype: int) -> list[bytes]:
-        return sorted(rdata for rdata, _ in records(await self._ask(name, rrtype), rrtype, name))
+        return sorted(rdata for rdata, _ in records(await self._query(name, rrtype), rrtype, name))
 
-    async def _ask(self, name: Name, rrtype: int) -> Reply:
+    async def _query(self, name: Name, rrtype: int) -> Reply:
         problem = "does not answer"
         for resolver in self._resolvers * _TRIES:
             query = encoded(name, rrtype, RECURSION_DESIRED)
@@ -170,7 +170,7 @@ class Lookup:
                 return reply
             if reply is not None:
                 problem = f"returns an error (RCODE {reply.rcode})"
-        raise CannotAskError(
+        raise ResolverUnavailableError(
             f"cannot look up {to_text(name)} {type_text(rrtype)}: the resolver"
             f" {self._resolvers[0]} {problem}; name another one with --resolver"
         )

@@ -6,7 +6,7 @@ from typing import Final
 
 from rrdns.config.report import Report
 from rrdns.config.schema import ProfileModel
-from rrdns.config.zones import Made
+from rrdns.config.zones import BuiltContents
 from rrdns.features.mta_sts.model import ANNOUNCEMENT, HOST, OWNERS, MtaSts
 from rrdns.features.whole_zones.schema import MX_OF_APEX, RECORDS
 from rrdns.model.names import ROOT, Name, Prefix, from_text, is_below, suffix_offsets, to_text
@@ -22,8 +22,8 @@ TTL_SECONDS: Final = 300
 def announce(
     report: Report,
     models: Mapping[str, ProfileModel],
-    profiles: list[Made],
-    zones: dict[Name, Made],
+    profiles: list[BuiltContents],
+    zones: dict[Name, BuiltContents],
 ) -> dict[str, MtaSts]:
     """Return the MTA-STS policies by profile, and add their records to `profiles` and `zones`.
 
@@ -57,7 +57,7 @@ def announce(
         policies[name] = policy = MtaSts(model.mode, model.max_age, exchanges, leads, published)
         ttl_seconds, text = types[MX].ttl_seconds, policy.record.encode()
         cnames = {owner: RRset(CNAME, ttl_seconds, (leads[owner],)) for owner in leads}
-        profiles[index] = _beside(profile, cnames)
+        profiles[index] = _with_records(profile, cnames)
         # Publish the targets of customers' MTA-STS CNAME records. Their names stay the same if the
         # web server moves.
         web_server = model.host or types[NS].rdatas[0].lower()
@@ -69,7 +69,7 @@ def announce(
         for apex in apexes:
             if label + ANNOUNCEMENT in zones[apex].contents.rrsets:
                 shadowed.append(to_text(label + ANNOUNCEMENT + apex))
-            zones[apex] = _beside(zones[apex], ours)
+            zones[apex] = _with_records(zones[apex], ours)
         for where in shadowed:
             message = (
                 f"another record at {where} replaces the id of this policy, so senders do not"
@@ -92,14 +92,14 @@ def announce(
     return policies
 
 
-def _beside(made: Made, more: Mapping[Prefix, RRset]) -> Made:
+def _with_records(made: BuiltContents, more: Mapping[Prefix, RRset]) -> BuiltContents:
     """Return a zone or profile with added records; the operator's records at the same names win."""
     rrsets = {owner: {rrset.rrtype: rrset} for owner, rrset in more.items()}
     contents = replace(made.contents, rrsets={**rrsets, **made.contents.rrsets})
     return replace(made, contents=contents)
 
 
-def _checked(zones: Mapping[Name, Made]) -> set[Name]:
+def _checked(zones: Mapping[Name, BuiltContents]) -> set[Name]:
     """Return the hosts whose certificates are verified on all nodes, including fallback nodes."""
     hosts = {host.name: host for made in zones.values() for host in made.contents.hosts.values()}
     checked = set()

@@ -15,7 +15,7 @@ from rrdns.process.threads import run_in_thread
 from rrdns.web.replies import Reply, text_reply
 from rrdns.web.routes import Request, Routes
 
-ASK = "/api/v1/mta-sts/ask"
+ASK_PATH = "/api/v1/mta-sts/ask"
 _PATIENCE_SECONDS = 5.0
 
 
@@ -88,8 +88,8 @@ def add_mta_sts_routes(routes: Routes, config: Callable[[], Config]) -> None:
         return text_reply(found.policy)
 
     async def ask(request: Request) -> Reply:
-        is_ours = await policies.find(request.asked("domain") or "") is not None
+        is_ours = await policies.find(request.parameter("domain") or "") is not None
         return text_reply("yes\n") if is_ours else text_reply("no\n", status=404)
 
     routes["GET", PATH] = policy
-    routes["GET", ASK] = ask
+    routes["GET", ASK_PATH] = ask

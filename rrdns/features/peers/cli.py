@@ -39,8 +39,10 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
               rrdns compare ns2.example.com 198.51.100.54:5353
     """
     try:
-        asked = dict.fromkeys(address for each in servers for address in _addresses(each))
-        comparison = client.fetch_comparison(client.find_server(path), asked)
+        servers_to_query = dict.fromkeys(
+            address for each in servers for address in _addresses(each)
+        )
+        comparison = client.fetch_comparison(client.find_server(path), servers_to_query)
     except RrdnsError as error:
         print_error(error)
         sys.exit(EXIT_SILENT)
@@ -51,8 +53,8 @@ def compare(path: str, servers: tuple[str, ...], as_json: bool) -> None:
         from rrdns.cli.tables import console, show
 
         show(console(), others_table(comparison["other_servers"]))
-        for trouble in comparison.get("troubles", ()):
-            click.echo(f"this server: {trouble}", err=True)
+        for error_text in comparison.get("troubles", ()):
+            click.echo(f"this server: {error_text}", err=True)
     states = {server["state"] for server in comparison["other_servers"]}
     sys.exit(EXIT_SILENT if "silent" in states else EXIT_DIFFERENT if "differs" in states else 0)
 

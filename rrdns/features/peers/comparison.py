@@ -13,7 +13,7 @@ from datetime import date
 from itertools import chain
 from typing import Final, NamedTuple
 
-from rrdns.dns.client.direct import ask_server
+from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.exchange import encoded, what_fails
 from rrdns.dns.client.replies import Reply, read_reply, records
 from rrdns.dns.options import Asker, Transport
@@ -41,15 +41,15 @@ from rrdns.model.zones import Contents
 from rrdns.zonefile.rdata import rdata_text
 
 # One server's answer to a query, as a set of readable strings.
-Said = frozenset[str]
+AnswerSet = frozenset[str]
 
-NO_ANSWER: Final = Said({"no answer"})
+NO_ANSWER: Final = AnswerSet({"no answer"})
 _AT_ONCE: Final = 8
 _LAST_SECONDS: Final = 0.5
 # If two answers have more records than this in common, those are shown as a count.
-_MOST_SHOWN: Final = 8
+_MAX_SHOWN: Final = 8
 # If a zone has more RRsets than this, only a random sample is compared.
-_MOST_RECORDS: Final = 50
+_MAX_RECORDS: Final = 50
 # ACME challenge records are not compared: they last minutes and differ between servers.
 _PASSING: Final = b"\x0f_acme-challenge"
 # Differences in TTL or SOA, identified by these prefixes, are shown only if nothing else differs.
@@ -101,27 +101,29 @@ def _records(
     ]
     yield from (
         queries
-        if len(queries) <= _MOST_RECORDS
+        if len(queries) <= _MAX_RECORDS
         else (queries[int(t * len(queries))] for t in random_samples)
     )
 
 
-def said_here(snapshot: Snapshot, question: Question) -> Said:
+def local_answer(snapshot: Snapshot, question: Question) -> AnswerSet:
     """Return this server's answer; for a host, all addresses regardless of `max_answers`."""
     answer = snapshot.answers.get((question.name, question.rrtype))
     # `answer` is None for a host that was just removed but is still compared once more.
     if question.kind is Kind.HOST and answer is not None:
         if not answer.selection.selected:
-            return Said()
+            return AnswerSet()
         ttl = answer.selection.host.ttl_of(question.rrtype)
-        return Said({f"TTL {ttl}", *(each.target.address for each in answer.selection.selected)})
+        return AnswerSet(
+            {f"TTL {ttl}", *(each.target.address for each in answer.selection.selected)}
+        )
     packet = encoded(question.name, question.rrtype, 0)
     reply = respond(packet, snapshot, Asker(Transport.TCP), rotation=lambda _name, _rrtype: 0)
     parsed = None if reply is None else read_reply(reply, question.rrtype)
-    return NO_ANSWER if parsed is None else said(parsed, question)
+    return NO_ANSWER if parsed is None else answer_set(parsed, question)
 
 
-def said(reply: Reply, question: Question) -> Said:
+def answer_set(reply: Reply, question: Question) -> AnswerSet:
     """Convert a reply into a set of readable strings for comparison."""
     if reply.rcode != NOERROR:
         return frozenset({RCODE_MNEMONICS.get(reply.rcode, f"RCODE {reply.rcode}")})
@@ -129,8 +131,10 @@ def said(reply: Reply, question: Question) -> Said:
     texts = {f"TTL {ttl}" for _, ttl in answers}
     texts |= {text for rdata, _ in records(reply, RRSIG, question.name) if (text := _bogus(rdata))}
     if question.rrtype == SOA:
-        return Said({"the zone", *map(_settings, answers), *texts} if answers else {"no such zone"})
-    return Said({_text(question, rdata) for rdata, _ in answers} | texts)
+        return AnswerSet(
+            {"the zone", *map(_settings, answers), *texts} if answers else {"no such zone"}
+        )
+    return AnswerSet({_text(question, rdata) for rdata, _ in answers} | texts)
 
 
 def _settings(soa: tuple[bytes, int]) -> str:
@@ -163,18 +167,21 @@ def _text(question: Question, rdata: bytes) -> str:
     return text if (kind, rrtype) == (Kind.DOMAIN, MX) else f"{type_text(rrtype)} {text}"
 
 
-def is_refusal(said: Said) -> bool:
+def is_refusal(answer_set: AnswerSet) -> bool:
     """Return whether an answer is a single string, which is how an error RCODE appears."""
-    return len(said) == 1 and said != NO_ANSWER
+    return len(answer_set) == 1 and answer_set != NO_ANSWER
 
 
-def in_words(here: Said, there: Said) -> tuple[str, str]:
+def in_words(here: AnswerSet, there: AnswerSet) -> tuple[str, str]:
     """Return the texts that show the operator the local and the peer's differing answer."""
-    first = [{text for text in said if not text.startswith(_DETAILS)} for said in (here, there)]
+    first = [
+        {text for text in answer_set if not text.startswith(_DETAILS)}
+        for answer_set in (here, there)
+    ]
     if first[0] == first[1]:
         first = [set(here - there), set(there - here)]
     shared = first[0] & first[1]
-    if len(shared) > _MOST_SHOWN:
+    if len(shared) > _MAX_SHOWN:
         words = [[*sorted(each - shared), f"{len(shared)} in common"] for each in first]
     else:
         words = [sorted(each) for each in first]
@@ -182,36 +189,36 @@ def in_words(here: Said, there: Said) -> tuple[str, str]:
     return one, other
 
 
-async def silence(where: Endpoint, asked: Iterable[Question], *, over_tcp: bool) -> str | None:
-    """Send the first query of `asked` to a peer; return None if it replies, else the error."""
-    first = next(iter(asked), _ANYTHING)
-    if await ask_server(where, first.name, first.rrtype, over_tcp=over_tcp) is not None:
+async def silence(where: Endpoint, queries: Iterable[Question], *, over_tcp: bool) -> str | None:
+    """Send the first query of `queries` to a peer; return None if it replies, else the error."""
+    first = next(iter(queries), _ANYTHING)
+    if await query_server(where, first.name, first.rrtype, over_tcp=over_tcp) is not None:
         return None
     question = encoded(first.name, first.rrtype, 0)
     why = await what_fails(question, where, _LAST_SECONDS, over_tcp=over_tcp)
-    trouble = f"no response over {'TCP' if over_tcp else 'UDP'}"
-    return trouble if why is None else f"{trouble}: {why}"
+    error_text = f"no response over {'TCP' if over_tcp else 'UDP'}"
+    return error_text if why is None else f"{error_text}: {why}"
 
 
-async def said_there(
-    where: Endpoint, asked: Collection[Question], snapshot: Snapshot
-) -> dict[Question, Said]:
+async def peer_answers(
+    where: Endpoint, queries: Collection[Question], snapshot: Snapshot
+) -> dict[Question, AnswerSet]:
     """Query a peer, and return its answers as sets of strings for comparison with ours."""
     at_once = asyncio.Semaphore(_AT_ONCE)
 
-    async def ask(question: Question) -> Said:
+    async def ask(question: Question) -> AnswerSet:
         kind, name, rrtype = question
         ours = snapshot.answers.get((name, rrtype)) if kind is Kind.HOST else None
         is_partial = ours is not None and rotation.is_partial(ours)
         async with at_once:
             if is_partial and (listing := await rotation.listed(where, name, rrtype)) is not None:
                 ttl, addresses = listing
-                return Said({f"TTL {ttl}", *addresses} if addresses else ())
-            reply = await ask_server(where, name, rrtype, dnssec_ok=kind is Kind.KEY)
+                return AnswerSet({f"TTL {ttl}", *addresses} if addresses else ())
+            reply = await query_server(where, name, rrtype, dnssec_ok=kind is Kind.KEY)
             if reply is None:
                 return NO_ANSWER
             if ours is not None and is_partial and records(reply, rrtype, name):
-                return said(reply, question) | await rotation.sampled(where, rrtype, ours)
-            return said(reply, question)
+                return answer_set(reply, question) | await rotation.sampled(where, rrtype, ours)
+            return answer_set(reply, question)
 
-    return dict(zip(asked, await asyncio.gather(*map(ask, asked)), strict=True))
+    return dict(zip(queries, await asyncio.gather(*map(ask, queries)), strict=True))

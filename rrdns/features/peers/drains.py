@@ -205,11 +205,11 @@ async def _lock(servers: Iterable[_Server], request: Message) -> None:
     waiting = sorted((each for each in servers if not each.error), key=lambda each: each.instance)
     has_first = False
     while waiting:
-        asked = waiting if has_first else waiting[:1]
-        await _send(asked, request)
-        has_first = has_first or bool(asked[0].reply.get("locked"))
+        servers_to_query = waiting if has_first else waiting[:1]
+        await _send(servers_to_query, request)
+        has_first = has_first or bool(servers_to_query[0].reply.get("locked"))
         waiting = [each for each in waiting if not each.error and not each.reply.get("locked")]
-        if any(each in waiting for each in asked):
+        if any(each in waiting for each in servers_to_query):
             if time.monotonic() >= until:
                 raise RefusedError(f"another drain is in progress on {waiting[0].name}: try again")
             await asyncio.sleep(_RETRY_SECONDS)

@@ -9,7 +9,7 @@ from functools import partial
 from rrdns.dns.message import Reply
 from rrdns.dns.options import Asker
 from rrdns.dns.query import Query
-from rrdns.dns.responder import say
+from rrdns.dns.responder import encode_response
 from rrdns.dns.tsig import Chain, check, refuse
 from rrdns.features.peers.local_drains import LocalDrains
 from rrdns.features.peers.protocol import Message, PeerError, decode_request, encode_reply, tsig_key
@@ -42,13 +42,13 @@ class PeerListener:
         """
         secret, snapshot = self._publisher.config.peer_secret, self._publisher.table.snapshot
         if secret is None:
-            return say(query, Reply(REFUSED), snapshot, asker)
+            return encode_response(query, Reply(REFUSED), snapshot, asker)
         key, now = tsig_key(secret), int(time.time())
         checked = check(packet, query.tsig_at, {key.name: key}, now)
         if checked is None:
-            return say(query, Reply(FORMERR), snapshot, asker)
+            return encode_response(query, Reply(FORMERR), snapshot, asker)
         if checked.error or checked.chain is None:
-            return refuse(say(query, Reply(NOTAUTH), snapshot, asker), checked, now)
+            return refuse(encode_response(query, Reply(NOTAUTH), snapshot, asker), checked, now)
         return partial(self._start, query, asker, checked.chain)
 
     def _start(
@@ -58,7 +58,7 @@ class PeerListener:
             result = await self._carry_out(query)
             result["ticket"] = self._tickets.issue(time.monotonic())
             snapshot = self._publisher.table.snapshot
-            message = say(query, encode_reply(result), snapshot, asker, chain.octets)
+            message = encode_response(query, encode_reply(result), snapshot, asker, chain.octets)
             send(chain.sign(message, int(time.time())))
 
         self._loop.call_soon_threadsafe(lambda: self.tasks.start(reply(), "peer-request"))

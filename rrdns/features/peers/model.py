@@ -6,7 +6,7 @@ from typing import NamedTuple
 from rrdns.model.settings import Endpoint
 
 
-class OtherState(StrEnum):
+class PeerState(StrEnum):
     """The state of a peer; the values appear in metrics and the API."""
 
     SAME = "same"
@@ -32,14 +32,14 @@ class Difference(NamedTuple):
     there: str
 
 
-class OtherServer(NamedTuple):
+class PeerStatus(NamedTuple):
     """A peer and its state, which it entered at `since` (unix seconds).
 
     `trouble` says why the peer counts as not responding, and `about` summarizes the differences.
     """
 
     endpoint: Endpoint
-    state: OtherState
+    state: PeerState
     since: float
     differences: tuple[Difference, ...] = ()
     trouble: str | None = None

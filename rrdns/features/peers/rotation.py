@@ -19,7 +19,7 @@ from rrdns.dns.client.exchange import encoded, exchange
 from rrdns.dns.client.replies import read_reply, records
 from rrdns.dns.query import FLAGS_SELF_CHECK
 from rrdns.model.hosts import Policy
-from rrdns.model.names import MAX_NAME_OCTETS, Name
+from rrdns.model.names import MAX_NAME_BYTES, Name
 from rrdns.model.rrtypes import CLASS_CH, TXT
 from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import HostAnswer
@@ -47,7 +47,7 @@ def is_partial(answer: HostAnswer) -> bool:
 async def listed(where: Endpoint, host: Name, rrtype: int) -> tuple[int, set[str]] | None:
     """Return the TTL and the addresses that a server lists for a host; None if it lists none."""
     name = rotation_name(host, rrtype)
-    if len(name) > MAX_NAME_OCTETS:
+    if len(name) > MAX_NAME_BYTES:
         return None
     header = struct.pack("!6H", secrets.randbits(16), 0, 1, 0, 0, 0)
     reply = await exchange(header + name + struct.pack("!2H", TXT, CLASS_CH), where, _QUERY_SECONDS)

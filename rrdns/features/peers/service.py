@@ -15,18 +15,18 @@ from rrdns.dns.client.own_addresses import ONLY_THIS_ONE, is_this_one
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
     Question,
+    local_answer,
+    peer_answers,
     questions,
-    said_here,
-    said_there,
     silence,
 )
 from rrdns.features.peers.drains import Drains
 from rrdns.features.peers.listener import PeerListener
 from rrdns.features.peers.local_drains import LocalDrains
-from rrdns.features.peers.model import Kind, OtherServer, OtherState
-from rrdns.features.peers.store import Opened, OthersFile
+from rrdns.features.peers.model import Kind, PeerState, PeerStatus
+from rrdns.features.peers.store import Opened, PeersFile
 from rrdns.features.peers.tickets import Tickets
-from rrdns.features.peers.watch import Open, OtherWatch
+from rrdns.features.peers.watch import OpenDifference, PeerWatch
 from rrdns.health.combined import noticing_seconds
 from rrdns.model.settings import Config, Endpoint
 from rrdns.selection.overrides import OverrideResult
@@ -59,7 +59,7 @@ _SAMPLING_SECONDS = 15.0
 _FOLLOW_SECONDS = 0.2
 # Each round queries this many domains, plus as many recently changed ones.
 _SAMPLES = 10
-_MOST_HOSTS = 20
+_MAX_HOSTS = 20
 _SHOWN = 3
 
 
@@ -73,7 +73,7 @@ def create(context: Context) -> "Peers":
     return Peers(context, take_over)
 
 
-class Others(Component):
+class PeerMonitor(Component):
     """Owns the state of the configured peers.
 
     - `take_over`: called when a peer stops responding.
@@ -84,15 +84,15 @@ class Others(Component):
         self,
         publisher: Publisher,
         take_over: Callable[[], None] = lambda: None,
-        open_file: Callable[[], OthersFile | None] = lambda: None,
+        open_file: Callable[[], PeersFile | None] = lambda: None,
     ) -> None:
         self._publisher = publisher
         self._take_over = take_over
         self._open_file = open_file
         self._saver: Saver[Opened] | None = None
-        self._kept: dict[str, Sequence[Open]] = {}
+        self._kept: dict[str, Sequence[OpenDifference]] = {}
         self._servers: tuple[Endpoint, ...] = ()
-        self._watches: dict[Endpoint, OtherWatch] = {}
+        self._watches: dict[Endpoint, PeerWatch] = {}
         self._tasks: list[asyncio.Task[None]] = []
         # Set to query all peers immediately.
         self._woken = asyncio.Event()
@@ -134,7 +134,7 @@ class Others(Component):
             # from the peer without changing the address.
             _log.warning("event=config_problem other_servers: %s", ONLY_THIS_ONE)
         self._tasks = [
-            asyncio.create_task(self._keep_looking(server, watch), name="other-server")
+            asyncio.create_task(self._poll_forever(server, watch), name="other-server")
             for server, watch in self._watches.items()
         ]
 
@@ -145,12 +145,12 @@ class Others(Component):
     def _watch(
         self,
         server: Endpoint,
-        patience: Callable[[Open], float],
-        opened: Iterable[Open] = (),
-    ) -> OtherWatch:
-        return OtherWatch(server, lambda: self._publisher.table.snapshot, patience, opened)
+        patience: Callable[[OpenDifference], float],
+        opened: Iterable[OpenDifference] = (),
+    ) -> PeerWatch:
+        return PeerWatch(server, lambda: self._publisher.table.snapshot, patience, opened)
 
-    def _opened_before(self, server: Endpoint) -> Iterable[Open]:
+    def _opened_before(self, server: Endpoint) -> Iterable[OpenDifference]:
         """Return the differences saved before the restart, with times on the monotonic clock."""
         for each in self._kept.pop(str(server), ()):
             # Never use a negative age, in case the system clock was set back.
@@ -164,7 +164,7 @@ class Others(Component):
         }
 
     @property
-    def states(self) -> tuple[OtherServer, ...]:
+    def states(self) -> tuple[PeerStatus, ...]:
         """The confirmed state of each peer, in the order of the configuration."""
         return tuple(watch.state for watch in self._watches.values() if watch.state is not None)
 
@@ -172,15 +172,15 @@ class Others(Component):
         """Query the peers immediately after an override or a reload."""
         sha256 = self._publisher.config.sha256
         if sha256 != self._sha256 and self._watches:
-            asked = frozenset(questions(now.snapshot, ()))
+            queries = frozenset(questions(now.snapshot, ()))
             former = questions(before.snapshot, ())
-            self._gone = tuple(each for each in former if each not in asked)
+            self._gone = tuple(each for each in former if each not in queries)
         if sha256 != self._sha256 or before.snapshot.overrides != now.snapshot.overrides:
             self._sha256 = sha256
             self._woken.set()
             self._woken = asyncio.Event()
 
-    async def _keep_looking(self, server: Endpoint, watch: OtherWatch) -> None:
+    async def _poll_forever(self, server: Endpoint, watch: PeerWatch) -> None:
         round_at = 0.0
         while True:
             woken, before, opened = self._woken, watch.state, watch.opened
@@ -188,18 +188,18 @@ class Others(Component):
                 if time.monotonic() >= round_at:
                     began = time.monotonic()
                     round_at = began + _ROUND_SECONDS
-                    await watch.look(_random_samples(), self._gone)
+                    await watch.compare(_random_samples(), self._gone)
                     ended = time.monotonic()
                     round_at = max(round_at, ended + _PAUSES * (ended - began))
                 elif watch.is_well:
-                    await watch.look_for_life()
+                    await watch.check_liveness()
                 else:
-                    await watch.look_again()
+                    await watch.recheck()
             except Exception:
                 _log.exception("event=other_server_failed server=%s", server)
             if self._saver is not None and watch.opened != opened:
                 self._saver.note_change()
-            _tell(before, watch.state)
+            _log_state(before, watch.state)
             if _is_silent(watch.state) and not _is_silent(before):
                 self._take_over()
             pause = _AGAIN_SECONDS if watch.is_sure else _CONFIRM_SECONDS
@@ -211,7 +211,7 @@ class Others(Component):
                 # succession.
                 await asyncio.sleep(_CONFIRM_SECONDS)
 
-    def _patience(self, found: Open) -> float:
+    def _patience(self, found: OpenDifference) -> float:
         """Return for how many seconds two answers may differ without anything being wrong."""
         config, kind = self._publisher.config, found.question.kind
         seconds = [_CONFIRM_SECONDS]
@@ -223,7 +223,7 @@ class Others(Component):
                 seconds.append(_TRANSFER_SECONDS)
         return max(seconds)
 
-    def _verdict_seconds(self, found: Open) -> float:
+    def _verdict_seconds(self, found: OpenDifference) -> float:
         """Return how many seconds a peer's health checks may lag for the addresses that differ.
 
         Returns 0 if health states cannot explain the difference, because an address is unknown or
@@ -241,7 +241,7 @@ class Others(Component):
         known = differing <= lapses.keys()
         return max(map(lapses.__getitem__, differing), default=0.0) if known else 0.0
 
-    async def compare(self, servers: Sequence[Endpoint]) -> list[OtherServer]:
+    async def compare(self, servers: Sequence[Endpoint]) -> list[PeerStatus]:
         """Query the given or the configured peers now, and return the confirmed results.
 
         Raises ValueError if there are no peers.
@@ -254,17 +254,17 @@ class Others(Component):
             )
         return await asyncio.gather(*map(self._compare, found))
 
-    async def _compare(self, server: Endpoint) -> OtherServer:
-        def patience(found: Open) -> float:
+    async def _compare(self, server: Endpoint) -> PeerStatus:
+        def patience(found: OpenDifference) -> float:
             return min(self._patience(found), _COMMAND_PATIENCE_SECONDS)
 
         watch = self._watch(server, patience)
-        await watch.look(_random_samples(), self._gone)
+        await watch.compare(_random_samples(), self._gone)
         # Set a deadline, because flapping nodes keep producing new differences.
         until = time.monotonic() + _COMMAND_SECONDS
         while watch.state is None or (not watch.is_sure and time.monotonic() < until):
             await asyncio.sleep(_CONFIRM_SECONDS)
-            await watch.look_again()
+            await watch.recheck()
         return watch.state
 
     async def after(self, done: OverrideResult, *, is_shared: bool = False) -> OverrideResult:
@@ -279,10 +279,12 @@ class Others(Component):
             return done
         if not self._watches:
             return replace(done, name_servers=name_servers(self._publisher.config))
-        asked = self._hosts_of({change.place[0] for change in done.changes})
+        queries = self._hosts_of({change.place[0] for change in done.changes})
         until = time.monotonic() + (_OVERRIDE_SECONDS if is_shared else 0.0)
         while True:
-            found = await asyncio.gather(*(self._is_unlike(each, asked) for each in self._watches))
+            found = await asyncio.gather(
+                *(self._is_unlike(each, queries) for each in self._watches)
+            )
             unlike = tuple(each for each in found if each is not None)
             if not unlike or time.monotonic() >= until:
                 return replace(done, unlike=unlike)
@@ -297,42 +299,42 @@ class Others(Component):
 
     def _hosts_of(self, nodes: Collection[str]) -> dict[Question, frozenset[str]]:
         """Return the queries for some hosts that use these nodes, with the nodes' addresses."""
-        asked: dict[Question, frozenset[str]] = {}
+        queries: dict[Question, frozenset[str]] = {}
         for (name, rrtype), answer in self._publisher.table.snapshot.answers.items():
             members = (each.member for each in answer.selection.choices)
             own = frozenset(each.target.address for each in members if each.node in nodes)
-            if own and len(asked) < _MOST_HOSTS:
-                asked[Question(Kind.HOST, name, rrtype)] = own
-        return asked
+            if own and len(queries) < _MAX_HOSTS:
+                queries[Question(Kind.HOST, name, rrtype)] = own
+        return queries
 
     async def _is_unlike(
-        self, server: Endpoint, asked: Mapping[Question, frozenset[str]]
-    ) -> OtherServer | None:
+        self, server: Endpoint, queries: Mapping[Question, frozenset[str]]
+    ) -> PeerStatus | None:
         snapshot = self._publisher.table.snapshot
         try:
             # Use a short timeout for the first reply. Then extend it, because the comparison may
             # need many round trips.
             async with asyncio.timeout(_OVERRIDE_SECONDS) as timeout:
-                if await silence(server, asked, over_tcp=False) is not None:
-                    return OtherServer(server, OtherState.SILENT, time.time())
+                if await silence(server, queries, over_tcp=False) is not None:
+                    return PeerStatus(server, PeerState.SILENT, time.time())
                 timeout.reschedule(asyncio.get_running_loop().time() + _SAMPLING_SECONDS)
-                there = await said_there(server, asked, snapshot)
+                there = await peer_answers(server, queries, snapshot)
         except TimeoutError:
-            return OtherServer(server, OtherState.SILENT, time.time())
+            return PeerStatus(server, PeerState.SILENT, time.time())
         if NO_ANSWER in there.values():
-            return OtherServer(server, OtherState.SILENT, time.time())
+            return PeerStatus(server, PeerState.SILENT, time.time())
         unlike = any(
-            (said_here(snapshot, question) ^ there[question]) & own
-            for question, own in asked.items()
+            (local_answer(snapshot, question) ^ there[question]) & own
+            for question, own in queries.items()
         )
-        return OtherServer(server, OtherState.DIFFERS, time.time()) if unlike else None
+        return PeerStatus(server, PeerState.DIFFERS, time.time()) if unlike else None
 
 
-class Peers(Others):
+class Peers(PeerMonitor):
     """The feature's component: compares answers, and exchanges drains with the peers."""
 
     def __init__(self, context: Context, take_over: Callable[[], None]) -> None:
-        open_file = partial(context.state_directory.file, OthersFile)
+        open_file = partial(context.state_directory.file, PeersFile)
         super().__init__(context.publisher, take_over, open_file)
         self._answers = context.answers
         self._tickets = Tickets(secrets.token_hex(16))
@@ -346,30 +348,30 @@ class Peers(Others):
         await super().start(stack)
         listener = PeerListener(self._publisher, self._local, self._tickets)
         stack.callback(listener.tasks.cancel)
-        stack.callback(self._answers.tell_peer_requests, None)
-        self._answers.tell_peer_requests(listener.receive)
+        stack.callback(self._answers.set_peer_handler, None)
+        self._answers.set_peer_handler(listener.receive)
 
 
 def _random_samples() -> list[float]:
     return [random.random() for _ in range(_SAMPLES)]  # noqa: S311 - any domain will do
 
 
-def _is_silent(server: OtherServer | None) -> bool:
-    return server is not None and server.state is OtherState.SILENT
+def _is_silent(server: PeerStatus | None) -> bool:
+    return server is not None and server.state is PeerState.SILENT
 
 
-def _tell(before: OtherServer | None, now: OtherServer | None) -> None:
+def _log_state(before: PeerStatus | None, now: PeerStatus | None) -> None:
     """Log a peer's state if it has changed."""
     if now is None:
         return
     if before is not None and before.state is now.state and {*now.about} <= {*before.about}:
         return
     words = f"event=other_server server={now.endpoint} state={now.state}"
-    if now.state is OtherState.SAME:
+    if now.state is PeerState.SAME:
         if before is not None:
             _log.info("%s", words)
     else:
         shown = now.differences[:_SHOWN]
-        told = (f"{each.name}: here {each.here}, there {each.there}" for each in shown)
-        why = now.trouble or "; ".join(told)
+        lines = (f"{each.name}: here {each.here}, there {each.there}" for each in shown)
+        why = now.trouble or "; ".join(lines)
         _log.warning("%s differences=%d: %s", words, len(now.differences), why)

@@ -4,17 +4,17 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from rrdns.features.peers.comparison import Question, Said
+from rrdns.features.peers.comparison import AnswerSet, Question
 from rrdns.features.peers.model import Kind
-from rrdns.features.peers.watch import Open
+from rrdns.features.peers.watch import OpenDifference
 from rrdns.model.names import from_text, to_text
 from rrdns.store.json_files import restored, write_json
 
 # The current differences, keyed by the peer's address as text.
-Opened = Mapping[str, Sequence[Open]]
+Opened = Mapping[str, Sequence[OpenDifference]]
 
 
-class OthersFile:
+class PeersFile:
     """The file others.json of a state directory; its times are unix seconds."""
 
     def __init__(self, directory: Path) -> None:
@@ -36,9 +36,11 @@ class OthersFile:
 
 
 def _opened(found: Mapping[str, Any]) -> Opened:
-    opened: dict[str, list[Open]] = {}
+    opened: dict[str, list[OpenDifference]] = {}
     for server, kind, name, rrtype, since, here, there in found["differ"]:
         question = Question(Kind(kind), from_text(name), int(rrtype))
-        each = Open(question, Said(map(str, here)), Said(map(str, there)), float(since))
+        each = OpenDifference(
+            question, AnswerSet(map(str, here)), AnswerSet(map(str, there)), float(since)
+        )
         opened.setdefault(str(server), []).append(each)
     return opened

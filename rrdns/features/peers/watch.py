@@ -9,25 +9,25 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from rrdns.features.peers.comparison import (
+    AnswerSet,
     Question,
-    Said,
     in_words,
     is_refusal,
+    local_answer,
+    peer_answers,
     questions,
-    said_here,
-    said_there,
     silence,
 )
-from rrdns.features.peers.model import Difference, Kind, OtherServer, OtherState
+from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
 from rrdns.model.names import Name, suffix_offsets, to_text
 from rrdns.model.settings import Endpoint
 from rrdns.model.snapshot import Snapshot
 
 # A peer counts as not responding after this many failed rounds, so that a restart is tolerated.
-_SILENT_LOOKS: Final = 2
+_SILENT_POLLS: Final = 2
 
 
-class Open(NamedTuple):
+class OpenDifference(NamedTuple):
     """A difference in the answers to one query, first seen at `since` (monotonic time).
 
     `here` and `there` hold the strings that only this server or only the peer returned. Strings
@@ -35,8 +35,8 @@ class Open(NamedTuple):
     """
 
     question: Question
-    here: Said
-    there: Said
+    here: AnswerSet
+    there: AnswerSet
     since: float
 
     @property
@@ -50,7 +50,7 @@ class Open(NamedTuple):
         return texts if texts and are_addresses else (f"{kind}s",)
 
 
-class OtherWatch:
+class PeerWatch:
     """Compares one peer with this server; `state` is None until there is a first result.
 
     - `snapshot`: returns the data that this server currently serves.
@@ -62,10 +62,10 @@ class OtherWatch:
         self,
         endpoint: Endpoint,
         snapshot: Callable[[], Snapshot],
-        patience: Callable[[Open], float],
-        opened: Iterable[Open] = (),
+        patience: Callable[[OpenDifference], float],
+        opened: Iterable[OpenDifference] = (),
     ) -> None:
-        self.state: OtherServer | None = None
+        self.state: PeerStatus | None = None
         self._endpoint = endpoint
         self._snapshot = snapshot
         self._patience = patience
@@ -83,81 +83,81 @@ class OtherWatch:
     def is_sure(self) -> bool:
         """Whether the last round is conclusive: no failure or difference awaits confirmation."""
         if self._failures:
-            return self._failures >= _SILENT_LOOKS
+            return self._failures >= _SILENT_POLLS
         return not self._has_unconfirmed
 
-    async def look(self, random_samples: Sequence[float], gone: Iterable[Question] = ()) -> None:
+    async def compare(self, random_samples: Sequence[float], gone: Iterable[Question] = ()) -> None:
         """Compare all zones and hosts, and the domains picked by `random_samples` (0 to 1).
 
         `gone` has extra queries for names that were removed from this server.
         """
-        await self._ask((*questions(self._snapshot(), random_samples), *gone))
+        await self._query((*questions(self._snapshot(), random_samples), *gone))
 
-    async def look_for_life(self) -> None:
+    async def check_liveness(self) -> None:
         """Check that the peer responds, and recheck only the known differences."""
-        await self._ask(())
+        await self._query(())
 
-    async def look_again(self) -> None:
+    async def recheck(self) -> None:
         """Recheck the known differences; if there are none, compare zones and hosts."""
-        await self._ask(() if self.opened else questions(self._snapshot(), ()))
+        await self._query(() if self.opened else questions(self._snapshot(), ()))
 
-    async def _ask(self, asked: Iterable[Question]) -> None:
+    async def _query(self, queries: Iterable[Question]) -> None:
         snapshot = self._snapshot()
-        every = dict.fromkeys((*asked, *(each.question for each in self.opened)))
+        every = dict.fromkeys((*queries, *(each.question for each in self.opened)))
         for over_tcp in (False, True):
-            trouble = await silence(self._endpoint, every, over_tcp=over_tcp)
-            if trouble is not None:
+            error_text = await silence(self._endpoint, every, over_tcp=over_tcp)
+            if error_text is not None:
                 self._failures += 1
-                if self._failures >= _SILENT_LOOKS:
-                    self._set_state(OtherState.SILENT, trouble=trouble)
+                if self._failures >= _SILENT_POLLS:
+                    self._set_state(PeerState.SILENT, trouble=error_text)
                 return
-        answers = await said_there(self._endpoint, every, snapshot)
+        answers = await peer_answers(self._endpoint, every, snapshot)
         self._failures = 0
         # Take a new snapshot: the local answers may have changed while the peer was queried.
         snapshot, now = self._snapshot(), time.monotonic()
-        opened: list[Open] = []
-        unlike: list[Open] = []
+        opened: list[OpenDifference] = []
+        unlike: list[OpenDifference] = []
         for question, there in answers.items():
-            here = said_here(snapshot, question)
+            here = local_answer(snapshot, question)
             if here != there:
-                unlike.append(Open(question, here, there, now))
+                unlike.append(OpenDifference(question, here, there, now))
                 before = [each for each in self.opened if each.question == question]
                 opened += _followed(before, unlike[-1])
         self.opened = tuple(opened)
         settled = [each for each in opened if now - each.since >= self._patience(each)]
         self._has_unconfirmed = len(settled) < len(opened)
-        asked = {each.question for each in settled}
-        reported = list(_without_redundant(each for each in unlike if each.question in asked))
-        asked = {each.question for each in reported}
+        queries = {each.question for each in settled}
+        reported = list(_without_redundant(each for each in unlike if each.question in queries))
+        queries = {each.question for each in reported}
         self._set_state(
-            OtherState.DIFFERS if reported else OtherState.SAME,
+            PeerState.DIFFERS if reported else PeerState.SAME,
             tuple(map(_difference, reported)),
-            sorted({about for each in settled if each.question in asked for about in each.about}),
+            sorted({about for each in settled if each.question in queries for about in each.about}),
         )
 
     def _set_state(
         self,
-        state: OtherState,
+        state: PeerState,
         differences: tuple[Difference, ...] = (),
         about: Iterable[str] = (),
         trouble: str | None = None,
     ) -> None:
         before = self.state
         since = before.since if before is not None and before.state is state else time.time()
-        self.state = OtherServer(self._endpoint, state, since, differences, trouble, tuple(about))
+        self.state = PeerStatus(self._endpoint, state, since, differences, trouble, tuple(about))
 
 
 def _shown(name: Name) -> str:
     return to_text(name).removesuffix(".")
 
 
-def _difference(whole: Open) -> Difference:
+def _difference(whole: OpenDifference) -> Difference:
     """Convert two differing answers into the form shown to the operator."""
     kind, name, _ = whole.question
     return Difference(kind, _shown(name), *in_words(whole.here, whole.there))
 
 
-def _followed(before: Iterable[Open], whole: Open) -> Iterator[Open]:
+def _followed(before: Iterable[OpenDifference], whole: OpenDifference) -> Iterator[OpenDifference]:
     """Yield the known differences that persist, then any new part of the difference `whole`."""
     here, there = whole.here - whole.there, whole.there - whole.here
     for each in before:
@@ -169,12 +169,12 @@ def _followed(before: Iterable[Open], whole: Open) -> Iterator[Open]:
         yield whole._replace(here=here, there=there)
 
 
-def _without_redundant(found: Iterable[Open]) -> Iterator[Open]:
+def _without_redundant(found: Iterable[OpenDifference]) -> Iterator[OpenDifference]:
     """Drop redundant differences: if a server refuses a zone, skip the names below it."""
-    refused: set[tuple[Name, Said]] = set()
+    refused: set[tuple[Name, AnswerSet]] = set()
     for each in found:
         name, answers = each.question.name, (each.here, each.there)
-        above = {(name[offset:], said) for offset in suffix_offsets(name) for said in answers}
+        above = {(name[offset:], answer) for offset in suffix_offsets(name) for answer in answers}
         if refused.isdisjoint(above):
             yield each
-        refused.update((name, said) for said in answers if is_refusal(said))
+        refused.update((name, answer) for answer in answers if is_refusal(answer))

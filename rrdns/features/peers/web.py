@@ -6,7 +6,7 @@ from typing import Any
 
 from rrdns.config.document import Scalar
 from rrdns.config.scalars import resolver
-from rrdns.features.peers.model import OtherServer, OtherState
+from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.settings import Endpoint
 from rrdns.web.html_table import html_table, state_html
 from rrdns.web.metric_family import Family, Rows, Scrape
@@ -17,7 +17,7 @@ _SHOWN = 20
 _STATE_TEXTS = {"same": "in sync", "differs": "out of sync", "silent": "not responding"}
 
 
-def document(server: OtherServer) -> Document:
+def document(server: PeerStatus) -> Document:
     """Return the JSON entry of one peer."""
     return {
         "address": server.endpoint.address,
@@ -48,7 +48,7 @@ def table(entries: Sequence[Document]) -> Iterator[str]:
 
 def _rows(entry: Document) -> Iterator[Sequence[str]]:
     server = escape(str(Endpoint(entry["address"], entry["port"])))
-    colour = "up" if entry["state"] == OtherState.SAME else "down"
+    colour = "up" if entry["state"] == PeerState.SAME else "down"
     state = state_html(colour, _STATE_TEXTS[entry["state"]])
     differences = entry["differences"][:_SHOWN] or [
         {"name": "", "here": "", "there": entry["trouble"] or ""}
@@ -59,7 +59,7 @@ def _rows(entry: Document) -> Iterator[Sequence[str]]:
 
 def _states(scrape: Scrape) -> Rows:
     for server in scrape.view.others:
-        for state in OtherState:
+        for state in PeerState:
             yield (str(server.endpoint), str(state)), server.state is state
 
 

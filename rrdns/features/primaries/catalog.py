@@ -75,9 +75,9 @@ def divided(
         contested |= seen & names
         seen |= names
     for name in contested:
-        keeper = _keeper(name, listings, members)
+        owning_catalog = _owning_catalog(name, listings, members)
         for catalog, names in assigned.items():
-            if catalog != keeper:
+            if catalog != owning_catalog:
                 names.discard(name)
     return assigned
 
@@ -98,16 +98,16 @@ def moved(
     }
 
 
-def _keeper(
+def _owning_catalog(
     name: Name, listings: Mapping[Name, Listing], members: Mapping[Name, Collection[Name]]
 ) -> Name:
     having = [catalog for catalog, listing in listings.items() if name in listing.labels]
-    keeper = next((each for each in having if name in members.get(each, ())), having[0])
+    owning_catalog = next((each for each in having if name in members.get(each, ())), having[0])
     # Follow the chain of ownership changes. The loop is bounded, because misconfigured catalogs can
     # hand a zone to each other in a cycle.
     for _ in having:
-        heir = listings[keeper].heirs.get(name)
+        heir = listings[owning_catalog].heirs.get(name)
         if heir not in having:
             break
-        keeper = heir
-    return keeper
+        owning_catalog = heir
+    return owning_catalog

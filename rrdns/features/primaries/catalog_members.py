@@ -46,7 +46,7 @@ def fitting(
     return frozenset(members).difference(refused)
 
 
-def tell_of_kept(
+def log_ignored_zones(
     feed: PrimarySource, listing: Listing, lists: Mapping[Name, Collection[Name]]
 ) -> None:
     """Log the listed zones that are ignored because another catalog owns them.
@@ -55,10 +55,10 @@ def tell_of_kept(
     """
     own = lists[feed.catalog or b""]
     kept = (name for name in listing.labels if name not in own and name not in listing.heirs)
-    keepers = ((name, next(each for each in lists if name in lists[each])) for name in kept)
+    owners = ((name, next(each for each in lists if name in lists[each])) for name in kept)
     _log_refused(
         feed,
-        (f"{to_text(name)} comes from {to_text(other)} already" for name, other in keepers),
+        (f"{to_text(name)} comes from {to_text(other)} already" for name, other in owners),
     )
 
 

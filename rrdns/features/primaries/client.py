@@ -25,7 +25,7 @@ _CONNECT_SECONDS = 5.0
 _SILENCE_SECONDS = 10.0
 # Limit of the stream reader. asyncio buffers up to twice this much unprocessed data, enough for a
 # zone of a million records.
-_AHEAD_OCTETS = 16 << 20
+_AHEAD_BYTES = 16 << 20
 # IXFR failures that an AXFR would run into as well, so no fallback is attempted.
 _LASTING = frozenset({Fault.UNREACHABLE, Fault.KEY, Fault.SERIAL})
 # If a primary's IXFR times out but its AXFR works, use only AXFR for this long.
@@ -33,7 +33,7 @@ _WHOLE_SECONDS = 3600.0
 
 
 @dataclass(frozen=True, slots=True)
-class Fetched:
+class TransferResult:
     """The result of a transfer; `version` is None if the primary has nothing newer.
 
     `kind` is "axfr" or "ixfr". `left_out` describes records that were ignored because they do not
@@ -54,7 +54,7 @@ async def fetch(
     known: Version | None,
     bounds: PrimarySettings,
     mute: MutableMapping[Primary, float] | None = None,
-) -> Fetched:
+) -> TransferResult:
     """Transfer a zone from the first primary that gives a valid response.
 
     `known` is the local version. `mute` records the primaries that ignore IXFR, each with the
@@ -81,29 +81,29 @@ async def _fetch(
     known: Version | None,
     bounds: PrimarySettings,
     mute: MutableMapping[Primary, float],
-) -> Fetched:
+) -> TransferResult:
     got_answer = True
     if known is not None and mute.get(primary, 0.0) <= time.monotonic():
         try:
-            transfer = await _ask(zone, primary, IXFR, known, bounds)
+            transfer = await _query(zone, primary, IXFR, known, bounds)
         except TransferError as error:
             if error.fault in _LASTING:
                 raise
             got_answer = error.fault is not Fault.TIMEOUT
         else:
             return _fetched(transfer, primary)
-    transfer = await _ask(zone, primary, AXFR, known, bounds)
+    transfer = await _query(zone, primary, AXFR, known, bounds)
     if not got_answer:
         mute[primary] = time.monotonic() + _WHOLE_SECONDS
     return _fetched(transfer, primary)
 
 
-def _fetched(found: PrimaryTransfer, primary: Primary) -> Fetched:
+def _fetched(found: PrimaryTransfer, primary: Primary) -> TransferResult:
     kind = "ixfr" if found.is_incremental or found.version is None else "axfr"
-    return Fetched(found.version, kind, primary, found.left_out, found.expires_in)
+    return TransferResult(found.version, kind, primary, found.left_out, found.expires_in)
 
 
-async def _ask(
+async def _query(
     zone: Name, primary: Primary, rrtype: int, known: Version | None, bounds: PrimarySettings
 ) -> PrimaryTransfer:
     """Send one AXFR or IXFR query and read the complete response; raises TransferError."""
@@ -153,7 +153,7 @@ async def _take_rest(
     connection: socket.socket, incoming: PrimaryTransfer, chain: Chain | None
 ) -> None:
     """Read the remaining messages of a transfer into `incoming`."""
-    reader, writer = await asyncio.open_connection(sock=connection, limit=_AHEAD_OCTETS)
+    reader, writer = await asyncio.open_connection(sock=connection, limit=_AHEAD_BYTES)
     try:
         is_over = False
         while not is_over:

@@ -11,7 +11,7 @@ from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySour
 from rrdns.features.secondaries.config import Keys, known_key
 from rrdns.features.whole_zones.overlay import remaining
 from rrdns.model.names import Name, to_text
-from rrdns.model.zones import Profile, Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 # Keys that an item with `primaries` must not have, because they name other lists of domains.
 _OTHERS = ("file", "zone_files")
@@ -129,5 +129,5 @@ def waiting_zones(
     """Yield a placeholder for each zone from a primary, to serve until its first transfer."""
     for feed in feeds:
         contents = remaining({}, profiles[feed.profile].contents, feed.overlay)
-        whole = Whole(feed.profile, feed.name, {})
+        whole = HostedZoneInfo(feed.profile, feed.name, {})
         yield from (Zone(apex, contents, whole) for apex in feed.zones)

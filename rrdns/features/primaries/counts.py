@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from rrdns.features.primaries.model import PrimarySource
 from rrdns.features.primaries.transfers import Fault
-from rrdns.features.primaries.zone_state import PrimaryZone, Standing
+from rrdns.features.primaries.zone_state import PrimaryZone, ZoneStatus
 from rrdns.model.names import Name, to_text
 from rrdns.model.sources import SourceState
 
@@ -15,8 +15,8 @@ class PrimaryCounts:
 
     def __init__(self) -> None:
         # Zone name -> (source name, state). Catalogs are not counted, so their state is None.
-        self._known: dict[Name, tuple[str, Standing | None]] = {}
-        self._counts: dict[str, Counter[Standing]] = {}
+        self._known: dict[Name, tuple[str, ZoneStatus | None]] = {}
+        self._counts: dict[str, Counter[ZoneStatus]] = {}
         self._troubled: dict[str, dict[Name, PrimaryZone]] = {}
         self._failures: dict[str, Counter[str]] = {}
 
@@ -58,7 +58,7 @@ class PrimaryCounts:
 
     def _state(self, source: str, offset: float) -> SourceState:
         counts = self._counts.get(source, Counter())
-        zones = {str(standing): counts[standing] for standing in Standing}
+        zones = {str(standing): counts[standing] for standing in ZoneStatus}
         # Each failure counter must start at 0, or Prometheus's rate() would miss its first
         # increase.
         failures = {str(fault): 0 for fault in Fault} | self._failures.get(source, Counter())
@@ -67,8 +67,8 @@ class PrimaryCounts:
             return SourceState(sum(zones.values()), failures=failures, zones=zones)
         # Report the zone that has been failing longest.
         name, held = next(iter(troubled.items()))
-        trouble = f"{to_text(name)} {held.trouble}"
+        error_text = f"{to_text(name)} {held.trouble}"
         if len(troubled) > 1:
-            trouble = f"{len(troubled)} zones, such as {trouble}"
+            error_text = f"{len(troubled)} zones, such as {error_text}"
         good_at = None if held.octets is None else held.good_at + offset
-        return SourceState(sum(zones.values()), good_at, trouble, failures=failures, zones=zones)
+        return SourceState(sum(zones.values()), good_at, error_text, failures=failures, zones=zones)

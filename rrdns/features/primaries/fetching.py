@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Callable, Coroutine
 
-from rrdns.features.primaries.client import Fetched, fetch
+from rrdns.features.primaries.client import TransferResult, fetch
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.zone_state import PrimaryZone
@@ -14,13 +14,13 @@ from rrdns.process.loop_thread import EventLoopThread
 _AT_ONCE = 10
 # A single zone up to this size is transferred on the main event loop, because that is faster than
 # waking the transfer thread.
-_SMALL_OCTETS = 8192
+_SMALL_BYTES = 8192
 # After the primaries were unreachable, fail their transfers at once for this long instead of
 # letting each zone time out.
 _AWAY_SECONDS = 10.0
 
 
-class AwayError(Exception):
+class PrimariesUnreachableError(Exception):
     """A transfer was skipped because the primaries were unreachable a moment ago."""
 
 
@@ -30,7 +30,7 @@ class PrimaryFetches:
     def __init__(self, on_end: Callable[[], None]) -> None:
         self._on_end = on_end
         self._loop_thread: EventLoopThread | None = None
-        self._under_way = 0
+        self._in_progress = 0
         self._slots = asyncio.Semaphore(_AT_ONCE)
         # For each set of unreachable primaries: when to try them again, and the error. The key is
         # not the source's name, because a reload may give a source different primaries.
@@ -41,7 +41,7 @@ class PrimaryFetches:
     @property
     def is_free(self) -> bool:
         """Whether another transfer can start without waiting."""
-        return self._under_way < _AT_ONCE
+        return self._in_progress < _AT_ONCE
 
     async def stop(self) -> None:
         """Stop the transfer thread and its event loop."""
@@ -57,28 +57,29 @@ class PrimaryFetches:
         name: Name,
         source: PrimarySource,
         held: PrimaryZone,
-        told_by: str | None,
+        notified_by: str | None,
         bounds: PrimarySettings,
-    ) -> Fetched:
+    ) -> TransferResult:
         """Transfer a zone from the primaries of its source.
 
-        `told_by` is the address that sent a NOTIFY for the zone, if any. Raises TransferError, or
-        AwayError without connecting if the primaries were just found unreachable.
+        `notified_by` is the address that sent a NOTIFY for the zone, if any. Raises TransferError,
+        or PrimariesUnreachableError without connecting if the primaries were just found
+        unreachable.
         """
         # Try the sender of the NOTIFY first: it certainly has the new version.
-        primaries = sorted(source.primaries, key=lambda primary: primary.address != told_by)
-        self._under_way += 1
+        primaries = sorted(source.primaries, key=lambda primary: primary.address != notified_by)
+        self._in_progress += 1
         try:
             # Many zones can expire at the same time, so limit the concurrent transfers.
             async with self._slots:
                 until, text = self._away.get(source.primaries, (0.0, ""))
                 if time.monotonic() < until:
-                    raise AwayError(text)
-                asking = self._fetch(name, primaries, held, bounds)
-                if self._under_way == 1 and 0 < len(held.octets or b"") <= _SMALL_OCTETS:
-                    fetched = await asking
+                    raise PrimariesUnreachableError(text)
+                fetching = self._fetch(name, primaries, held, bounds)
+                if self._in_progress == 1 and 0 < len(held.octets or b"") <= _SMALL_BYTES:
+                    fetched = await fetching
                 else:
-                    fetched = await self._on_loop_thread(asking)
+                    fetched = await self._on_loop_thread(fetching)
                 self.is_back(source)
                 return fetched
         except TransferError as error:
@@ -87,17 +88,19 @@ class PrimaryFetches:
                 self._away[source.primaries] = time.monotonic() + pause, str(error)
             raise
         finally:
-            self._under_way -= 1
+            self._in_progress -= 1
             self._on_end()
 
-    async def _on_loop_thread(self, asking: Coroutine[None, None, Fetched]) -> Fetched:
+    async def _on_loop_thread(
+        self, fetching: Coroutine[None, None, TransferResult]
+    ) -> TransferResult:
         if self._loop_thread is None:
             self._loop_thread = EventLoopThread("transfers", lambda _: None)
             await self._loop_thread.start()
-        return await self._loop_thread.run(asking)
+        return await self._loop_thread.run(fetching)
 
     async def _fetch(
         self, name: Name, primaries: list[Primary], held: PrimaryZone, bounds: PrimarySettings
-    ) -> Fetched:
-        known = None if held.begins_anew(time.monotonic()) else held.version
+    ) -> TransferResult:
+        known = None if held.accepts_any_serial(time.monotonic()) else held.version
         return await fetch(name, primaries, known, bounds, self._mute)

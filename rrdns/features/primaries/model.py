@@ -49,7 +49,7 @@ class PrimarySettings:
 
 
 @dataclass(frozen=True, slots=True)
-class WholeState:
+class HostedZoneState:
     """The state of one hosted zone.
 
     - `origin`: the zone's file, or the name of its source of transfers.

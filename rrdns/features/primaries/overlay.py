@@ -7,7 +7,7 @@ from rrdns.features.whole_zones.owner_records import OF_SIGNING, UNSIGNED, soa_o
 from rrdns.features.whole_zones.unsupported_records import answerable
 from rrdns.model.names import Name, Prefix, to_text
 from rrdns.model.rrtypes import NS, type_text
-from rrdns.model.zones import Profile, RRset, Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Profile, RRset, Zone
 
 # Maximum number of omitted RRsets that are reported individually for one zone.
 _MAX_REMARKS = 10
@@ -35,7 +35,7 @@ def fed_zone(
             f"{to_text(owner + apex)} {type_text(rrtype)} of the profile {profile.name} is left"
             " out: the zone has records that conflict with it"
         )
-    whole = Whole(profile.name, feed.name, merged.covered)
+    whole = HostedZoneInfo(profile.name, feed.name, merged.covered)
     return Zone(apex, merged.contents, whole), tuple(remarks)
 
 
@@ -48,7 +48,7 @@ def expired_zone(
     """
     sets = {} if version is None else _by_owner(version)
     contents = remaining(sets, profile.contents, feed.overlay)
-    return Zone(apex, contents, Whole(profile.name, feed.name, {}))
+    return Zone(apex, contents, HostedZoneInfo(profile.name, feed.name, {}))
 
 
 def _by_owner(version: Version) -> dict[Prefix, dict[int, RRset]]:

@@ -3,7 +3,7 @@
 import struct
 
 from rrdns.dns.message import opt_record
-from rrdns.dns.query import HEADER_OCTETS, POINTER, opt_of
+from rrdns.dns.query import HEADER_BYTES, POINTER, opt_of
 from rrdns.features.primaries.versions import Version
 from rrdns.model.names import Name
 from rrdns.model.rrtypes import CLASS_IN, IXFR, SOA
@@ -23,7 +23,7 @@ def request(zone: Name, rrtype: int, ident: int, known: Version | None = None) -
     if rrtype != IXFR or known is None:
         return struct.pack("!6H", ident, 0, 1, 0, 0, 0) + question
     rdata = known.soa.rdatas[0]
-    head = struct.pack("!HHHIH", POINTER << 8 | HEADER_OCTETS, SOA, CLASS_IN, 0, len(rdata))
+    head = struct.pack("!HHHIH", POINTER << 8 | HEADER_BYTES, SOA, CLASS_IN, 0, len(rdata))
     opt = opt_record(_UDP_PAYLOAD, options=_EXPIRE_CODE + b"\0\0")
     return struct.pack("!6H", ident, 0, 1, 0, 1, 1) + question + head + rdata + opt
 

@@ -9,7 +9,7 @@ from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.primaries.zone_state import PrimaryZone
 from rrdns.model.names import Name, to_text
 from rrdns.store.guard import guard
-from rrdns.store.saver import log_trouble
+from rrdns.store.saver import log_write_error
 
 _SAVE_SECONDS = 1.0
 
@@ -57,7 +57,7 @@ class PrimarySaves:
             self._unsaved = {**unsaved, **self._unsaved}
         if write_error != guard(self._file.path).write_error:
             guard(self._file.path).write_error = write_error
-            log_trouble(self._file.path, write_error)
+            log_write_error(self._file.path, write_error)
 
     async def _keep_saving(self) -> None:
         while True:
@@ -87,9 +87,9 @@ def restored(file: PrimariesFile) -> dict[Name, PrimaryZone]:
     """Load the zones saved before a restart, skipping damaged ones."""
     zones: dict[Name, PrimaryZone] = {}
     offset = time.monotonic() - time.time()
-    for name, (good_at, octets) in file.load().items():
+    for name, (good_at, data) in file.load().items():
         try:
-            zones[name] = PrimaryZone.of(octets, min(good_at + offset, time.monotonic()))
+            zones[name] = PrimaryZone.of(data, min(good_at + offset, time.monotonic()))
         except ValueError as error:
             guard(file.path).note_unreadable(ValueError(f"zone {to_text(name)}: {error}"))
     return zones

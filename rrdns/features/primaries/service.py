@@ -16,18 +16,18 @@ from typing import Any
 
 # Import at startup, so that the thread that answers NOTIFY messages does not wait for this import.
 import rrdns.features.secondaries.requests  # noqa: F401
-from rrdns.features.primaries.client import Fetched
+from rrdns.features.primaries.client import TransferResult
 from rrdns.features.primaries.counts import PrimaryCounts
-from rrdns.features.primaries.fetching import AwayError, PrimaryFetches
+from rrdns.features.primaries.fetching import PrimariesUnreachableError, PrimaryFetches
 from rrdns.features.primaries.model import PrimarySource
-from rrdns.features.primaries.notify_log import Ignored
+from rrdns.features.primaries.notify_log import RejectedNotifyLog
 from rrdns.features.primaries.saving import PrimarySaves, restored
 from rrdns.features.primaries.store import PrimariesFile
 from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.versions import Version
 from rrdns.features.primaries.zone_state import PrimaryZone
-from rrdns.features.primaries.zones import NOTHING, PrimaryZones, asks_others, is_answered
-from rrdns.health.schedule import Agenda
+from rrdns.features.primaries.zones import NOTHING, PrimaryZones, is_answered, source_changed
+from rrdns.health.schedule import ProbeSchedule
 from rrdns.model.names import Name, to_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import SourceState
@@ -64,7 +64,7 @@ def create(context: Context) -> "Primaries":
     primaries = context.domains.primaries = Primaries(context.publisher, zones)
     context.serials.left_seconds = zones.left_seconds
     context.domain_lists.completions.append(zones.completed)
-    context.answers.tell_notifies(primaries.notice)
+    context.answers.set_notify_listener(primaries.notice)
     return primaries
 
 
@@ -78,7 +78,7 @@ class Primaries(Component):
         self._saves = PrimarySaves(_file(publisher.config), zones.held)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._feeds: Mapping[Name, PrimarySource] = {}
-        self._agenda: Agenda[Name] = Agenda()
+        self._agenda: ProbeSchedule[Name] = ProbeSchedule()
         self._stirred = asyncio.Event()
         self._fetches = PrimaryFetches(self._stirred.set)
         self._tasks: dict[Name, asyncio.Task[None]] = {}
@@ -86,7 +86,7 @@ class Primaries(Component):
         # zones that still need a refresh because of a NOTIFY.
         self._notified: dict[Name, str] = {}
         self._owed: set[Name] = set()
-        self._ignored = Ignored(lambda zone: zone in self._feeds)
+        self._ignored = RejectedNotifyLog(lambda zone: zone in self._feeds)
         self._entering = asyncio.Lock()
         # The next batch of zone versions to publish, and the reasons for any that are refused.
         self._next: tuple[dict[Name, Version | None], dict[Name, str]] = {}, {}
@@ -124,19 +124,19 @@ class Primaries(Component):
             self._standings.forget(name)
             self._owed.discard(name)
             self._saves.note(name, is_new=True)
-        new = [name for name, feed in feeds.items() if asks_others(self._feeds.get(name), feed)]
-        anew, self.zones.anew = self.zones.anew & feeds.keys(), set()
+        new = [name for name, feed in feeds.items() if source_changed(self._feeds.get(name), feed)]
+        to_refetch, self.zones.to_refetch = self.zones.to_refetch & feeds.keys(), set()
         self._feeds = feeds
         now = time.monotonic()
-        for number, name in enumerate({*new, *anew}):
+        for number, name in enumerate({*new, *to_refetch}):
             held = self.zones.held.get(name, NOTHING)
             self._standings.note(name, feeds[name], held, now)
-            is_new = held.octets is None or name in anew
+            is_new = held.octets is None or name in to_refetch
             # Refresh soon: NOTIFY messages sent while this server was down are lost.
             soon = now + number / _FIRST_PER_SECOND
             due_at = min(soon, max(now, held.due_at(held.good_at)))
             self._agenda.plan(name, now if is_new else due_at)
-        for name in anew:
+        for name in to_refetch:
             self._saves.note(name, is_new=True)
         self._stirred.set()
 
@@ -225,17 +225,17 @@ class Primaries(Component):
 
     async def _refresh(self, name: Name) -> None:
         """Refresh one zone from its primary, and publish the result."""
-        feed, told_by = self._feeds[name], self._notified.pop(name, None)
+        feed, notified_by = self._feeds[name], self._notified.pop(name, None)
         held = self.zones.held.get(name, NOTHING)
         config = self._publisher.config
         if held.is_expired(time.monotonic()) and is_answered(config, name):
             _log.error("event=zone_expired zone=%s source=%s", to_text(name), feed.name)
             await self._put(name, None)
-        if told_by is not None:
+        if notified_by is not None:
             self._owed.add(name)
         try:
-            found = await self._fetches.fetch(name, feed, held, told_by, config.intake)
-        except AwayError as error:
+            found = await self._fetches.fetch(name, feed, held, notified_by, config.intake)
+        except PrimariesUnreachableError as error:
             now, held = time.monotonic(), self.zones.held.get(name, NOTHING)
             self.zones.held[name] = held.failed(str(error), now)
         except TransferError as error:
@@ -247,7 +247,7 @@ class Primaries(Component):
                 await self._take(name, feed, held, found)
 
     async def _take(
-        self, name: Name, feed: PrimarySource, held: PrimaryZone, found: Fetched
+        self, name: Name, feed: PrimarySource, held: PrimaryZone, found: TransferResult
     ) -> None:
         now, version = time.monotonic(), found.version
         if version is None:
@@ -270,9 +270,9 @@ class Primaries(Component):
         self._saves.note(name, is_new=True)
         shown = to_text(name)
         # Hosting panels put their name servers' addresses in every zone; dropping them is harmless.
-        told = [(logging.INFO, text) for text in left_out if text not in held.left_out]
-        told += [(logging.WARNING, text) for text in taken.remarks if text not in held.remarks]
-        for level, text in told:
+        lines = [(logging.INFO, text) for text in left_out if text not in held.left_out]
+        lines += [(logging.WARNING, text) for text in taken.remarks if text not in held.remarks]
+        for level, text in lines:
             _log.log(level, "event=record_left_out zone=%s source=%s: %s", shown, feed.name, text)
         _log.info(
             "event=zone_transferred zone=%s serial=%d kind=%s primary=%s",

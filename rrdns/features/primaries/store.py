@@ -31,7 +31,7 @@ class PrimariesFile:
             if version != _FORMAT:
                 raise ValueError(f"format {version} is not {_FORMAT}")
             rows = database.execute("SELECT name, good_at, octets FROM zones")
-            return {name: (float(good_at), octets) for name, good_at, octets in rows}
+            return {name: (float(good_at), data) for name, good_at, data in rows}
 
     def save(
         self,
@@ -41,7 +41,7 @@ class PrimariesFile:
     ) -> None:
         """Store new versions, update refresh times and delete removed zones. Raises OSError."""
         with transaction(self.path, [_TABLE], _FORMAT) as database:
-            rows = ((name, good_at, octets) for name, (good_at, octets) in new.items())
+            rows = ((name, good_at, data) for name, (good_at, data) in new.items())
             database.executemany("INSERT OR REPLACE INTO zones VALUES (?, ?, ?)", rows)
             times = ((good_at, name) for name, good_at in confirmed.items())
             database.executemany("UPDATE zones SET good_at = ? WHERE name = ?", times)

@@ -8,7 +8,7 @@ import struct
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto
 
-from rrdns.dns.query import HEADER_OCTETS, POINTER, read_name
+from rrdns.dns.query import HEADER_BYTES, POINTER, read_name
 from rrdns.dns.unpacking import unpacked
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.primaries.queries import expires_in
@@ -102,7 +102,7 @@ class PrimaryTransfer:
         self._phase = _Phase.FIRST
         self._soa = RRset(SOA, 0, ())
         self._serial = 0
-        self._records = self._octets = 0
+        self._records = self._received_bytes = 0
         self._sets: dict[tuple[Prefix, int], tuple[int, dict[bytes, None]]] = {}
         self._steps: list[_Step] = []
 
@@ -117,12 +117,12 @@ class PrimaryTransfer:
         if self._phase is _Phase.FIRST and not answers:
             # A server without IXFR support may send one empty answer and nothing after it.
             raise _invalid("the answer is empty")
-        self._octets += len(message)
+        self._received_bytes += len(message)
         self._records += answers
         bounds = self._bounds
         if self._records > bounds.max_records:
             raise _large(f"over {bounds.max_records} records: see transfers.max_records")
-        if self._octets > bounds.max_octets:
+        if self._received_bytes > bounds.max_octets:
             raise _large(f"over {bounds.max_octets} bytes: see transfers.max_octets")
         if self._phase is _Phase.FIRST:
             self.expires_in = expires_in(message, position)
@@ -142,7 +142,7 @@ class PrimaryTransfer:
 
     def _start(self, message: bytes) -> tuple[int, int]:
         """Validate header and question; return the answer section's offset and record count."""
-        if len(message) < HEADER_OCTETS:
+        if len(message) < HEADER_BYTES:
             raise _invalid("a message is shorter than a header")
         ident, flags, questions, answers = struct.unpack_from("!4H", message)
         if ident != self._ident or not flags & _QR or flags & _TC or questions > 1:
@@ -152,8 +152,8 @@ class PrimaryTransfer:
             mnemonic = RCODE_MNEMONICS.get(rcode, f"RCODE {rcode}")
             raise TransferError(Fault.REFUSED, f"it answers {mnemonic}")
         if not questions:
-            return HEADER_OCTETS, answers
-        qname = read_name(message, HEADER_OCTETS)
+            return HEADER_BYTES, answers
+        qname = read_name(message, HEADER_BYTES)
         if qname is None or qname[0] != self._zone:
             raise _invalid("a message answers another question")
         return qname[1] + 4, answers
@@ -242,7 +242,7 @@ class PrimaryTransfer:
         serial, phase = serial_of(soa.rdatas[0]), self._phase
         if phase is _Phase.FIRST:
             self._begin(soa, serial)
-        elif phase is _Phase.SECOND and self._asked_for_changes_since(serial):
+        elif phase is _Phase.SECOND and self._is_ixfr_from(serial):
             self.is_incremental = True
             self._steps.append(_Step())
             self._phase = _Phase.REMOVED
@@ -257,7 +257,7 @@ class PrimaryTransfer:
         else:
             self._finish()
 
-    def _asked_for_changes_since(self, serial: int) -> bool:
+    def _is_ixfr_from(self, serial: int) -> bool:
         known = self._known
         return self._rrtype == IXFR and known is not None and known.serial == serial
 

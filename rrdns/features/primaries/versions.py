@@ -60,24 +60,24 @@ def _packed(owner: Prefix, rrset: RRset) -> Iterator[bytes]:
         yield rdata
 
 
-def unpack(octets: bytes) -> Version:
+def unpack(data: bytes) -> Version:
     """Deserialize the output of `pack`; raises ValueError for invalid data."""
     rrsets: dict[tuple[Prefix, int], RRset] = {}
     position = 0
     try:
-        while position < len(octets):
-            owner_octets, rrtype, ttl_seconds, count = _HEAD.unpack_from(octets, position)
-            position += _HEAD.size + owner_octets
-            owner = octets[position - owner_octets : position]
+        while position < len(data):
+            owner_bytes, rrtype, ttl_seconds, count = _HEAD.unpack_from(data, position)
+            position += _HEAD.size + owner_bytes
+            owner = data[position - owner_bytes : position]
             rdatas = []
             for _ in range(count):
-                (length,) = struct.unpack_from("!H", octets, position)
+                (length,) = struct.unpack_from("!H", data, position)
                 position += 2 + length
-                rdatas.append(octets[position - length : position])
+                rdatas.append(data[position - length : position])
             rrsets[owner, rrtype] = RRset(rrtype, ttl_seconds, tuple(rdatas))
         soa = rrsets.pop((b"", SOA))
     except (struct.error, KeyError) as error:
         raise ValueError("the data is not a saved zone") from error
-    if position != len(octets) or len(soa.rdatas[0]) < 22:
+    if position != len(data) or len(soa.rdatas[0]) < 22:
         raise ValueError("the data is cut off")
     return Version(soa, rrsets)

@@ -14,7 +14,7 @@ RESTART_SECONDS = 10.0
 _NO_TIMERS = Timers(1, 1, 1)
 
 
-class Standing(StrEnum):
+class ZoneStatus(StrEnum):
     """A zone's state: `WAITING` before its first transfer, `LATE` after a failed refresh."""
 
     CURRENT = "current"
@@ -49,10 +49,10 @@ class PrimaryZone:
     restart: tuple[int, float] | None = None
 
     @classmethod
-    def of(cls, octets: bytes, good_at: float) -> "PrimaryZone":
+    def of(cls, data: bytes, good_at: float) -> "PrimaryZone":
         """Restore a zone from its saved data; raises ValueError if that is damaged."""
-        version = unpack(octets)
-        return cls(octets, version.serial, version.timers, good_at)
+        version = unpack(data)
+        return cls(data, version.serial, version.timers, good_at)
 
     @property
     def version(self) -> Version | None:
@@ -63,13 +63,13 @@ class PrimaryZone:
         """Return whether the zone is missing or past EXPIRE (RFC 1035, section 3.3.13)."""
         return self.octets is None or now >= self.good_at + self.timers.expire_seconds
 
-    def standing(self, now: float) -> Standing:
+    def standing(self, now: float) -> ZoneStatus:
         """Return whether the zone is waiting, expired, late or current."""
         if self.octets is None:
-            return Standing.WAITING
+            return ZoneStatus.WAITING
         if self.is_expired(now):
-            return Standing.EXPIRED
-        return Standing.CURRENT if self.trouble is None else Standing.LATE
+            return ZoneStatus.EXPIRED
+        return ZoneStatus.CURRENT if self.trouble is None else ZoneStatus.LATE
 
     def taken(self, version: Version, now: float) -> "PrimaryZone":
         """Return the state after a new version was accepted."""
@@ -88,7 +88,7 @@ class PrimaryZone:
             return self
         return replace(self, good_at=now + seconds - self.timers.expire_seconds)
 
-    def failed(self, trouble: str, now: float, older: int | None = None) -> "PrimaryZone":
+    def failed(self, error_text: str, now: float, older: int | None = None) -> "PrimaryZone":
         """Return the state after a failed refresh.
 
         `older` is the primaries' serial if the refresh failed because it is lower than the local
@@ -98,9 +98,9 @@ class PrimaryZone:
         if older is not None:
             same = self.restart is not None and self.restart[0] == older
             restart = self.restart if same else (older, now)
-        return replace(self, trouble=trouble, failures=self.failures + 1, restart=restart)
+        return replace(self, trouble=error_text, failures=self.failures + 1, restart=restart)
 
-    def begins_anew(self, now: float) -> bool:
+    def accepts_any_serial(self, now: float) -> bool:
         """Return whether the next transfer should accept any serial, even a lower one.
 
         This applies after EXPIRE, and after all primaries have reported the same lower serial for a

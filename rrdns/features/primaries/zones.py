@@ -12,11 +12,11 @@ from itertools import islice
 
 from rrdns.config.lists.shrinking import why_held_back
 from rrdns.features.primaries.catalog import NOTHING_LISTED, Listing, divided, listing_of, moved
-from rrdns.features.primaries.catalog_members import catalogs_of, fitting, tell_of_kept
-from rrdns.features.primaries.model import PrimarySettings, PrimarySource, WholeState
+from rrdns.features.primaries.catalog_members import catalogs_of, fitting, log_ignored_zones
+from rrdns.features.primaries.model import HostedZoneState, PrimarySettings, PrimarySource
 from rrdns.features.primaries.overlay import expired_zone, fed_zone
 from rrdns.features.primaries.versions import Version
-from rrdns.features.primaries.zone_state import PrimaryZone, Standing
+from rrdns.features.primaries.zone_state import PrimaryZone, ZoneStatus
 from rrdns.features.whole_zones.fast_reader import cover_of
 from rrdns.features.whole_zones.mail_warnings import remarks
 from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
@@ -41,8 +41,8 @@ class PrimaryZones:
     - `members`: the served zones of each catalog.
     - `held_back`: the catalogs whose update removes too many members, each with the reason. Such an
       update waits until the catalog is in `accepted`, which takes an operator's command.
-    - `anew`: the members to transfer immediately, because the catalog reset them or their primaries
-      changed.
+    - `to_refetch`: the members to transfer immediately, because the catalog reset them or their
+      primaries changed.
     """
 
     def __init__(self) -> None:
@@ -50,9 +50,9 @@ class PrimaryZones:
         self.members: Mapping[Name, Collection[Name]] = {}
         self.held_back: dict[Name, tuple[str, Version]] = {}
         self.accepted: set[Name] = set()
-        self.anew: set[Name] = set()
-        self.in_force: Config | None = None
-        self._in_force_members: Mapping[Name, Collection[Name]] = {}
+        self.to_refetch: set[Name] = set()
+        self.active_config: Config | None = None
+        self._active_members: Mapping[Name, Collection[Name]] = {}
         self._feeds: tuple[object, object, Mapping[Name, PrimarySource]] = (None, None, {})
 
     def left_seconds(self, name: Name) -> int | None:
@@ -104,7 +104,7 @@ class PrimaryZones:
 
         If the profile changed, zones are patched where possible instead of being rebuilt.
         """
-        before, name = self.in_force, feed.profile
+        before, name = self.active_config, feed.profile
         if before is None or name in before.signed or name in config.signed:
             return {}
         old = next((each for each in before.intake.feeds if each.name == feed.name), None)
@@ -116,7 +116,7 @@ class PrimaryZones:
             change = change_of(*(cover_of(*each) for each in terms))
             if change is None:
                 return {}
-        had = old.zones if old.catalog is None else self._in_force_members.get(old.catalog, ())
+        had = old.zones if old.catalog is None else self._active_members.get(old.catalog, ())
         packed, served = packed_zones(before.zones), frozenset(had)
         same = {
             apex: packed[apex] for apex in self._zones(feed) if apex in served and apex in packed
@@ -133,7 +133,7 @@ class PrimaryZones:
 
     def adopt(self, config: Config) -> None:
         """Record `config` as the active configuration."""
-        self.in_force, self._in_force_members = config, self.members
+        self.active_config, self._active_members = config, self.members
 
     def _listing(self, catalog: Name) -> Listing:
         """Return the parsed members of a catalog; empty if it has no valid version yet."""
@@ -159,7 +159,7 @@ class PrimaryZones:
         for name in sorted(batch, key=lambda name: name not in catalogs):
             version = batch[name]
             feed, held = feeds.get(name), self.held.get(name, NOTHING)
-            if feed is None or name in drop or name in self.anew:
+            if feed is None or name in drop or name in self.to_refetch:
                 continue  # A reload or a catalog update removed or reset the zone meanwhile.
             new = held if version is None else held.taken(version, time.monotonic())
             try:
@@ -178,18 +178,18 @@ class PrimaryZones:
                 self.held[name] = new
         return with_zones(config, put, drop) if put or drop else config
 
-    def state(self, config: Config, name: Name) -> WholeState | None:
+    def state(self, config: Config, name: Name) -> HostedZoneState | None:
         """Return the status of a hosted zone (transferred or from a file); None if unknown."""
         zone = config.zones.get(name)
         if zone is None or zone.whole is None:
             return None
         notes = tuple(remarks(zone))
         if name not in self.feeds(config):
-            return WholeState(zone.whole.file, str(Standing.CURRENT), remarks=notes)
+            return HostedZoneState(zone.whole.file, str(ZoneStatus.CURRENT), remarks=notes)
         held, now = self.held.get(name, NOTHING), time.monotonic()
         good_at = None if held.octets is None else held.good_at + time.time() - now
         standing, notes = str(held.standing(now)), (*held.left_out, *held.remarks, *notes)
-        return WholeState(zone.whole.file, standing, held.serial, good_at, held.trouble, notes)
+        return HostedZoneState(zone.whole.file, standing, held.serial, good_at, held.trouble, notes)
 
     def _follow(
         self,
@@ -207,7 +207,7 @@ class PrimaryZones:
         feed, listings = feeds[catalog], {each: self._listing(each) for each in feeds}
         old_labels, listings[catalog] = listings[catalog].labels, listing_of(version)
         lists = divided(listings, self.members)
-        tell_of_kept(feed, listings[catalog], lists)
+        log_ignored_zones(feed, listings[catalog], lists)
         moves = moved(lists, self.members)
         members = {each: set(self.members.get(each, ())) for each in feeds}
         for apex, (old, new) in moves.items():
@@ -224,13 +224,13 @@ class PrimaryZones:
         for apex in before & now & old_labels.keys():
             if listings[catalog].labels[apex] != old_labels[apex]:
                 self._forget(apex, feed)
-        self.anew.update(moves)
+        self.to_refetch.update(moves)
         gone = before - now
         for apex in gone:
             self.held.pop(apex, None)
             put.pop(apex, None)
         put.update(
-            {apex: self._zone(config, feed, apex) for apex in now - before | now & self.anew}
+            {apex: self._zone(config, feed, apex) for apex in now - before | now & self.to_refetch}
         )
         put.update({apex: self._zone(config, feeds[new], apex) for apex, (_, new) in moves.items()})
         drop |= gone
@@ -260,7 +260,7 @@ class PrimaryZones:
         """Discard the data of a member zone that its catalog reset (RFC 9432, section 5.4)."""
         _log.info("event=zone_anew zone=%s catalog=%s", to_text(apex), feed.name)
         self.held.pop(apex, None)
-        self.anew.add(apex)
+        self.to_refetch.add(apex)
 
     def _zone(self, config: Config, feed: PrimarySource, apex: Name) -> Zone:
         held = self.held.get(apex, NOTHING)
@@ -286,7 +286,7 @@ def _terms(profile: Profile, overlay: Collection[str]) -> object:
     return soa, profile.contents.rrsets, overlay
 
 
-def asks_others(old: PrimarySource | None, new: PrimarySource) -> bool:
+def source_changed(old: PrimarySource | None, new: PrimarySource) -> bool:
     """Return whether a zone's source changed its name or its primaries."""
     # Do not compare the sources' zone lists: this runs once per zone and would be quadratic.
     return old is None or (old.name, old.primaries) != (new.name, new.primaries)

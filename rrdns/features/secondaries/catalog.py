@@ -17,8 +17,8 @@ ZONES = b"\x05zones"
 _GROUP = b"\x05group"
 VERSION = b"\x07version"
 _INVALID = b"\x07invalid" + ROOT
-_DIGEST_OCTETS = 12
-_LABEL_LENGTH = bytes([2 * _DIGEST_OCTETS])
+_DIGEST_BYTES = 12
+_LABEL_LENGTH = bytes([2 * _DIGEST_BYTES])
 _TTL_SECONDS = 0
 
 
@@ -31,7 +31,7 @@ def soa(serial: int) -> RRset:
 
 def digest(name: Name) -> bytes:
     """Return the hash of a member's name for its label."""
-    return blake2b(name, digest_size=_DIGEST_OCTETS).digest()
+    return blake2b(name, digest_size=_DIGEST_BYTES).digest()
 
 
 def weight(names: Iterable[Name]) -> int:

@@ -4,10 +4,10 @@ import ipaddress
 from collections.abc import Mapping, Sequence
 
 from rrdns.config.hostnames import absolute, check_hostname
-from rrdns.config.lint import World
+from rrdns.config.lint import ServedNames
 from rrdns.config.report import Place, Report
 from rrdns.config.sources import SourceFile
-from rrdns.config.zones import Made
+from rrdns.config.zones import BuiltContents
 from rrdns.features.secondaries.model import TSIG_HASHES, Catalog, Secondary, Transfers, TsigKey
 from rrdns.features.secondaries.schema import (
     AcmeModel,
@@ -140,14 +140,14 @@ def _catalog(report: Report, model: CatalogModel) -> Catalog | None:
 
 
 def lint_transfers(
-    report: Report, transfers: Transfers | None, world: World, zones: Sequence[Made]
+    report: Report, transfers: Transfers | None, world: ServedNames, zones: Sequence[BuiltContents]
 ) -> None:
     """Report transfer settings that conflict with the zones."""
     if transfers is None:
         return
     if transfers.catalog is not None:
         _lint_catalog(report, transfers.catalog.name, world, zones)
-    notified = {entry.network for entry in transfers.secondaries if entry.is_told}
+    notified = {entry.network for entry in transfers.secondaries if entry.gets_notify}
     single = {entry.network for entry in transfers.secondaries if entry.port is not None}
     if not transfers.secondaries or (notified and notified == single):
         return
@@ -161,7 +161,9 @@ def lint_transfers(
             report.warning(report.at(*made.path, "soa", "refresh"), message)
 
 
-def _lint_catalog(report: Report, name: Name, world: World, zones: Sequence[Made]) -> None:
+def _lint_catalog(
+    report: Report, name: Name, world: ServedNames, zones: Sequence[BuiltContents]
+) -> None:
     place = report.at("transfers", "catalog", "name")
     if name in world:
         complain = report.error if world.is_written(name) else report.warning

@@ -29,14 +29,14 @@ class TsigKey:
 class Secondary:
     """A network whose clients may transfer our zones; they must sign with `key` if it is set.
 
-    `port` is the DNS port of a single server, or None for a network. With `is_told`, the server is
-    sent NOTIFY messages.
+    `port` is the DNS port of a single server, or None for a network. With `gets_notify`, the server
+    is sent NOTIFY messages.
     """
 
     network: Network
     key: TsigKey | None = None
     port: int | None = None
-    is_told: bool = False
+    gets_notify: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +95,7 @@ class Listing:
 
 
 @dataclass(frozen=True, slots=True)
-class Notified:
+class LastNotify:
     """The result of the last NOTIFY to a secondary (``ok`` or an error), and its unix time."""
 
     at: float
@@ -103,7 +103,7 @@ class Notified:
 
 
 @dataclass(frozen=True, slots=True)
-class Transferred:
+class LastTransfer:
     """The zone that a secondary transferred last, and the unix time of that transfer."""
 
     at: float
@@ -125,7 +125,7 @@ class SecondaryState:
     port: int
     behind: int
     results: Mapping[str, int] = field(default_factory=dict)
-    last_notify: Notified | None = None
-    last_transfer: Transferred | None = None
+    last_notify: LastNotify | None = None
+    last_transfer: LastTransfer | None = None
     late: int = 0
     refuses: bool = False

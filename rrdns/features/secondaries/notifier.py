@@ -16,9 +16,9 @@ from copy import copy
 from dataclasses import replace
 
 from rrdns.dns.tsig import Chain
-from rrdns.features.secondaries.model import Notified, TsigKey
+from rrdns.features.secondaries.model import LastNotify, TsigKey
 from rrdns.features.secondaries.notify import held, judged, notify, question, reply_to
-from rrdns.features.secondaries.notify_state import OpenZone, Stage, Width, socket_to
+from rrdns.features.secondaries.notify_state import NotifyWindow, PendingZone, Stage, socket_to
 from rrdns.model.names import Name, to_text
 from rrdns.model.rrtypes import SERVFAIL
 from rrdns.model.serials import is_newer
@@ -36,8 +36,8 @@ _FETCH_SECONDS = 0.3
 _BATCH = 25
 _BATCH_SECONDS = 0.05
 _REST_FACTOR = 5.0
-_MOST_OPEN = 1000
-_REPLY_OCTETS = 4096
+_MAX_OPEN = 1000
+_REPLY_BYTES = 4096
 _SILENT_SECONDS = 10.0
 # A TSIG signature is valid for five minutes, so a message older than this is signed again.
 _OLD_SECONDS = 120.0
@@ -66,16 +66,16 @@ class Notifier:
     ) -> None:
         self.endpoint = endpoint
         self.results: Counter[str] = Counter()
-        self.last: Notified | None = None
+        self.last: LastNotify | None = None
         self._key = key
         self._soas = soas
         self._on_other = on_other
-        self._open: dict[Name, OpenZone] = {}
+        self._open: dict[Name, PendingZone] = {}
         self._zones: dict[int, Name] = {}
         self._changed: deque[Name] = deque()
         self._unsure: deque[Name] = deque()
         self._pump: asyncio.TimerHandle | None = None
-        self._width = Width()
+        self._width = NotifyWindow()
         self.is_open = False
         self._is_silent = False
         self._heard_at = float("-inf")
@@ -98,24 +98,24 @@ class Notifier:
         """The number of zones that the secondary may have an older version of."""
         # Unchecked zones count only if the secondary is not responding. A responsive one will be
         # queried for them soon, and most of them are up to date.
-        notified = sum(entry.is_told for entry in self._open.values())
+        notified = sum(entry.gets_notify for entry in self._open.values())
         return notified + len(self._changed) + (len(self._unsure) if self._is_silent else 0)
 
     @property
     def late(self) -> int:
         """The number of notified zones that have been outstanding for more than a minute."""
-        return sum(entry.is_told and entry.is_late for entry in self._open.values())
+        return sum(entry.gets_notify and entry.is_late for entry in self._open.values())
 
-    def tell(self, zone: Name) -> None:
+    def notify(self, zone: Name) -> None:
         """Send a NOTIFY now, and repeat it until the secondary has the zone's serial."""
         self._send_notify(zone, FIRST_SECONDS)
 
-    def tell_slowly(self, zones: Sequence[Name]) -> None:
+    def notify_paced(self, zones: Sequence[Name]) -> None:
         """Queue paced notifications for many changed zones, ahead of those queued earlier."""
         self._changed.extendleft(reversed(zones))
         self._start_pump()
 
-    def tell_unsure(self, zones: Sequence[Name]) -> None:
+    def notify_if_outdated(self, zones: Sequence[Name]) -> None:
         """Queue zones for a low-priority serial query; outdated ones then get a NOTIFY."""
         self._unsure.extend(zones)
         self._start_pump()
@@ -134,8 +134,8 @@ class Notifier:
         self._pump = None
         if not (self._changed or self._unsure):
             return
-        under_way = sum(not entry.is_late for entry in self._open.values())
-        capacity = min(_BATCH, self._width.zones - under_way, _MOST_OPEN - len(self._open))
+        in_progress = sum(not entry.is_late for entry in self._open.values())
+        capacity = min(_BATCH, self._width.zones - in_progress, _MAX_OPEN - len(self._open))
         if self._is_silent:
             # Probe an unresponsive secondary with one batch; the rest follows once it replies.
             capacity = _BATCH - len(self._open)
@@ -145,20 +145,20 @@ class Notifier:
         started = loop.time()
         for _ in range(capacity):
             if self._changed:
-                self.tell(self._changed.popleft())
+                self.notify(self._changed.popleft())
             elif self._unsure:
-                self._ask_first(self._unsure.popleft())
+                self._query_serial(self._unsure.popleft())
         rest_seconds = max(_BATCH_SECONDS, _REST_FACTOR * (loop.time() - started))
         self._pump = loop.call_later(rest_seconds, self._send_some)
 
     def _send_notify(self, zone: Name, delay_seconds: float) -> None:
-        entry = self._begin(zone, Stage.TOLD, delay_seconds)
+        entry = self._begin(zone, Stage.NOTIFIED, delay_seconds)
         if entry is not None:
             self._send(entry.message)
 
-    def _ask_first(self, zone: Name) -> None:
+    def _query_serial(self, zone: Name) -> None:
         """Query the secondary's serial of a zone, unless the zone is already in progress."""
-        if zone not in self._open and self._begin(zone, Stage.ASKED, FIRST_SECONDS) is not None:
+        if zone not in self._open and self._begin(zone, Stage.QUERIED, FIRST_SECONDS) is not None:
             self._send(question(zone, self._open[zone].ident))
 
     def _send(self, message: bytes) -> None:
@@ -167,29 +167,31 @@ class Notifier:
             self._socket.connect(self.endpoint[:2])
             self._socket.send(message)
 
-    def _begin(self, zone: Name, stage: Stage, delay_seconds: float) -> OpenZone | None:
+    def _begin(self, zone: Name, stage: Stage, delay_seconds: float) -> PendingZone | None:
         """Start or restart tracking a zone; return None if it is no longer served."""
         soa, now = self._soas(zone), asyncio.get_running_loop().time()
         entry = self._open.get(zone)
         self._close(zone)
         if soa is None:
             return None
-        is_told = stage is Stage.TOLD
+        gets_notify = stage is Stage.NOTIFIED
         # Reuse the message where possible, so that a late reply to an earlier attempt still
         # matches.
-        is_new = entry is None or entry.soa != soa or entry.is_told < is_told
+        is_new = entry is None or entry.soa != soa or entry.gets_notify < gets_notify
         if entry is None or is_new or now - entry.made_at >= _OLD_SECONDS:
             ident = random.getrandbits(16)
             while ident in self._zones:
                 ident = random.getrandbits(16)
             message, chain = notify(zone, soa, ident), None
-            if self._key is not None and is_told:
+            if self._key is not None and gets_notify:
                 chain = Chain(self._key)
                 message = chain.sign(message, int(time.time()))
         else:
             ident, message, chain, now = entry.ident, entry.message, entry.chain, entry.made_at
         timer = asyncio.get_running_loop().call_later(delay_seconds, self._on_timer, zone)
-        opened = OpenZone(soa, ident, message, chain, now, timer, delay_seconds, stage, is_told)
+        opened = PendingZone(
+            soa, ident, message, chain, now, timer, delay_seconds, stage, gets_notify
+        )
         self._open[zone], self._zones[ident] = opened, zone
         return opened
 
@@ -197,7 +199,7 @@ class Notifier:
         """Handle a zone's timer: repeat the NOTIFY, query the serial or stop, by its stage."""
         entry = self._open[zone]
         delay_seconds = min(2 * entry.delay_seconds, LONGEST_SECONDS)
-        if entry.stage is Stage.TOLD:
+        if entry.stage is Stage.NOTIFIED:
             self._note_silence(zone)
             self._send_notify(zone, delay_seconds)
             # Also send an SOA query: NSD ignores a NOTIFY for a zone that it lacks, but answers the
@@ -205,11 +207,11 @@ class Notifier:
             if zone in self._open:
                 self._send(question(zone, self._open[zone].ident))
         elif entry.stage is Stage.ANSWERED:
-            self._move(zone, Stage.ASKED, FIRST_SECONDS)
+            self._move(zone, Stage.QUERIED, FIRST_SECONDS)
             self._send(question(zone, self._open[zone].ident))
         elif entry.stage is Stage.BEHIND:
             self._send_notify(zone, delay_seconds)
-        elif entry.is_told:
+        elif entry.gets_notify:
             # The secondary acknowledged the NOTIFY but ignores SOA queries, so stop here.
             self._close(zone)
         else:
@@ -236,7 +238,7 @@ class Notifier:
     def _finish(self, zone: Name) -> None:
         """Stop tracking a zone that is now up to date, and adapt the pace to the time taken."""
         entry = self._open[zone]
-        if entry.is_told:
+        if entry.gets_notify:
             now = asyncio.get_running_loop().time()
             self._width.note(now - entry.made_at, now)
         self._close(zone)
@@ -249,12 +251,12 @@ class Notifier:
 
     def _note(self, result: str) -> None:
         self.results[result] += 1
-        self.last = Notified(time.time(), result)
+        self.last = LastNotify(time.time(), result)
 
     def _receive(self) -> None:
         while True:
             try:
-                message = self._socket.recv(_REPLY_OCTETS)
+                message = self._socket.recv(_REPLY_BYTES)
             except BlockingIOError:
                 return
             except OSError:
@@ -277,7 +279,7 @@ class Notifier:
         self._note(result)
         if not is_heard:
             return
-        if entry.stage is Stage.TOLD:
+        if entry.stage is Stage.NOTIFIED:
             self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
         self._note_reply()
 
@@ -291,17 +293,17 @@ class Notifier:
         self.is_open |= serial is not None
         if serial is None and not self.is_open:
             # This secondary may refuse all our SOA queries, so rely on NOTIFY alone.
-            if not entry.is_told:
+            if not entry.gets_notify:
                 self._send_notify(zone, FIRST_SECONDS)
-            elif entry.stage is Stage.ASKED:
+            elif entry.stage is Stage.QUERIED:
                 self._close(zone)
         elif serial is None or not is_newer(entry.serial, serial):
             self._finish(zone)
-            if serial is not None and (serial != entry.serial or entry.is_told):
+            if serial is not None and (serial != entry.serial or entry.gets_notify):
                 self._on_other(zone, serial)
-        elif not entry.is_told:
+        elif not entry.gets_notify:
             self._send_notify(zone, FIRST_SECONDS)
-        elif entry.stage is Stage.ASKED:
+        elif entry.stage is Stage.QUERIED:
             # The transfer may still be running: poll for a while before notifying again.
             if asyncio.get_running_loop().time() - entry.made_at < entry.delay_seconds:
                 self._move(zone, Stage.ANSWERED, _FETCH_SECONDS)
@@ -315,5 +317,5 @@ class Notifier:
             self._is_silent = False
             _log.info("event=notify_answered secondary=%s", self.endpoint)
             for zone in list(self._open)[:_BATCH]:
-                self.tell(zone)
+                self.notify(zone)
             self._start_pump()

@@ -2,7 +2,7 @@
 
 import struct
 
-from rrdns.dns.query import HEADER_OCTETS, OPCODE_NOTIFY, read_name
+from rrdns.dns.query import HEADER_BYTES, OPCODE_NOTIFY, read_name
 from rrdns.dns.tsig import Chain, fault
 from rrdns.features.secondaries.streams import TO_QUESTION, encode
 from rrdns.model.names import Name
@@ -11,7 +11,7 @@ from rrdns.model.zones import RRset
 
 _AA = 0x0400
 _QR = 0x80
-_NUMBERS_OCTETS = 20
+_NUMBERS_BYTES = 20
 
 
 def notify(zone: Name, soa: RRset, ident: int) -> bytes:
@@ -31,25 +31,25 @@ def held(message: bytes, zone: Name) -> tuple[int, int | None] | None:
 
     The serial is None if the secondary does not have the zone or refuses the query.
     """
-    if len(message) < HEADER_OCTETS or message[2] >> 3 != _QR >> 3:
+    if len(message) < HEADER_BYTES or message[2] >> 3 != _QR >> 3:
         return None
     flags, questions, answers = struct.unpack_from("!3H", message, 2)
     serial = None
-    qname = read_name(message, HEADER_OCTETS)
+    qname = read_name(message, HEADER_BYTES)
     if questions == 1 and answers and qname is not None and qname[0] == zone:
         # The first record should be the SOA, whose RDATA ends in five 32-bit numbers, serial first.
         owner = read_name(message, qname[1] + 4)
         if owner is not None and owner[0] == zone and len(message) >= owner[1] + 10:
-            rrtype, _, _, octets = struct.unpack_from("!2HIH", message, owner[1])
-            end = owner[1] + 10 + octets
-            if rrtype == SOA and octets >= _NUMBERS_OCTETS and len(message) >= end:
+            rrtype, _, _, size_bytes = struct.unpack_from("!2HIH", message, owner[1])
+            end = owner[1] + 10 + size_bytes
+            if rrtype == SOA and size_bytes >= _NUMBERS_BYTES and len(message) >= end:
                 serial = int.from_bytes(message[end - 20 : end - 16], "big")
     return flags & 15, serial
 
 
 def reply_to(message: bytes) -> tuple[int, int] | None:
     """Return the ID and RCODE of a reply to a NOTIFY; None for anything else."""
-    if len(message) < HEADER_OCTETS:
+    if len(message) < HEADER_BYTES:
         return None
     ident, flags = struct.unpack_from("!2H", message)
     is_reply = flags >> 15 and flags >> 11 & 15 == OPCODE_NOTIFY

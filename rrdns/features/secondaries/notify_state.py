@@ -13,8 +13,8 @@ from rrdns.features.secondaries.differences import serial_of
 from rrdns.model.settings import Endpoint
 from rrdns.model.zones import RRset
 
-MOST_UNDER_WAY = 100
-FEWEST_UNDER_WAY = 10
+MAX_IN_FLIGHT = 100
+MIN_IN_FLIGHT = 10
 PROMPT_SECONDS = 1.0
 # After this many fast transfers, one more bulk NOTIFY may be outstanding at a time.
 PROMPT_FOR_MORE = 4
@@ -23,7 +23,7 @@ PROMPT_FOR_MORE = 4
 _LATE_SECONDS = 60.0
 
 
-class Width:
+class NotifyWindow:
     """An adaptive window: `zones` is how many bulk notifications may be outstanding.
 
     Urgent changes queue behind them on the secondary, so the window is halved when a zone takes
@@ -31,7 +31,7 @@ class Width:
     """
 
     def __init__(self) -> None:
-        self.zones = MOST_UNDER_WAY // 4
+        self.zones = MAX_IN_FLIGHT // 4
         self._prompt = 0
         self._halved_at = float("-inf")
 
@@ -40,29 +40,29 @@ class Width:
         if seconds < PROMPT_SECONDS:
             self._prompt += 1
             if self._prompt % PROMPT_FOR_MORE == 0:
-                self.zones = min(self.zones + 1, MOST_UNDER_WAY)
+                self.zones = min(self.zones + 1, MAX_IN_FLIGHT)
         elif now - self._halved_at > PROMPT_SECONDS:
             # Halve the limit at most once a second: the NOTIFYs in flight were sent under the old
             # limit.
             self._halved_at = now
-            self.zones = max(self.zones // 2, FEWEST_UNDER_WAY)
+            self.zones = max(self.zones // 2, MIN_IN_FLIGHT)
 
 
 class Stage(Enum):
     """The last step for a zone: SOA queried, NOTIFY sent, acknowledged, or still outdated."""
 
-    ASKED = auto()
-    TOLD = auto()
+    QUERIED = auto()
+    NOTIFIED = auto()
     ANSWERED = auto()
     BEHIND = auto()
 
 
 @dataclass(frozen=True, slots=True)
-class OpenZone:
+class PendingZone:
     """A zone with an outstanding NOTIFY or SOA query to one secondary.
 
     `chain` verifies the TSIG of the reply, and `delay_seconds` is the current retry interval.
-    `is_told` says whether a NOTIFY has been sent.
+    `gets_notify` says whether a NOTIFY has been sent.
     """
 
     soa: RRset
@@ -73,7 +73,7 @@ class OpenZone:
     timer: asyncio.TimerHandle
     delay_seconds: float
     stage: Stage
-    is_told: bool
+    gets_notify: bool
 
     @property
     def serial(self) -> int:

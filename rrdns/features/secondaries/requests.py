@@ -13,7 +13,7 @@ from rrdns.dns.lookup import Rotation
 from rrdns.dns.message import Reply, opt_record
 from rrdns.dns.options import Asker, Transport, reply_options
 from rrdns.dns.query import (
-    HEADER_OCTETS,
+    HEADER_BYTES,
     OPCODE_NOTIFY,
     OPCODE_QUERY,
     OPCODE_UPDATE,
@@ -21,7 +21,7 @@ from rrdns.dns.query import (
     Query,
     read_name,
 )
-from rrdns.dns.responder import respond_to, say
+from rrdns.dns.responder import encode_response, respond_to
 from rrdns.dns.tsig import ERROR_MNEMONICS, Chain, check, refuse
 from rrdns.features.acme.updates import Update, read_update
 from rrdns.features.primaries.notify import judge, why_ignored
@@ -46,7 +46,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.model.zones import RRset
 
 _KINDS = {AXFR: "axfr", IXFR: "ixfr", SOA: "soa"}
-_SOA_NUMBERS_OCTETS = 20
+_SOA_NUMBERS_BYTES = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,10 +107,10 @@ def concerns(query: Query, snapshot: Snapshot) -> bool:
         return query.error is None
     if transfers is None or query.error is not None:
         return False
-    return bool(query.tsig_at) or _asks_for_zone(query, transfers)
+    return bool(query.tsig_at) or _is_transfer_request(query, transfers)
 
 
-def _asks_for_zone(query: Query, transfers: Transfers) -> bool:
+def _is_transfer_request(query: Query, transfers: Transfers) -> bool:
     if query.opcode != OPCODE_QUERY or query.rrclass != CLASS_IN or not query.question:
         return False
     if query.rrtype == SOA:
@@ -134,7 +134,7 @@ def answer(
     responses that fit in one message, such as a small zone.
     """
     transfers = snapshot.transfers or Transfers()
-    wants_zone = _asks_for_zone(query, transfers)
+    wants_zone = _is_transfer_request(query, transfers)
     chain: Chain | None = None
     if query.tsig_at:
         checked = check(packet, query.tsig_at, transfers.keys, unix_now)
@@ -144,9 +144,9 @@ def answer(
             why = ERROR_MNEMONICS[checked.error].lower()
             # Report failed SOA queries too: a secondary sends one before each transfer, and gives
             # up if it fails.
-            is_told = wants_zone or (query.opcode == OPCODE_QUERY and query.rrtype == SOA)
+            gets_notify = wants_zone or (query.opcode == OPCODE_QUERY and query.rrtype == SOA)
             refusal = _refused(
-                query, snapshot, asker, NOTAUTH, why, chain=checked.chain, wants_zone=is_told
+                query, snapshot, asker, NOTAUTH, why, chain=checked.chain, wants_zone=gets_notify
             )
             signed = (refuse(message, checked, unix_now) for message in refusal.messages)
             if query.opcode == OPCODE_NOTIFY:
@@ -163,7 +163,7 @@ def answer(
     if wants_zone or (chain is not None and _refreshes(query, snapshot, asker, chain.key)):
         return _zone(packet, query, snapshot, asker, chain, is_busy=is_busy)
     reserved = 0 if chain is None else chain.octets
-    reply = respond_to(query, snapshot, asker, rotation=rotation, reserved_octets=reserved)
+    reply = respond_to(query, snapshot, asker, rotation=rotation, reserved_bytes=reserved)
     if query.opcode == OPCODE_UPDATE and chain is not None:
         return Answer(iter([reply]), chain, rejected_key=(chain.key.name, "otherkey"))
     return Answer(iter([reply]), chain)
@@ -173,13 +173,13 @@ def updated(
     query: Query, snapshot: Snapshot, asker: Asker, chain: Chain, rcode: int, unix_now: int
 ) -> bytes:
     """Return the signed response to a dynamic update that ended with `rcode`."""
-    return chain.sign(say(query, Reply(rcode), snapshot, asker, chain.octets), unix_now)
+    return chain.sign(encode_response(query, Reply(rcode), snapshot, asker, chain.octets), unix_now)
 
 
 def _notified(query: Query, snapshot: Snapshot, asker: Asker, chain: Chain | None) -> Answer:
     """Answer a NOTIFY (RFC 1996, section 3)."""
     rcode = judge(query, snapshot, asker.client, None if chain is None else chain.key)
-    reply = say(query, Reply(rcode, authoritative=rcode == NOERROR), snapshot, asker)
+    reply = encode_response(query, Reply(rcode, authoritative=rcode == NOERROR), snapshot, asker)
     if query.rrtype != SOA:
         return Answer(iter([reply]), chain)
     ignored = None if rcode == NOERROR else why_ignored(query.name, snapshot)
@@ -213,7 +213,7 @@ def _refused(
     *,
     wants_zone: bool = True,
 ) -> Answer:
-    reply = say(query, Reply(rcode), snapshot, asker)
+    reply = encode_response(query, Reply(rcode), snapshot, asker)
     key = None if chain is None else chain.key
     report = Report(_KINDS[query.rrtype], why, query.name, key=key) if wants_zone else None
     return Answer(iter([reply]), chain, report)
@@ -315,13 +315,13 @@ def _source(query: Query, snapshot: Snapshot) -> _Source | None:
 
 def _known_serial(packet: bytes, query: Query) -> int | None:
     """Return the client's serial from an IXFR's authority section (RFC 1995, section 3)."""
-    parsed = read_name(packet, HEADER_OCTETS + len(query.question))
+    parsed = read_name(packet, HEADER_BYTES + len(query.question))
     answers, authorities = struct.unpack_from("!2H", packet, 6)
     if answers or not authorities or parsed is None:
         return None
     owner, position = parsed
-    rrtype, _class, _ttl, octets = struct.unpack_from("!HHIH", packet, position)
-    if owner != query.name or rrtype != SOA or octets < _SOA_NUMBERS_OCTETS:
+    rrtype, _class, _ttl, size_bytes = struct.unpack_from("!HHIH", packet, position)
+    if owner != query.name or rrtype != SOA or size_bytes < _SOA_NUMBERS_BYTES:
         return None
-    end = position + 10 + octets
-    return int.from_bytes(packet[end - _SOA_NUMBERS_OCTETS : end - _SOA_NUMBERS_OCTETS + 4], "big")
+    end = position + 10 + size_bytes
+    return int.from_bytes(packet[end - _SOA_NUMBERS_BYTES : end - _SOA_NUMBERS_BYTES + 4], "big")

@@ -7,7 +7,7 @@ from rrdns.config import scalars
 from rrdns.config.document import Tree
 from rrdns.config.fields import Address, FilePath, Flag, Network, Port, ShortText, Text, Timeout
 from rrdns.config.schema_reader import Model, PlainValidator
-from rrdns.config.sizes import octets
+from rrdns.config.sizes import byte_size
 from rrdns.features.primaries.model import PrimarySettings
 from rrdns.features.secondaries.model import TSIG_HASHES
 
@@ -15,7 +15,7 @@ _DNS_PORT = 53
 _INTAKE = PrimarySettings()
 
 
-def _told_address(value: Tree) -> str:
+def _secondary_address(value: Tree) -> str:
     """Read the address of a secondary; raises ValueError."""
     try:
         found = scalars.network(value)
@@ -36,7 +36,7 @@ class TsigKeyModel(Model):
 class SecondaryModel(Model):
     """One of `transfers.secondaries`: a single address, which can be notified, or a network."""
 
-    address: Annotated[str, PlainValidator(_told_address)] | None = None
+    address: Annotated[str, PlainValidator(_secondary_address)] | None = None
     network: Network | None = None
     port: Port = _DNS_PORT
     key: Text | None = None
@@ -73,5 +73,5 @@ class TransfersModel(Model):
     max_records: Annotated[int, PlainValidator(scalars.whole_number(1, 100_000_000))] = (
         _INTAKE.max_records
     )
-    max_octets: Annotated[int, PlainValidator(octets(1024, 1 << 36))] = _INTAKE.max_octets
+    max_octets: Annotated[int, PlainValidator(byte_size(1024, 1 << 36))] = _INTAKE.max_octets
     timeout: Timeout = _INTAKE.timeout_seconds

@@ -13,7 +13,7 @@ from typing import Any
 from rrdns.features.secondaries import catalog
 from rrdns.features.secondaries.contents import soa_of, zone_at
 from rrdns.features.secondaries.differences import serial_of
-from rrdns.features.secondaries.model import Secondary, SecondaryState, Transferred
+from rrdns.features.secondaries.model import LastTransfer, Secondary, SecondaryState
 from rrdns.features.secondaries.notifier import Notifier
 from rrdns.features.secondaries.notify_state import source_for
 from rrdns.features.secondaries.requests import Report
@@ -41,13 +41,13 @@ _GATHER_SECONDS = 0.1
 _REFUSALS = frozenset({"refused", "notauth"})
 
 
-class _Known:
+class _TrackedSecondary:
     """The transfer history and NOTIFY sender of one secondary that is listed by address."""
 
     def __init__(self, secondary: Secondary, notifier: Notifier | None) -> None:
         self.secondary = secondary
         self.notifier = notifier
-        self.last: Transferred | None = None
+        self.last: LastTransfer | None = None
         # Serials are tracked only for the catalog and our own zones, because there may be a million
         # filtered domains.
         self.serials: dict[Name, int] = {}
@@ -56,7 +56,7 @@ class _Known:
 def create(context: Context) -> "Secondaries":
     """Return the feature's component, which gets the result of each transfer."""
     secondaries = Secondaries(context.publisher, context.serials.note_held)
-    context.answers.tell_transfers(secondaries.note_transfer)
+    context.answers.set_transfer_listener(secondaries.note_transfer)
     return secondaries
 
 
@@ -78,7 +78,7 @@ class Secondaries(Component):
         # When the serial of a zone last jumped past that of a secondary, in monotonic seconds.
         self._stepped: dict[Name, float] = {}
         self._is_stepping = False
-        self._known: dict[Endpoint, _Known] = {}
+        self._known: dict[Endpoint, _TrackedSecondary] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._taken = asyncio.Event()
         self._tasks = Tasks()
@@ -110,7 +110,7 @@ class Secondaries(Component):
         entries = () if transfers is None else transfers.secondaries
         # If an address is listed twice, prefer the entry with NOTIFY. The other entry may exist
         # only to allow transfers without a TSIG key.
-        for secondary in sorted(entries, key=lambda entry: not entry.is_told):
+        for secondary in sorted(entries, key=lambda entry: not entry.gets_notify):
             if secondary.port is not None:
                 place = Endpoint(str(secondary.network.network_address), secondary.port)
                 wanted.setdefault(place, secondary)
@@ -123,15 +123,15 @@ class Secondaries(Component):
         for place, secondary in wanted.items():
             if place not in self._known:
                 notifier = None
-                if secondary.is_told:
+                if secondary.gets_notify:
                     source = source_for(place, config.server.listen)
                     notifier = Notifier(
                         place, secondary.key, source, self._soa, partial(self._on_other, place)
                     )
                     new.append(notifier)
-                self._known[place] = _Known(secondary, notifier)
+                self._known[place] = _TrackedSecondary(secondary, notifier)
         if new:
-            self._tasks.start(self._tell_all(new))
+            self._tasks.start(self._notify_all(new))
 
     def _soa(self, zone: Name) -> RRset | None:
         snapshot = self._publisher.table.snapshot
@@ -141,12 +141,12 @@ class Secondaries(Component):
         place = zone_at(snapshot, zone)
         return None if place is None or place.contents.is_partial else soa_of(place)
 
-    async def _tell_all(self, notifiers: list[Notifier]) -> None:
+    async def _notify_all(self, notifiers: list[Notifier]) -> None:
         # Notify the catalog first: its consumers learn from it which zones exist.
         snapshot = self._publisher.table.snapshot
         names = await in_background(lambda: [*_own(snapshot), *snapshot.domains])
         for notifier in notifiers:
-            notifier.tell_unsure(names)
+            notifier.notify_if_outdated(names)
 
     def _on_publish(self, before: Table, now: Table) -> None:
         notifiers = [known.notifier for known in self._known.values() if known.notifier is not None]
@@ -158,19 +158,21 @@ class Secondaries(Component):
         news = [zone for zone in changed if zone not in packed_zones(new.zones)]
         for notifier in notifiers:
             for zone in news:
-                notifier.tell(zone)
-            notifier.tell_slowly([zone for zone in changed if zone in packed_zones(new.zones)])
+                notifier.notify(zone)
+            notifier.notify_paced([zone for zone in changed if zone in packed_zones(new.zones)])
         if (
             old.domains is not new.domains
             or old.profiles is not new.profiles
             or old.signed is not new.signed
         ):
-            self._tasks.start(self._tell_domains(old, new, notifiers))
+            self._tasks.start(self._notify_domains(old, new, notifiers))
 
-    async def _tell_domains(self, old: Snapshot, new: Snapshot, notifiers: list[Notifier]) -> None:
+    async def _notify_domains(
+        self, old: Snapshot, new: Snapshot, notifiers: list[Notifier]
+    ) -> None:
         names = await in_background(_changed_domains, old, new)
         for notifier in notifiers:
-            notifier.tell_slowly(names)
+            notifier.notify_paced(names)
 
     def take_over(self) -> None:
         """Make secondaries transfer the MX hosts' zones from here after a peer has failed.
@@ -221,7 +223,7 @@ class Secondaries(Component):
             if address in known.secondary.network and known.secondary.key in (None, report.key)
         ]
         for known in found:
-            known.last = Transferred(unix_now, report.zone, report.serial)
+            known.last = LastTransfer(unix_now, report.zone, report.serial)
             # Credit the transfer to a secondary only if no other secondary shares its address.
             if len(found) == 1:
                 if known.notifier is not None:
@@ -251,7 +253,7 @@ class Secondaries(Component):
         """Return the state of each secondary that is listed by address, not as a network."""
         return tuple(self._state(place, known) for place, known in self._known.items())
 
-    def _state(self, place: Endpoint, known: _Known) -> SecondaryState:
+    def _state(self, place: Endpoint, known: _TrackedSecondary) -> SecondaryState:
         notifier = known.notifier
         if notifier is None:
             soas = ((self._soa(zone), serial) for zone, serial in known.serials.items())
@@ -309,11 +311,11 @@ def _changed_domains(old: Snapshot, new: Snapshot) -> list[Name]:
     }
     resigned = {name for name in new.profiles if old.signed.get(name) is not new.signed.get(name)}
     if changed or resigned:
-        told = set(names)
+        notified = set(names)
         names += [
             name
             for name, profile in new.domains.items()
-            if name not in told
+            if name not in notified
             and (
                 profile.name in changed
                 or (profile.name in resigned and _signed_at(old, name) != _signed_at(new, name))

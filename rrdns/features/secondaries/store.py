@@ -16,7 +16,7 @@ from rrdns.store.guard import guard
 
 _FILE_NAME = "journals"
 _FORMAT = b"rrdns journals 1\n"
-_DIGEST_OCTETS = 16
+_DIGEST_BYTES = 16
 _LENGTH = struct.Struct("!I")
 
 
@@ -35,7 +35,7 @@ class JournalFile:
 
     def _read(self) -> dict[Name, Journal]:
         content = self.path.read_bytes()
-        body = content[:-_DIGEST_OCTETS]
+        body = content[:-_DIGEST_BYTES]
         if not content.startswith(_FORMAT) or content[len(body) :] != _digest(body):
             raise ValueError("it is damaged")
         journals: dict[Name, Journal] = {}
@@ -71,7 +71,7 @@ def _change(old: Version, new: Version) -> Change:
 
 
 def _digest(body: bytes | bytearray) -> bytes:
-    return blake2b(body, digest_size=_DIGEST_OCTETS).digest()
+    return blake2b(body, digest_size=_DIGEST_BYTES).digest()
 
 
 def _parts(body: bytes) -> Iterator[bytes]:

@@ -7,18 +7,18 @@ it, which makes a record's encoding independent of the message that carries it.
 import struct
 from collections.abc import Iterable, Iterator
 
-from rrdns.dns.query import HEADER_OCTETS, Query, pointer_to
+from rrdns.dns.query import HEADER_BYTES, Query, pointer_to
 from rrdns.features.secondaries.model import Change
 from rrdns.model.names import Name, Prefix
 from rrdns.model.rrtypes import CLASS_IN
 from rrdns.model.zones import RRset
 
 # Keep messages small, because building one blocks the event loop.
-MESSAGE_OCTETS = 16 * 1024
+MESSAGE_BYTES = 16 * 1024
 MESSAGE_RECORDS = 256
 _QR_AA = 0x8400
 # A compression pointer to the name in the question section.
-TO_QUESTION = pointer_to(HEADER_OCTETS)
+TO_QUESTION = pointer_to(HEADER_BYTES)
 
 
 def apex_reference(question: bytes, apex: Name) -> bytes:
@@ -61,15 +61,15 @@ def messages(query: Query, records: Iterable[bytes], opt: bytes) -> Iterator[byt
 
     `opt` is the OPT record to add to every message (RFC 6891, section 7), or empty for none.
     """
-    start = HEADER_OCTETS + len(query.question) + len(opt)
+    start = HEADER_BYTES + len(query.question) + len(opt)
     batch: list[bytes] = []
-    octets = start
+    size_bytes = start
     for record in records:
-        if batch and (octets + len(record) > MESSAGE_OCTETS or len(batch) == MESSAGE_RECORDS):
+        if batch and (size_bytes + len(record) > MESSAGE_BYTES or len(batch) == MESSAGE_RECORDS):
             yield _message(query, batch, opt)
-            batch, octets = [], start
+            batch, size_bytes = [], start
         batch.append(record)
-        octets += len(record)
+        size_bytes += len(record)
     yield _message(query, batch, opt)
 
 

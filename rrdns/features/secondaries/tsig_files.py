@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from rrdns.model.texts import in_utf_8
 
-_FEWEST_OCTETS = 16
+_MIN_BYTES = 16
 _COMMENT = re.compile(rb"/\*.*?\*/|^\s*(?:#|//|;).*?$", re.DOTALL | re.MULTILINE)
 _WORD = re.compile(rb"[^\s\"';:{},()]+")
 _HASH = re.compile(r"hmac[-_](md5|sha\d+)\b.*")
@@ -38,16 +38,16 @@ def read_secrets(data: bytes, name: str) -> list[Secret]:
     `name` is the wanted key's name. It is never read as a secret, even if it is valid Base64.
     """
     data = in_utf_8(data)
-    alone = _octets(b"".join(data.split()))
+    alone = _decoded(b"".join(data.split()))
     if alone is not None:
         return [Secret(alone)]
     secrets: dict[Secret, None] = {}
     names, algorithm = set[str](), None
     for word in _WORD.findall(_COMMENT.sub(b"", data)):
         text = word.decode(errors="replace").lower().removesuffix(".")
-        octets = None if text == name else _octets(word)
-        if octets is not None:
-            secrets[Secret(octets, frozenset(names), algorithm)] = None
+        raw = None if text == name else _decoded(word)
+        if raw is not None:
+            secrets[Secret(raw, frozenset(names), algorithm)] = None
             names, algorithm = set(), None
         elif (hashed := _HASH.fullmatch(text)) is not None:
             algorithm = f"hmac-{hashed[1]}"
@@ -56,9 +56,9 @@ def read_secrets(data: bytes, name: str) -> list[Secret]:
     return list(secrets)
 
 
-def _octets(word: bytes) -> bytes | None:
+def _decoded(word: bytes) -> bytes | None:
     try:
-        octets = base64.b64decode(word, validate=True)
+        data = base64.b64decode(word, validate=True)
     except binascii.Error:
         return None
-    return octets if len(octets) >= _FEWEST_OCTETS else None
+    return data if len(data) >= _MIN_BYTES else None

@@ -14,12 +14,12 @@ from rrdns.model.names import Name
 # Raise the serial after a random delay: both servers notice the conflict at the same time, and must
 # not pick the same serial again.
 _SHORTEST_SECONDS, _LONGEST_SECONDS = 0.1, 1.5
-_MOST_TRIES = 5
+_MAX_TRIES = 5
 _FORGET_SECONDS = 60.0
 # Some secondaries transfer from an address other than the one they listen on, which looks like a
 # conflict. If a secondary's address has never appeared in a transfer, assume this cause after this
 # many apparent conflicts.
-_MOST_DOUBTS = 3
+_MAX_DOUBTS = 3
 
 
 class SecondaryVersions:
@@ -54,7 +54,7 @@ class SecondaryVersions:
             # obsolete.
             self._suspects[zone] = serial, {address} | (suspects if last == serial else set())
             return
-        if self._tries[zone] >= _MOST_TRIES:
+        if self._tries[zone] >= _MAX_TRIES:
             # Give up for now: another server keeps changing the zone, and the two would race
             # forever.
             return
@@ -70,7 +70,7 @@ class SecondaryVersions:
     def _is_from_here(self, address: str, zone: Name, serial: int) -> bool:
         if address in self._known:
             return self._taken.get((address, zone)) == serial
-        return self._doubts[address] >= _MOST_DOUBTS and self._last.get(zone) == serial
+        return self._doubts[address] >= _MAX_DOUBTS and self._last.get(zone) == serial
 
     def _forget(self, zone: Name) -> None:
         self._tries[zone] -= 1

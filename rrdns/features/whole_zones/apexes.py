@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping
 
-from rrdns.config.lists.reserved_names import MAX_DOMAIN_OCTETS, refused_names
+from rrdns.config.lists.reserved_names import MAX_DOMAIN_BYTES, refused_names
 from rrdns.features.whole_zones.file_names import (
     date_in,
     is_copy,
@@ -22,7 +22,7 @@ def why_not(apex: Name | None, taken: Mapping[Name, str], domains: Collection[Na
         return "the zone has no name: give the file an SOA, or call it NAME.zone"
     if len(apex) < apex[0] + 3:
         return f"{to_text(apex)} is not a valid customer domain: it needs two labels"
-    if apex in taken or len(apex) > MAX_DOMAIN_OCTETS:
+    if apex in taken or len(apex) > MAX_DOMAIN_BYTES:
         return refused_names([apex], taken)[apex]
     if apex in domains:
         shown = to_text(apex).removesuffix(".")

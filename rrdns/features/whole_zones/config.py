@@ -10,14 +10,14 @@ from hashlib import blake2b
 from typing import Final
 
 from rrdns.config.document import Document
-from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.config.report import Place, Report
 from rrdns.config.schema import RootModel
 from rrdns.features.whole_zones.apexes import comes_before, why_not
 from rrdns.features.whole_zones.fast_reader import Cover, cover_of
 from rrdns.features.whole_zones.file_names import is_copy, is_of_server, is_part
-from rrdns.features.whole_zones.model import Earlier, FindFiles, HostedZones, WholeFile
-from rrdns.features.whole_zones.notes import first_remarks, replaced_note, tell_left_out
+from rrdns.features.whole_zones.model import FindFiles, HostedZoneFile, HostedZones, PreviousLoad
+from rrdns.features.whole_zones.notes import first_remarks, replaced_note, warn_of_left_out
 from rrdns.features.whole_zones.overlay import REVISION, overlaid
 from rrdns.features.whole_zones.owner_records import read_records
 from rrdns.model.abridged import abridged
@@ -27,13 +27,13 @@ from rrdns.model.packed_zones import origin_of, pack, whole_of
 from rrdns.model.shards import Shards
 from rrdns.model.sources import SourceState
 from rrdns.model.zone_map import ZoneMap
-from rrdns.model.zones import Profile, Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 _SHOWN: Final = 5
 
 
 @dataclass(slots=True)
-class WholeZones:
+class HostedZoneFiles:
     """Collects the hosted zones of a configuration.
 
     - `signed`: the signed zones, as Zone objects.
@@ -44,7 +44,7 @@ class WholeZones:
     - `states`: the file counts of each pattern.
     - `included`: the files that other files include.
 
-    `Earlier` explains the remaining fields.
+    `PreviousLoad` explains the remaining fields.
     """
 
     signed: dict[Name, Zone] = field(default_factory=dict)
@@ -68,7 +68,7 @@ class WholeZones:
             self.notes,
             self.broken,
             self.states,
-            Earlier({}, self.terms, self.apexes, self.warnings, self.covers, self.patterns),
+            PreviousLoad({}, self.terms, self.apexes, self.warnings, self.covers, self.patterns),
         )
 
     def add(self, zone: Zone, signed: Collection[Name | str]) -> None:
@@ -112,15 +112,15 @@ def read_whole_zones(
     signed: Collection[Name | str],
     taken: Mapping[Name, str],
     domains: Collection[Name],
-    earlier: Earlier,
-) -> WholeZones:
+    earlier: PreviousLoad,
+) -> HostedZoneFiles:
     """Build the zones of all `zone_files`; warnings go to `report`.
 
     - `signed`: the names of the signed profiles.
     - `taken`: the names that cannot be filtered domains.
     - `domains`: the domains that the configuration file itself lists.
     """
-    result = WholeZones()
+    result = HostedZoneFiles()
     for index, entry in enumerate(root.domains):
         profile = profiles.get(entry.profile)
         if entry.zone_files is None or profile is None:
@@ -176,15 +176,17 @@ class _Maker:
     """Builds the zones of one profile; `terms` is a digest of the settings that affect them."""
 
     document: Document
-    found: WholeZones
+    found: HostedZoneFiles
     profile: Profile
     overlay: Collection[str]
     signed: Collection[Name | str]
     terms: str
-    earlier: Earlier
+    earlier: PreviousLoad
     cover: Cover | None
 
-    def add(self, file: WholeFile, taken: Mapping[Name, str], domains: Collection[Name]) -> None:
+    def add(
+        self, file: HostedZoneFile, taken: Mapping[Name, str], domains: Collection[Name]
+    ) -> None:
         """Add the zone of a file, and record its errors and warnings."""
         found = self.found
         made = self._packed(file)
@@ -220,7 +222,7 @@ class _Maker:
             self._note_problems(own, file.shown)
 
     def _is_plain(
-        self, file: WholeFile, apex: Name, taken: Mapping[Name, str], domains: Collection[Name]
+        self, file: HostedZoneFile, apex: Name, taken: Mapping[Name, str], domains: Collection[Name]
     ) -> bool:
         """Return whether a file is unchanged and has no problem to report: the usual case."""
         return (
@@ -264,7 +266,7 @@ class _Maker:
         self._note_problems(loser_report, other)
         return apex
 
-    def _packed(self, file: WholeFile) -> tuple[Name, bytes, bool] | None:
+    def _packed(self, file: HostedZoneFile) -> tuple[Name, bytes, bool] | None:
         """Return an unchanged or simple zone without a full parse, or None.
 
         The result holds its apex, its packed bytes, and whether the profile replaced any records.
@@ -278,7 +280,7 @@ class _Maker:
     def _note(self, file: str, apex: Name) -> None:
         """Record which records the profile replaced; notes beyond the limit are only counted."""
         notes = self.found.notes
-        if len(notes) > MAX_TOLD:
+        if len(notes) > MAX_REPORTED:
             notes.append(notes[-1])
         else:
             zone = self.found.signed.get(apex)
@@ -295,16 +297,16 @@ class _Maker:
             others = (each for each in own.problems if each.severity is not Severity.ERROR)
             found.warnings[file] = tuple(others)
 
-    def _make(self, own: Report, file: WholeFile, apex: Name) -> None:
+    def _make(self, own: Report, file: HostedZoneFile, apex: Name) -> None:
         profile = self.profile
         sets, soa = read_records(
             own, file.shown, file.rrsets, apex, file.bare, is_signed=profile.name in self.signed
         )
         made = overlaid(sets, soa, profile.contents, self.overlay)
-        tell_left_out(own, file.shown, apex, made.left_out, profile.name)
+        warn_of_left_out(own, file.shown, apex, made.left_out, profile.name)
         # An unreadable line may have held any record, so a partial zone gives no negative answers.
         contents = replace(made.contents, is_partial=own.failed)
-        whole = Whole(profile.name, file.shown, made.covered)
+        whole = HostedZoneInfo(profile.name, file.shown, made.covered)
         self.found.add(Zone(apex, contents, whole), self.signed)
         if whole.replaced:
             self._note(file.shown, apex)

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from rrdns.config.files.reading import Reader, Stamp, listing, read_bytes
-from rrdns.config.resolve import Resolved
+from rrdns.config.resolve import ResolveResult
 from rrdns.config.sources import SourceFile
 from rrdns.features.whole_zones.file_names import doubt, named_after
-from rrdns.features.whole_zones.model import Known, KnownFile, WholeFile
+from rrdns.features.whole_zones.model import HostedZoneFile, KnownFile, LoadCache
 from rrdns.model.errors import Problem, Severity, UnreadableError
 from rrdns.model.names import Name
 from rrdns.zonefile.limits import Include
@@ -33,8 +33,8 @@ _MAX_SUFFIXES = 16
 def read_zone_file(path: Path, origin: Name | None) -> ZoneText:
     """Read a zone file; raises UnreadableError if it cannot be read at all."""
     try:
-        include = _include_below(path.parent, _octets)
-        return read_zone(_octets(path), str(path), origin, include=include)
+        include = _include_below(path.parent, _file_bytes)
+        return read_zone(_file_bytes(path), str(path), origin, include=include)
     except ValueError as error:
         raise UnreadableError(f"cannot read the zone file {path}: {error}") from None
 
@@ -45,7 +45,7 @@ class ZoneFiles:
     `stamps` holds the stamps of all files by absolute path.
     """
 
-    def __init__(self, reader: Reader, directory: Path, known: Known) -> None:
+    def __init__(self, reader: Reader, directory: Path, known: LoadCache) -> None:
         self.stamps: dict[str, Stamp | None] = {}
         self._reader = reader
         self._directory = directory
@@ -56,7 +56,7 @@ class ZoneFiles:
         self._read: dict[str, KnownFile] = {}
         self._digest = b""
 
-    def find(self, pattern: str) -> Iterator[WholeFile]:
+    def find(self, pattern: str) -> Iterator[HostedZoneFile]:
         """Yield the files that match a `zone_files` pattern.
 
         Raises UnreadableError if the pattern names a directory. If the directory cannot be listed,
@@ -95,40 +95,40 @@ class ZoneFiles:
                 if file in same:
                     again = partial(self._again, file, some)
                     includes = self._included(file)
-                    yield WholeFile(file, read=again, is_known=True, includes=includes)
+                    yield HostedZoneFile(file, read=again, is_known=True, includes=includes)
                 else:
                     yield self._file(file)
         if failure is not None:
             raise UnreadableError(f"{Path(found).parent} cannot be read: {failure}")
 
-    def known(self, resolved: Resolved) -> Known:
+    def known(self, resolved: ResolveResult) -> LoadCache:
         """Return the cache for the next load."""
         for file in resolved.broken_zones:
             self._read.pop(file, None)
         kept, sha256_with = self._known.kept, self.sha256_with
-        return Known(self._read, resolved.earlier, kept, sha256_with, self._digest)
+        return LoadCache(self._read, resolved.earlier, kept, sha256_with, self._digest)
 
     def digest(self) -> bytes:
         """Return a digest of all files that were read; empty if there are none."""
         self._digest = digest_of(self._read)
         return self._digest
 
-    def _again(self, shown: str, some: Sequence[str]) -> WholeFile:
+    def _again(self, shown: str, some: Sequence[str]) -> HostedZoneFile:
         """Read a file again because its profile changed; also read ahead the rest of its batch."""
         if not self._reader.has(shown):
             self._reader.read_ahead(some)
         return self._file(shown)
 
-    def _file(self, shown: str) -> WholeFile:
+    def _file(self, shown: str) -> HostedZoneFile:
         """Read a file; its text is parsed only if it has to be."""
         at, found = self._reader.read(shown)
         path = shown if shown.startswith("/") else self._here + shown
         self.stamps[path] = at
         self._read[shown] = _known_file(path, at, found.data)
         parse = partial(self._parsed, shown, found)
-        return WholeFile(shown, read=parse, data=None if found.failure else found.data)
+        return HostedZoneFile(shown, read=parse, data=None if found.failure else found.data)
 
-    def _parsed(self, shown: str, found: SourceFile) -> WholeFile:
+    def _parsed(self, shown: str, found: SourceFile) -> HostedZoneFile:
         """Parse a file, and read those that it includes."""
         first = self._read[shown]
         stamps, digest = dict(first.stamps), _digest(found.data)
@@ -159,19 +159,19 @@ class ZoneFiles:
         )
 
 
-class Changed(NamedTuple):
+class ChangedZones(NamedTuple):
     """The result of reading only the changed zone files: their packed zones, and the new cache.
 
     `sha256` is the new digest of the configuration.
     """
 
     zones: Mapping[Name, bytes]
-    known: Known
+    known: LoadCache
     stamps: Mapping[str, Stamp | None]
     sha256: str
 
 
-def read_changed(paths: Iterable[str], known: Known, reader: Reader) -> Changed | None:
+def read_changed(paths: Iterable[str], known: LoadCache, reader: Reader) -> ChangedZones | None:
     """Read only the changed files of hosted zones; `paths` are absolute.
 
     Returns None if a full reload is needed: a path is no known zone file, has includes, or has a
@@ -194,7 +194,7 @@ def read_changed(paths: Iterable[str], known: Known, reader: Reader) -> Changed 
         apex, zones[apex] = made
     files = {**known.files, **files}
     known = replace(known, files=files, digest=digest_of(files))
-    return Changed(zones, known, stamps, known.sha256_with(known.digest))
+    return ChangedZones(zones, known, stamps, known.sha256_with(known.digest))
 
 
 def digest_of(files: Mapping[str, KnownFile]) -> bytes:
@@ -221,7 +221,7 @@ def _digest(data: bytes) -> "hashlib.blake2b":
     return hashlib.blake2b(data, digest_size=16)
 
 
-def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
+def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> HostedZoneFile:
     """Parse the file of a hosted zone; errors are returned in `problems`, not raised.
 
     `read` returns the bytes of a file, or raises ValueError with a message for the operator.
@@ -231,7 +231,7 @@ def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
         data = read(path)
     except ValueError as error:
         problem = Problem(shown, 1, 1, "", f"cannot read the zone file: {error}")
-        return WholeFile(shown, named_after(shown), problems=(problem,))
+        return HostedZoneFile(shown, named_after(shown), problems=(problem,))
     named = named_after(shown, data)
     include = _include_below(path.parent, read)
     found = read_zone(data, shown, None, include=include)
@@ -248,7 +248,7 @@ def read_whole_file(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
     )
     problems += found.remarks
     bare = tuple(specials.values())
-    return WholeFile(shown, named, found.apex, found.rrsets, problems, bare=bare)
+    return HostedZoneFile(shown, named, found.apex, found.rrsets, problems, bare=bare)
 
 
 def _include_below(directory: Path, read: Callable[[Path], bytes]) -> Include:
@@ -275,7 +275,7 @@ def _include_below(directory: Path, read: Callable[[Path], bytes]) -> Include:
     return include
 
 
-def _octets(path: Path) -> bytes:
+def _file_bytes(path: Path) -> bytes:
     try:
         if path.exists() and not path.is_file():
             raise ValueError("it is not a regular file")

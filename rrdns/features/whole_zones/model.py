@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from rrdns.features.whole_zones.fast_reader import Cover
 
 
-class WholeFile(NamedTuple):
+class HostedZoneFile(NamedTuple):
     """A zone file, read as far as necessary.
 
     - `shown`: the file's name in messages.
@@ -35,7 +35,7 @@ class WholeFile(NamedTuple):
     apex: Name | None = None
     rrsets: Sequence[FileRecords] = ()
     problems: Sequence[Problem] = ()
-    read: Callable[[], "WholeFile"] | None = None
+    read: Callable[[], "HostedZoneFile"] | None = None
     is_known: bool = False
     data: bytes | None = None
     bare: Sequence[Name] = ()
@@ -44,11 +44,11 @@ class WholeFile(NamedTuple):
 
 # Yields the files of a pattern one by one. If the directory cannot be listed, it yields the files
 # known from the last load and then raises UnreadableError.
-FindFiles: TypeAlias = Callable[[str], Iterable[WholeFile]]
+FindFiles: TypeAlias = Callable[[str], Iterable[HostedZoneFile]]
 
 
 @dataclass(frozen=True, slots=True)
-class Earlier:
+class PreviousLoad:
     """The result of the previous load, which lets the next one skip unchanged zones and domains.
 
     - `terms`: for each profile, a digest of the settings that affect its zones.
@@ -73,15 +73,15 @@ class Earlier:
         """
         apex = self.apexes.get(file)
         before = None if apex is None else packed_zones(self.zones).get(apex)
-        told = self.warnings.get(file, ())
+        warning_texts = self.warnings.get(file, ())
         if before is None or origin_of(before)[1] != file:
             return None
-        if any(each.severity is not Severity.INFO for each in told):
+        if any(each.severity is not Severity.INFO for each in warning_texts):
             return None
         cover = self.covers.get(origin_of(before)[0])
         # If the file had only INFO notes before, silently skip out-of-zone records: control panels
         # put their own name server into every zone.
-        made = None if cover is None else cover.pack(data, file, skips_others=bool(told))
+        made = None if cover is None else cover.pack(data, file, skips_others=bool(warning_texts))
         return None if made is None or made[0] != apex else made[:2]
 
     def zone_of(self, file: str, profile: str, terms: str) -> tuple[Name, bytes, bool] | None:
@@ -115,7 +115,7 @@ class KnownFile(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
+class LoadCache:
     """The cache that lets a load read only the zone files that changed.
 
     `kept` holds the entries of `files` that the start found in the state directory. `digest` covers
@@ -123,7 +123,7 @@ class Known:
     """
 
     files: Mapping[str, KnownFile] = field(default_factory=dict)
-    earlier: Earlier = field(default_factory=Earlier)
+    earlier: PreviousLoad = field(default_factory=PreviousLoad)
     kept: Mapping[str, KnownFile] = field(default_factory=dict)
     sha256_with: Callable[[bytes], str] = field(default=lambda _: "", compare=False)
     digest: bytes = b""
@@ -145,4 +145,4 @@ class HostedZones:
     notes: Sequence[Problem] = ()
     broken: Mapping[str, str] = field(default_factory=dict)
     states: Mapping[str, SourceState] = field(default_factory=dict)
-    earlier: Earlier = field(default_factory=Earlier)
+    earlier: PreviousLoad = field(default_factory=PreviousLoad)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.config.report import Place, Report
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name, Prefix, prefix_to_text, to_text
@@ -12,15 +12,16 @@ from rrdns.model.zones import RRset
 
 
 def first_remarks(problems: list[Problem]) -> list[Problem]:
-    """Return at most `MAX_TOLD` problems, plus a line with the total if there are more."""
-    if len(problems) <= MAX_TOLD:
+    """Return at most `MAX_REPORTED` problems, plus a line with the total if there are more."""
+    if len(problems) <= MAX_REPORTED:
         return problems
     # Put INFO notes last: thousands of zones may each have one, and would hide the warnings.
     problems = sorted(problems, key=lambda problem: problem.severity is Severity.INFO)
     message = (
-        f"{len(problems)} messages about zone files in total; only the first {MAX_TOLD} are shown"
+        f"{len(problems)} messages about zone files in total; "
+        f"only the first {MAX_REPORTED} are shown"
     )
-    return [*problems[:MAX_TOLD], replace(problems[MAX_TOLD], message=message)]
+    return [*problems[:MAX_REPORTED], replace(problems[MAX_REPORTED], message=message)]
 
 
 def replaced_note(file: str, apex: Name, replaced: Mapping[tuple[Prefix, int], RRset]) -> Problem:
@@ -40,7 +41,7 @@ def _replaced_words(replaced: Iterable[tuple[tuple[Prefix, int], RRset]]) -> Ite
             yield f"{where} {type_text(rrtype)}"
 
 
-def tell_left_out(
+def warn_of_left_out(
     own: Report, file: str, apex: Name, left_out: Iterable[tuple[Prefix, int]], profile: str
 ) -> None:
     """Add a warning to `own` for each profile record that conflicts with the file's zone."""

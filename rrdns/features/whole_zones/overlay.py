@@ -17,7 +17,7 @@ Sets: TypeAlias = Mapping[Prefix, Mapping[int, RRset]]
 
 
 @dataclass(frozen=True, slots=True)
-class Overlaid:
+class OverlayResult:
     """A zone with a profile's records applied, and its differences from the original.
 
     `covered` has the replaced RRsets, as in `Whole`. `left_out` has the owner and type of each
@@ -29,7 +29,9 @@ class Overlaid:
     left_out: tuple[tuple[Prefix, int], ...]
 
 
-def overlaid(source: Sets, soa: Soa | None, profile: Contents, parts: Collection[str]) -> Overlaid:
+def overlaid(
+    source: Sets, soa: Soa | None, profile: Contents, parts: Collection[str]
+) -> OverlayResult:
     """Return the zone `source` with the `parts` of a profile over it.
 
     `source` has no SOA records. A zone without a SOA or without NS at its apex gets the profile's.
@@ -52,7 +54,7 @@ def overlaid(source: Sets, soa: Soa | None, profile: Contents, parts: Collection
         is_same = soa.mname == profile.soa.mname
         covered[b"", SOA] = RRset(SOA, soa.ttl_seconds, () if is_same else (soa.mname,))
         soa = replace(soa, mname=profile.soa.mname)
-    return Overlaid(Contents(soa, sets), covered, tuple(left_out))
+    return OverlayResult(Contents(soa, sets), covered, tuple(left_out))
 
 
 def remaining(source: Sets, profile: Contents, parts: Collection[str]) -> Contents:

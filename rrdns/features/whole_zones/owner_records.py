@@ -7,7 +7,7 @@ from rrdns.config.report import Place, Report
 from rrdns.config.zones import FileRecords
 from rrdns.features.whole_zones.unsupported_records import (
     MORE_SOAS,
-    LeftOut,
+    DroppedRRset,
     Sets,
     answerable,
     outside,
@@ -49,7 +49,7 @@ def read_records(
         owner[: len(owner) - len(apex)]: {} for owner in bare if is_below(owner, apex)
     }
     places: dict[tuple[Name, int], Place] = {}
-    left: list[LeftOut] = []
+    left: list[DroppedRRset] = []
     signing: list[Place] = []
     oddities: dict[str, Place] = {}
     for each in records:
@@ -62,7 +62,7 @@ def read_records(
         elif rrtype == SOA and owner == apex:
             soa = soa_of(each.rrset)
             if len(each.rrset.rdatas) > 1:
-                left.append(LeftOut(owner, SOA, MORE_SOAS))
+                left.append(DroppedRRset(owner, SOA, MORE_SOAS))
         elif rrtype in OF_SIGNING:
             signing.append(place)
         else:

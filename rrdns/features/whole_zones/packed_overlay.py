@@ -11,7 +11,7 @@ from typing import TypeAlias
 from rrdns.features.mta_sts.model import ANNOUNCEMENT
 from rrdns.features.whole_zones.fast_reader import Cover
 from rrdns.model.names import Name
-from rrdns.model.packed_serials import say_the_same, serial_of
+from rrdns.model.packed_serials import have_same_records, serial_of
 from rrdns.model.packed_zones import origin_of, packed_origin, trailer_contains, with_serial
 from rrdns.model.serials import is_newer
 from rrdns.model.zone_map import Packed
@@ -81,7 +81,7 @@ def renewed_by_python(
             left.append(apex)
             continue
         (last, _), (serial, is_given) = had, has
-        if not say_the_same(data, before) or (is_given and is_newer(serial, last)):
+        if not have_same_records(data, before) or (is_given and is_newer(serial, last)):
             last = following(serial, last, is_given)
         found = with_serial(data, last)
         made[apex] = before if found == before else found

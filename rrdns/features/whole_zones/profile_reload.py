@@ -3,9 +3,9 @@
 from contextlib import closing
 from dataclasses import replace
 
-from rrdns.config.files.loader import Loaded, Recall, load
+from rrdns.config.files.loader import LoadResult, Recall, load
 from rrdns.config.files.reading import Reader
-from rrdns.features.whole_zones.model import Known
+from rrdns.features.whole_zones.model import LoadCache
 from rrdns.features.whole_zones.profile_update import with_known_zones
 from rrdns.model.settings import Config
 
@@ -18,15 +18,19 @@ class _WithoutZones(Reader):
         return []
 
 
-def load_without_files(in_force: Config, recall: Recall, known: Known) -> Loaded | None:
+def load_without_files(
+    active_config: Config, recall: Recall, known: LoadCache
+) -> LoadResult | None:
     """Load the configuration, reusing the active hosted zones with the profiles' new records.
 
     Returns None if that requires reading the zone files. Raises the same errors as `load`.
     """
     with closing(_WithoutZones()) as reader:
-        nothing = Known(earlier=replace(known.earlier, apexes={}, zones={}))
-        loaded = load(in_force.path, tolerant=True, recall=recall, known=nothing, reader=reader)
-    found = with_known_zones(loaded.config, loaded.known.earlier, in_force, known.earlier)
+        nothing = LoadCache(earlier=replace(known.earlier, apexes={}, zones={}))
+        loaded = load(
+            active_config.path, tolerant=True, recall=recall, known=nothing, reader=reader
+        )
+    found = with_known_zones(loaded.config, loaded.known.earlier, active_config, known.earlier)
     if found is None or loaded.unsigned:
         return None
     config, earlier = found

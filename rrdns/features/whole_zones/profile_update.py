@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from dataclasses import replace
 
-from rrdns.features.whole_zones.model import Earlier
+from rrdns.features.whole_zones.model import PreviousLoad
 from rrdns.features.whole_zones.packed_overlay import Change, Changes, change_of, under_changes
 from rrdns.model.domains import have_same_blocks
 from rrdns.model.errors import Severity
@@ -13,19 +13,19 @@ from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones
 
 
 def with_known_zones(
-    config: Config, new: Earlier, in_force: Config, old: Earlier
-) -> tuple[Config, Earlier] | None:
+    config: Config, new: PreviousLoad, active_config: Config, old: PreviousLoad
+) -> tuple[Config, PreviousLoad] | None:
     """Add the active hosted zones, with updated overlays, to a configuration read without them.
 
-    `new` and `old` are the reload caches of `config` and of the active configuration `in_force`.
+    `new` and `old` are the reload caches of `config` and of `active_config`.
     The returned cache omits the files whose zones need a rebuild. Returns None if more than the
     profiles' records changed.
     """
     changes = _changes(new, old)
-    packed, from_files = packed_zones(in_force.zones), frozenset(old.apexes.values())
+    packed, from_files = packed_zones(active_config.zones), frozenset(old.apexes.values())
     if changes is None or any(apex in packed and apex in from_files for apex in config.zones):
         return None
-    if not have_same_blocks(config.domains, in_force.domains) and any(
+    if not have_same_blocks(config.domains, active_config.domains) and any(
         apex in config.domains for apex in packed
     ):
         return None
@@ -40,7 +40,7 @@ def with_known_zones(
     return replace(config, zones=zones), earlier
 
 
-def _changes(new: Earlier, old: Earlier) -> Changes | None:
+def _changes(new: PreviousLoad, old: PreviousLoad) -> Changes | None:
     """Return the overlay changes by profile; None if there are none or a full reload is needed."""
     if new.patterns != old.patterns or new.terms == old.terms:
         return None
@@ -54,7 +54,7 @@ def _changes(new: Earlier, old: Earlier) -> Changes | None:
     return found
 
 
-def _zones_with_warnings(earlier: Earlier) -> Collection[Name]:
+def _zones_with_warnings(earlier: PreviousLoad) -> Collection[Name]:
     """Return the apexes of the zones whose files had warnings or errors, not just INFO notes."""
     return {
         earlier.apexes[file]

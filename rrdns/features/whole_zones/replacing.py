@@ -25,10 +25,10 @@ def with_zones(config: Config, put: Mapping[Name, Zone], drop: Collection[Name] 
     return replace(config, zones=zones.changed(put, drop, signed), signed=signed)
 
 
-def with_packed(config: Config, octets: Mapping[Name, bytes]) -> Config:
+def with_packed(config: Config, packed_by_apex: Mapping[Name, bytes]) -> Config:
     """Return a configuration with some unsigned hosted zones replaced by these packed versions."""
     zones = ZoneMap(own_zones(config.zones), packed_zones(config.zones))
-    return replace(config, zones=zones.with_packed(octets, (), {}))
+    return replace(config, zones=zones.with_packed(packed_by_apex, (), {}))
 
 
 def with_last_good(config: Config, before: Config, broken: Collection[str]) -> Config:

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from rrdns import __version__
 from rrdns.config.files.reading import Stamp
-from rrdns.features.whole_zones.model import Earlier, Known, KnownFile
-from rrdns.features.whole_zones.store import MadeZone, ZoneCacheFile
+from rrdns.features.whole_zones.model import KnownFile, LoadCache, PreviousLoad
+from rrdns.features.whole_zones.store import CachedZone, ZoneCacheFile
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import Name
 from rrdns.model.settings import Config
@@ -86,7 +86,7 @@ class ZoneCache(Component):
             return None
         return partial(self._save, file, known, packed_zones(self._publisher.config.zones))
 
-    def _save(self, file: ZoneCacheFile, known: Known, zones: Mapping[Name, bytes]) -> None:
+    def _save(self, file: ZoneCacheFile, known: LoadCache, zones: Mapping[Name, bytes]) -> None:
         """Write the changes since the last save to the cache."""
         files = {name: each for name, each in known.files.items() if _can_be_kept(name, each)}
         if changed := differing(self._kept, files):
@@ -100,25 +100,25 @@ class ZoneCache(Component):
         self._seen = known.files
 
 
-def kept_zones(directory: Path) -> Known:
+def kept_zones(directory: Path) -> LoadCache:
     """Return the hosted zones that are cached in a state directory."""
     about, rows = ZoneCacheFile(directory).load()
     try:
         terms = json.loads(about)["terms"]
     except (ValueError, KeyError, TypeError):
-        return Known()
+        return LoadCache()
     if about != _about(terms):
-        return Known()
+        return LoadCache()
     files = {
         row.file: KnownFile(row.digest, tuple(_stamps(row.stamps)), is_kept=True) for row in rows
     }
-    earlier = Earlier(
+    earlier = PreviousLoad(
         ZoneMap({}, Shards.of({row.apex: row.octets for row in rows})),
         terms,
         {row.file: row.apex for row in rows},
         {row.file: tuple(_problems(row.warnings)) for row in rows if row.warnings},
     )
-    return Known(files, earlier, files)
+    return LoadCache(files, earlier, files)
 
 
 def _about(terms: Mapping[str, str]) -> str:
@@ -133,25 +133,25 @@ def _can_be_kept(name: str, file: KnownFile) -> bool:
 
 
 def _row(
-    name: str, file: KnownFile, earlier: Earlier, zones: Mapping[Name, bytes]
-) -> MadeZone | None:
+    name: str, file: KnownFile, earlier: PreviousLoad, zones: Mapping[Name, bytes]
+) -> CachedZone | None:
     apex = earlier.apexes.get(name)
-    octets = None if apex is None else zones.get(apex)
-    if apex is None or octets is None:
+    data = None if apex is None else zones.get(apex)
+    if apex is None or data is None:
         # There is no packed zone to cache: the zone is signed, or another zone has replaced it.
         return None
     stamps = "\n".join(
         f"{at.inode} {at.octets} {at.changed_ns} {path}" for path, at in file.stamps if at
     )
     warnings = earlier.warnings.get(name, ())
-    told = json.dumps([[*_values(each)] for each in warnings]) if warnings else ""
-    return MadeZone(name, apex, octets, file.digest, stamps, told)
+    warning_texts = json.dumps([[*_values(each)] for each in warnings]) if warnings else ""
+    return CachedZone(name, apex, data, file.digest, stamps, warning_texts)
 
 
 def _stamps(text: str) -> Iterator[tuple[str, Stamp]]:
     for line in text.split("\n"):
-        inode, octets, changed_ns, path = line.split(" ", 3)
-        yield path, Stamp(_NO_DEVICE, int(inode), int(octets), int(changed_ns))
+        inode, data, changed_ns, path = line.split(" ", 3)
+        yield path, Stamp(_NO_DEVICE, int(inode), int(data), int(changed_ns))
 
 
 def _values(problem: Problem) -> tuple[str | int, ...]:

@@ -21,7 +21,7 @@ _TABLES = (
 )
 
 
-class MadeZone(NamedTuple):
+class CachedZone(NamedTuple):
     """One cached zone: its file name, its apex, and its packed form in `octets`.
 
     `digest` is that of the file's content. `stamps` (for detecting changes to the file) and
@@ -47,11 +47,11 @@ class ZoneCacheFile:
     def __init__(self, directory: Path) -> None:
         self.path = directory / _FILE_NAME
 
-    def load(self) -> tuple[str, list[MadeZone]]:
+    def load(self) -> tuple[str, list[CachedZone]]:
         """Return the metadata and the cached zones; both are empty if anything is damaged."""
         return guard(self.path).load(self._read) or ("", [])
 
-    def _read(self) -> tuple[str, list[MadeZone]]:
+    def _read(self) -> tuple[str, list[CachedZone]]:
         with reading(self.path) as (database, version):
             if version != _FORMAT:
                 # The cache of another release is useless, but not damaged.
@@ -59,13 +59,13 @@ class ZoneCacheFile:
             (about,) = database.execute("SELECT text FROM about").fetchone()
             zones = []
             for *values, checksum in database.execute("SELECT * FROM zones"):
-                zone = MadeZone(*values)
+                zone = CachedZone(*values)
                 if zone.checksum() != checksum:
                     raise ValueError(f"the zone of {zone.file} is damaged")
                 zones.append(zone)
             return about, zones
 
-    def save(self, about: str, new: Iterable[MadeZone], gone: Collection[str] | None) -> None:
+    def save(self, about: str, new: Iterable[CachedZone], gone: Collection[str] | None) -> None:
         """Delete the zones of the files in `gone` (None: all), then store the `new` ones.
 
         Raises OSError.

@@ -27,11 +27,11 @@ _PRIVATE: Final = {
     65402: f"a PowerDNS LUA record, which is not standard DNS: {_WITH_ADDRESSES}",
 }
 MORE_SOAS: Final = "a zone can have only one SOA, so the first is used"
-_TO_LOOK_AT: Final = frozenset({CNAME, DNAME, SOA, *_PRIVATE})
+_TYPES_TO_CHECK: Final = frozenset({CNAME, DNAME, SOA, *_PRIVATE})
 
 
 @dataclass(frozen=True, slots=True)
-class LeftOut:
+class DroppedRRset:
     """A dropped RRset, and the reason for dropping it.
 
     `is_missed` means that the customer's own server may serve the RRset.
@@ -46,40 +46,42 @@ class LeftOut:
         return f"{to_text(self.owner)} {type_text(self.rrtype)} is left out: {self.why}"
 
 
-def outside(owner: Name, rrtype: int, apex: Name) -> LeftOut:
+def outside(owner: Name, rrtype: int, apex: Name) -> DroppedRRset:
     """Return the reason for dropping a record whose owner is outside the zone."""
     if rrtype == SOA:
-        return LeftOut(owner, rrtype, "another zone begins here: give it a file of its own")
+        return DroppedRRset(owner, rrtype, "another zone begins here: give it a file of its own")
     why = f"it is outside of the zone {to_text(apex)}, so no name server answers with it"
-    return LeftOut(owner, rrtype, why, is_missed=False)
+    return DroppedRRset(owner, rrtype, why, is_missed=False)
 
 
-def answerable(apex: Name, sets: Sets) -> tuple[Sets, tuple[LeftOut, ...]]:
+def answerable(apex: Name, sets: Sets) -> tuple[Sets, tuple[DroppedRRset, ...]]:
     """Return a zone's servable RRsets, and those that were dropped.
 
     `sets` excludes the apex SOA. If nothing is dropped, `sets` itself is returned. A name that
     loses all its records still exists, so no wildcard matches it.
     """
     # Most names have none of the types that can conflict, and need no further check.
-    odd = [owner for owner, types in sets.items() if not _TO_LOOK_AT.isdisjoint(types)]
-    left: list[LeftOut] = []
+    odd = [owner for owner, types in sets.items() if not _TYPES_TO_CHECK.isdisjoint(types)]
+    left: list[DroppedRRset] = []
     kept = {owner: dict(types) for owner, types in sets.items()} if odd else {}
     for owner in odd:
         for rrtype, why in _unfit(owner, sets[owner]):
-            left.append(LeftOut(owner + apex, rrtype, why))
+            left.append(DroppedRRset(owner + apex, rrtype, why))
             del kept[owner][rrtype]
         for rrtype in kept[owner].keys() & {CNAME, DNAME}:
             rrset = kept[owner][rrtype]
             if len(rrset.rdatas) > 1:
                 why = f"a name can have only one {type_text(rrtype)}, so the first is used"
-                left.append(LeftOut(owner + apex, rrtype, why))
+                left.append(DroppedRRset(owner + apex, rrtype, why))
                 kept[owner][rrtype] = replace(rrset, rdatas=rrset.rdatas[:1])
     redirections = {owner for owner in odd if DNAME in kept[owner]}
     for owner in list(kept) if redirections else ():
         above = next((name for name in _above(owner) if name in redirections), None)
         if above is not None:
             why = f"it is below the DNAME of {to_text(above + apex)}, which hides it"
-            left += (LeftOut(owner + apex, each, why, is_missed=False) for each in kept.pop(owner))
+            left += (
+                DroppedRRset(owner + apex, each, why, is_missed=False) for each in kept.pop(owner)
+            )
     return (kept, tuple(left)) if left else (sets, ())
 
 

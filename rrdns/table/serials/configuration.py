@@ -13,11 +13,11 @@ from rrdns.model.zone_map import ZoneMap, own_zones, packed_zones, with_own
 from rrdns.model.zones import Contents, Profile, Zone
 from rrdns.table.serials import numbering as serials
 from rrdns.table.serials.membership import Lasts, Membership, overtaken
-from rrdns.table.serials.numbering import Numbered, lower_bound_of
+from rrdns.table.serials.numbering import SerialState, lower_bound_of
 
 _NEWS_SECONDS = 10
 
-Entries = Mapping[str, Numbered]
+Entries = Mapping[str, SerialState]
 
 
 def continued(
@@ -37,7 +37,7 @@ def continued(
     """
     now = None if config.transfers is None else unix_now
 
-    def restored(contents: Contents, entry: Numbered | None) -> Contents:
+    def restored(contents: Contents, entry: SerialState | None) -> Contents:
         if entry is None:
             return serials.fresh(contents, now)
         return serials.restored(contents, entry, now, in_doubt=in_doubt)
@@ -112,19 +112,19 @@ def is_ahead(snapshot: Snapshot, name: Name, held: int, unix_now: int) -> bool:
 def _zones_above(zones: Mapping[Name, Zone], lasts: Lasts, unix_now: int) -> Mapping[Name, Zone]:
     own, packed = own_zones(zones), packed_zones(zones)
     put: dict[Name, Zone] = {}
-    octets: dict[Name, bytes] = {}
+    packed_by_apex: dict[Name, bytes] = {}
     for apex, last in lasts.items():
         contents = zones[apex].contents
         if contents.is_partial or is_newer(contents.soa.serial, last):
             continue
         made = serials.changed(contents, last, unix_now)
         if apex in packed:
-            octets[apex] = with_serial(packed[apex], made.soa.serial)
+            packed_by_apex[apex] = with_serial(packed[apex], made.soa.serial)
         else:
             put[apex] = replace(own[apex], contents=made)
-    if not put and not octets:
+    if not put and not packed_by_apex:
         return zones
-    return ZoneMap(with_own(own, put), packed.changed(octets))
+    return ZoneMap(with_own(own, put), packed.changed(packed_by_apex))
 
 
 def _renewed_zones(

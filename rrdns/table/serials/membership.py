@@ -18,7 +18,7 @@ from rrdns.model.zones import Contents, Profile
 from rrdns.table.serials.numbering import changed, lower_bound_of
 
 # The last serial is remembered individually for at most this many removed names.
-MOST_GONE = 20_000
+MAX_GONE = 20_000
 
 # Name -> the last serial served for it. The entry for ROOT covers all forgotten names.
 Lasts = Mapping[Name, int]
@@ -149,7 +149,7 @@ def _last(served: Snapshot, apex: Name, contents: Contents) -> int:
 
 def _bounded(gone: dict[Name, int]) -> Lasts:
     """Trim `gone` to its limit; the highest serial of the dropped names is kept under ROOT."""
-    for name in list(gone)[: max(len(gone) - MOST_GONE, 0)]:
+    for name in list(gone)[: max(len(gone) - MAX_GONE, 0)]:
         last = gone.pop(name)
         if ROOT not in gone or is_newer(last, gone[ROOT]):
             gone[ROOT] = last

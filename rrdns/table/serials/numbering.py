@@ -26,7 +26,7 @@ Answers = Mapping[HostKey, HostAnswer]
 
 
 @dataclass(frozen=True, slots=True)
-class Numbered:
+class SerialState:
     """The saved state of a zone: its last served serial, and digests of the data it stood for.
 
     `addresses` is empty if transfers were off. `lower_bound` applies to its time-based serials
@@ -103,14 +103,14 @@ def renewed(new: Contents, old: Contents, unix_now: int | None) -> Contents:
     if old.is_partial and (not serial or not is_newer(serial, soa.serial)):
         # The zone is complete again, with a serial at least as new as the last one served.
         return new
-    if not _say_the_same(new, old) or (soa.is_serial_given and is_newer(soa.serial, serial)):
+    if not _have_same_records(new, old) or (soa.is_serial_given and is_newer(soa.serial, serial)):
         return changed(new, serial, unix_now, old.soa.lower_bound)
     if _hosts(new) == _hosts(old) and replace(soa, serial=serial) == old.soa:
         return old
     return with_serial(new, serial, max(lower_bound_of(new), old.soa.lower_bound))
 
 
-def renewed_octets(new: bytes, old: Contents, unix_now: int | None) -> bytes:
+def renewed_packed_zone(new: bytes, old: Contents, unix_now: int | None) -> bytes:
     """Like `renewed`, for a packed zone: raise its serial if its records changed."""
     contents = renewed(packedzones.contents_of(new), old, unix_now)
     return packedzones.with_serial(new, contents.soa.serial)
@@ -132,12 +132,12 @@ def renewed_packed(
 
     made, left = renewed_whole(new, old, partial(_next_of_whole, unix_now))
     for apex in filter(served.__contains__, left):
-        found = renewed_octets(new[apex], served[apex].contents, unix_now)
+        found = renewed_packed_zone(new[apex], served[apex].contents, unix_now)
         made[apex] = old[apex] if found == old.get(apex) else found
     return made
 
 
-def _say_the_same(new: Contents, old: Contents) -> bool:
+def _have_same_records(new: Contents, old: Contents) -> bool:
     """Return whether two versions have the same records, ignoring serial and host addresses."""
     return _soa(new) == _soa(old) and new.rrsets == old.rrsets and _ttls(new) == _ttls(old)
 
@@ -175,7 +175,9 @@ def _digest(*parts: object) -> str:
     return blake2b(json.dumps(parts).encode(), digest_size=16).hexdigest()
 
 
-def restored(new: Contents, known: Numbered, unix_now: int | None, *, in_doubt: bool) -> Contents:
+def restored(
+    new: Contents, known: SerialState, unix_now: int | None, *, in_doubt: bool
+) -> Contents:
     """Return contents with their serial after a restart.
 
     `in_doubt` means that newer serials may have been served after `known` was saved.
@@ -300,7 +302,7 @@ def with_other_keys(snapshot: Snapshot, served: Snapshot) -> Iterator[str]:
 
 def resumed(
     snapshot: Snapshot,
-    known: Mapping[str, Numbered],
+    known: Mapping[str, SerialState],
     unix_now: int,
     *,
     in_doubt: bool,

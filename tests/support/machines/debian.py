@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from rrdns.features.audit.expected import Exchange, Expected
-from rrdns.features.audit.survey import Terms
+from rrdns.features.audit.survey import SurveySettings
 from rrdns.model.names import from_text
 from rrdns.model.settings import Endpoint
 from support.machines.building import run
@@ -60,7 +60,7 @@ def audit_at_start(machine: Machine) -> None:
     listening = f"--socket-property=ListenDatagram={_RESOLVER}"
     machine.run("systemd-run", listening, "/usr/bin/python3", "/srv/resolver.py")
     subjects = Expected((_EXCHANGE,), frozenset({_EXCHANGE.name})), [from_text("customer.test")]
-    told = pickle.dumps(Terms(_RESOLVER, 100.0)) + pickle.dumps(subjects)
+    told = pickle.dumps(SurveySettings(_RESOLVER, 100.0)) + pickle.dumps(subjects)
     machine.path("/srv/subjects").write_bytes(told)
     machine.path("/srv/survey.py").write_text(_SURVEY)
     machine.path(_SERVICE).mkdir()

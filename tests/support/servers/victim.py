@@ -44,11 +44,11 @@ class Victim:
         """Return the server's resident memory in bytes."""
         return resident_bytes(self.running.pid)
 
-    def connect(self, source: str = "127.0.0.1", *, receive_octets: int = 0) -> socket.socket:
+    def connect(self, source: str = "127.0.0.1", *, receive_bytes: int = 0) -> socket.socket:
         """Return a TCP connection from an address of loopback."""
         made = socket.socket()
-        if receive_octets:
-            made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_octets)
+        if receive_bytes:
+            made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
         made.settimeout(DEADLINE_SECONDS)
         try:
             made.bind((source, 0))

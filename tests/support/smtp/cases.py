@@ -3,13 +3,13 @@
 from dataclasses import dataclass
 
 from rrdns.model.targets import Check, ProbeResult, Reason
-from rrdns.smtp.dialogue import MAX_LINE_OCTETS, MAX_REPLY_OCTETS
+from rrdns.smtp.dialogue import MAX_LINE_BYTES, MAX_REPLY_BYTES
 
 OK, BUSY, REJECTED, PROTOCOL = Reason.OK, Reason.BUSY, Reason.REJECTED, Reason.PROTOCOL
 EHLO, HELO, QUIT = "EHLO probe.test", "HELO probe.test", "QUIT"
 EOF = b""
 LINE = b"220-" + b"x" * 1000 + b"\r\n"
-LONGEST = b"220 " + b"x" * (MAX_LINE_OCTETS - 5) + b"\r\n"
+LONGEST = b"220 " + b"x" * (MAX_LINE_BYTES - 5) + b"\r\n"
 
 
 @dataclass(frozen=True)
@@ -204,21 +204,21 @@ CASES = [
     # Lines and replies that are too long.
     Case(
         "endless line",
-        (b"220 " + b"x" * MAX_LINE_OCTETS,),
+        (b"220 " + b"x" * MAX_LINE_BYTES,),
         ProbeResult(PROTOCOL, "banner", None, "220 " + "x" * 196),
         (),
         "a line is too long",
     ),
     Case(
         "long line",
-        (b"220 " + b"x" * (MAX_LINE_OCTETS - 3) + b"\r\n",),
+        (b"220 " + b"x" * (MAX_LINE_BYTES - 3) + b"\r\n",),
         ProbeResult(PROTOCOL, "banner", None, "220 " + "x" * 196),
         (),
         "a line is too long",
     ),
     Case(
         "endless reply",
-        (LINE * (MAX_REPLY_OCTETS // len(LINE) + 1),),
+        (LINE * (MAX_REPLY_BYTES // len(LINE) + 1),),
         ProbeResult(PROTOCOL, "banner", None, "220-" + "x" * 196),
         (),
         "a reply is too long",

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.model.settings import Endpoint
 from rrdns.process.systemd import SystemdNotifier
 from rrdns.service.service import Service
@@ -53,7 +53,7 @@ class Told(SystemdNotifier):
         super().__init__()
         self.states: list[str] = []
 
-    def tell(self, state: str) -> None:
+    def send_state(self, state: str) -> None:
         self.states.append(state.partition("\n")[0])
 
 
@@ -110,7 +110,7 @@ class Stage:
         )
         self.path.write_text(text)
 
-    def loaded(self, **server: Any) -> Loaded:
+    def loaded(self, **server: Any) -> LoadResult:
         """Load the configuration file, and make it listen on a free port."""
         loaded = load(self.path)
         settings = replace(

@@ -39,11 +39,11 @@ class Stage:
         self.place = place
         self._writers: list[asyncio.StreamWriter] = []
 
-    async def connect(self, source: str | None = None, receive_octets: int = 0) -> Peer:
+    async def connect(self, source: str | None = None, receive_bytes: int = 0) -> Peer:
         sock = socket.socket(socket.AF_INET6 if ":" in self.place[0] else socket.AF_INET)
         sock.setblocking(False)
-        if receive_octets:
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_octets)
+        if receive_bytes:
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
         if source is not None:
             sock.bind((source, 0))
         try:

@@ -10,8 +10,8 @@ from aiohttp import ClientSession, UnixConnector
 from rrdns.config.lists.claims import Lists, merged
 from rrdns.config.lists.name_validation import ListChange
 from rrdns.features.dnssec.rollover import UnsafeError
-from rrdns.features.peers.model import OtherServer, OtherState
-from rrdns.features.primaries.model import WholeState
+from rrdns.features.peers.model import PeerState, PeerStatus
+from rrdns.features.primaries.model import HostedZoneState
 from rrdns.model.domains import DomainMap
 from rrdns.model.errors import RrdnsError
 from rrdns.model.names import Name
@@ -19,10 +19,10 @@ from rrdns.model.settings import Endpoint
 from rrdns.selection.overrides import NoSuchNodeError, OverrideRequest, OverrideResult
 from rrdns.web.app import make_app
 from rrdns.web.connections import Bounds, serve
-from rrdns.web.control_api import add_verbs
+from rrdns.web.control_api import add_control_routes
 from rrdns.web.host_header import known_hosts
 from rrdns.web.sockets import bind_tcp, bind_unix, tcp_endpoint
-from rrdns.web.view import Reloaded, View
+from rrdns.web.view import ReloadResult, View
 
 
 class FakeDomains:
@@ -30,7 +30,7 @@ class FakeDomains:
 
     def __init__(self) -> None:
         self.lists: Lists = {}
-        self.zones: dict[Name, WholeState] = {}
+        self.zones: dict[Name, HostedZoneState] = {}
         self.done = ListChange({}, 0, ())
         self.error: RrdnsError | None = None
         self.orders: list[tuple[str, Sequence[str], str | None]] = []
@@ -38,7 +38,7 @@ class FakeDomains:
     def all(self) -> tuple[DomainMap, Lists]:
         return merged(self.lists), self.lists
 
-    def zone(self, name: Name) -> WholeState | None:
+    def zone(self, name: Name) -> HostedZoneState | None:
         return self.zones.get(name)
 
     async def add(self, names: Sequence[str], profile: str | None) -> ListChange:
@@ -83,14 +83,14 @@ class FakeBackend:
     def troubles(self) -> tuple[str, ...]:
         return self.now.troubles
 
-    async def reload(self, *, accept: bool = False) -> Reloaded:
+    async def reload(self, *, accept: bool = False) -> ReloadResult:
         self.reloads += 1
         if self.errors:
-            return Reloaded(self.errors, refused=not accept)
-        return Reloaded(changes=("nodes: added server3",))
+            return ReloadResult(self.errors, refused=not accept)
+        return ReloadResult(changes=("nodes: added server3",))
 
-    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[OtherServer]:
-        return [OtherServer(server, OtherState.SILENT, 1.0) for server in servers]
+    async def compare(self, servers: Sequence[Endpoint]) -> Sequence[PeerStatus]:
+        return [PeerStatus(server, PeerState.SILENT, 1.0) for server in servers]
 
     async def override(self, order: OverrideRequest) -> OverrideResult:
         self.orders.append(order)
@@ -145,7 +145,7 @@ async def tcp_client(backend: FakeBackend) -> AsyncIterator[ClientSession]:
 async def control_client(backend: FakeBackend, directory: Path) -> AsyncIterator[ClientSession]:
     path = str(directory / "control.sock")
     app = make_app(backend, control=True)
-    add_verbs(app, backend)
+    add_control_routes(app, backend)
     connections = await serve(bind_unix(Path(path)), app)
     async with ClientSession("http://localhost", connector=UnixConnector(path)) as session:
         yield session

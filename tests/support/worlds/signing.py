@@ -8,7 +8,7 @@ from rrdns.features.dnssec.algorithms import ECDSAP256SHA256
 from rrdns.features.dnssec.keys import Key, Timing
 from rrdns.features.dnssec.presigner import Presigner
 from rrdns.features.dnssec.signer import Windows
-from rrdns.features.dnssec.zones import Holder, World, sign_all
+from rrdns.features.dnssec.zones import Holder, ServedZones, sign_all
 from rrdns.model.names import Name, from_text, suffix_offsets
 from rrdns.model.presignatures import NO_PRESIGNATURES
 from rrdns.model.snapshot import Snapshot
@@ -28,11 +28,11 @@ def make_key(
     return Key(owner, flags, algorithm, secret, timing)
 
 
-def world_of(snapshot: Snapshot) -> World:
-    """Return a snapshot's zones and domains as the `World` that the signing code takes."""
+def world_of(snapshot: Snapshot) -> ServedZones:
+    """Return a snapshot's zones and domains as the `ServedZones` that the signing code takes."""
     apexes = (*snapshot.zones, *snapshot.domains)
     above = {apex[offset:] for apex in apexes for offset in list(suffix_offsets(apex))[1:]}
-    return World(snapshot.zones, snapshot.profiles, snapshot.domains, above)
+    return ServedZones(snapshot.zones, snapshot.profiles, snapshot.domains, above)
 
 
 def signed(

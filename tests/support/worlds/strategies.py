@@ -19,7 +19,7 @@ from rrdns.model.rrtypes import AAAA, CNAME, DS, MX, NS, SOA, TXT, A
 from rrdns.model.settings import Config, Endpoint, Limits, ServerSettings
 from rrdns.model.targets import Check, Health, Override, ProbeSettings, Target, TargetKey, Verdict
 from rrdns.model.zone_map import ZoneMap
-from rrdns.model.zones import Contents, Profile, RRset, Soa, Whole, Zone
+from rrdns.model.zones import Contents, HostedZoneInfo, Profile, RRset, Soa, Zone
 from rrdns.selection.select import Overrides
 from support.wire.queries import message, opt, question
 
@@ -173,7 +173,9 @@ def _with_whole(
             profile = profiles[draw(st.sampled_from(sorted(profiles)))]
             parts = draw(st.sets(st.sampled_from(PARTS)))
             made = overlaid(zone.contents.rrsets, zone.contents.soa, profile.contents, parts)
-            found[apex] = Zone(apex, made.contents, Whole(profile.name, "file", made.covered))
+            found[apex] = Zone(
+                apex, made.contents, HostedZoneInfo(profile.name, "file", made.covered)
+            )
     return ZoneMap(zones).changed(found)
 
 

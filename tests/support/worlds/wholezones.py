@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, TXT, A
-from rrdns.model.zones import Contents, RRset, Soa, Whole
+from rrdns.model.zones import Contents, HostedZoneInfo, RRset, Soa
 
 SOA = Soa(
     mname=b"\2ns\5panel\0",
@@ -42,4 +42,4 @@ ODD = Contents(
     },
     is_partial=True,
 )
-WHOLE = Whole("default", "zones/ü\udcff.zone", {(b"\3www", A): rrset(A, b"\xc0\0\2\3")})
+WHOLE = HostedZoneInfo("default", "zones/ü\udcff.zone", {(b"\3www", A): rrset(A, b"\xc0\0\2\3")})

@@ -10,7 +10,7 @@ import pytest
 from support.stages.verbs import Rrdns
 
 from rrdns import __version__, cli
-from rrdns.cli import VERBS
+from rrdns.cli import SUBCOMMANDS
 from rrdns.process.version import version
 from rrdns.server.implementations import available
 
@@ -23,7 +23,7 @@ def test_version(rrdns: Rrdns) -> None:
 
 def test_help_lists_every_verb_with_what_it_does(rrdns: Rrdns) -> None:
     lines = rrdns("--help").stdout.splitlines()
-    for verb in VERBS:
+    for verb in SUBCOMMANDS:
         (line,) = [line for line in lines if line.startswith(f"  {verb} ")]
         assert line.endswith(".")
 
@@ -32,10 +32,10 @@ def test_the_help_has_examples(rrdns: Rrdns) -> None:
     _, _, rest = rrdns("--help").stdout.partition("Examples: ")
     examples = re.findall(r"rrdns ([\w-]+)", rest.partition("\n\n")[0])
     assert len(examples) == 3
-    assert set(examples) <= set(VERBS)
+    assert set(examples) <= set(SUBCOMMANDS)
 
 
-@pytest.mark.parametrize("verb", VERBS)
+@pytest.mark.parametrize("verb", SUBCOMMANDS)
 def test_every_verb_has_help_with_an_example(rrdns: Rrdns, verb: str) -> None:
     result = rrdns(verb, "--help")
     assert result.exit_code == 0

@@ -6,8 +6,8 @@ import pytest
 from support.worlds.reports import make_report, said
 from support.worlds.snapshots import contents, host
 
-from rrdns.config.lint import ADDRESS, ALIAS, NOTHING, OUTSIDE, UNKNOWN, World, lint
-from rrdns.config.zones import Made
+from rrdns.config.lint import ADDRESS, ALIAS, NOTHING, OUTSIDE, UNKNOWN, ServedNames, lint
+from rrdns.config.zones import BuiltContents
 from rrdns.model.hosts import Node
 from rrdns.model.names import from_text
 from rrdns.model.zones import Contents, Profile, Zone
@@ -50,13 +50,16 @@ TWO_SERVERS = "@ NS ns2.other.test.\n"
 def test_what_an_address_query_finds(name: str, found: str) -> None:
     profile = Profile("default", contents("www A 192.0.2.2", "customer.test."))
     zones = {APEX: contents(NAMES, "example.com.", HOSTS)}
-    assert World(zones, {from_text("customer.test."): profile}).look(from_text(name)) == found
+    assert (
+        ServedNames(zones, {from_text("customer.test."): profile}).classify(from_text(name))
+        == found
+    )
 
 
 def test_a_whole_zone_is_looked_into() -> None:
     shop = from_text("shop.test.")
-    world = World({}, {}, {shop: Zone(shop, contents("www A 192.0.2.2", "shop.test."))})
-    assert world.look(from_text("www.shop.test.")) == ADDRESS
+    world = ServedNames({}, {}, {shop: Zone(shop, contents("www A 192.0.2.2", "shop.test."))})
+    assert world.classify(from_text("www.shop.test.")) == ADDRESS
     assert shop in world
     assert from_text("www.shop.test.") not in world
 
@@ -65,9 +68,9 @@ def test_what_is_not_known_of_a_customers_zone_is_no_error() -> None:
     shop, listed = from_text("shop.test."), from_text("listed.test.")
     partial = replace(contents("www CNAME a", "shop.test."), is_partial=True)
     profile = Profile("default", contents("www CNAME a", "listed.test."))
-    world = World({APEX: partial}, {listed: profile}, {shop: Zone(shop, partial)}, ())
-    assert world.look(from_text("mx.shop.test.")) == UNKNOWN
-    assert world.look(from_text("www.shop.test.")) == ALIAS
+    world = ServedNames({APEX: partial}, {listed: profile}, {shop: Zone(shop, partial)}, ())
+    assert world.classify(from_text("mx.shop.test.")) == UNKNOWN
+    assert world.classify(from_text("www.shop.test.")) == ALIAS
     assert not world.is_written(from_text("mx.shop.test."))
     assert not world.is_written(from_text("mx.listed.test."))
     assert replace(world, written={listed}).is_written(from_text("mx.listed.test."))
@@ -82,17 +85,17 @@ def findings(
     if failed:
         report.error(report.at(), "wrong")
 
-    def made(found: Contents, apex: bytes | None) -> Made:
+    def made(found: Contents, apex: bytes | None) -> BuiltContents:
         places = {
             (owner, each): report.at() for owner, types in found.rrsets.items() for each in types
         }
-        return Made(("any",), apex, found, places)
+        return BuiltContents(("any",), apex, found, places)
 
     zone = contents(text, "example.com.", HOSTS)
     profiles = [] if profile is None else [made(contents(profile, "customer.test."), None)]
     lint(
         report,
-        World({APEX: zone}, {}),
+        ServedNames({APEX: zone}, {}),
         [made(zone, APEX)],
         profiles,
         [Node(each, {}) for each in nodes],

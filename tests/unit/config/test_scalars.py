@@ -5,7 +5,7 @@ import math
 import pytest
 
 from rrdns.config import scalars
-from rrdns.config.document import Broken, Document, Scalar, Tree, path_text, read_document
+from rrdns.config.document import Document, InvalidValue, Scalar, Tree, path_text, read_document
 from rrdns.config.scalars import Reader
 from rrdns.model.hosts import MinHealthy
 
@@ -113,7 +113,7 @@ READERS: list[Reader] = [
 @pytest.mark.parametrize("reader", READERS)
 @pytest.mark.parametrize(
     ("value", "words"),
-    [(None, "it is empty"), ({}, "not a mapping"), ([], "not a list"), (Broken(), "^$")],
+    [(None, "it is empty"), ({}, "not a mapping"), ([], "not a list"), (InvalidValue(), "^$")],
 )
 def test_every_reader_refuses_what_is_no_scalar(reader: Reader, value: Tree, words: str) -> None:
     with pytest.raises(ValueError, match=words):

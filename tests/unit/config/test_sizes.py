@@ -3,7 +3,7 @@
 import pytest
 
 from rrdns.config.document import Scalar
-from rrdns.config.sizes import octets
+from rrdns.config.sizes import byte_size
 
 
 @pytest.mark.parametrize(
@@ -11,7 +11,7 @@ from rrdns.config.sizes import octets
     [("2048", 2048), ("1KiB", 1024), ("256MiB", 256 << 20), ("1GiB", 1 << 30)],
 )
 def test_a_size_is_octets(text: str, wanted: int) -> None:
-    assert octets(1024, 1 << 30)(Scalar(text, "str")) == wanted
+    assert byte_size(1024, 1 << 30)(Scalar(text, "str")) == wanted
 
 
 @pytest.mark.parametrize(
@@ -24,6 +24,6 @@ def test_a_size_is_octets(text: str, wanted: int) -> None:
 )
 def test_anything_else_is_refused(text: str, why: str) -> None:
     with pytest.raises(ValueError, match=why):
-        octets(1024, 1 << 30)(Scalar(text, "str"))
+        byte_size(1024, 1 << 30)(Scalar(text, "str"))
     with pytest.raises(ValueError, match="must be a size"):
-        octets(1024, 1 << 30)([])
+        byte_size(1024, 1 << 30)([])

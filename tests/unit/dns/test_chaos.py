@@ -105,7 +105,7 @@ def test_states_are_told_to_nobody_else(world: Snapshot, asker: Asker) -> None:
 
 
 def test_states_are_told_to_nobody_where_loopback_is_not_trusted(world: Snapshot) -> None:
-    behind_a_forwarder = dataclasses.replace(world, tells_states=False)
+    behind_a_forwarder = dataclasses.replace(world, exposes_states=False)
     assert ask(behind_a_forwarder, "status.rrdns.", asker=NEAR) == Reply(REFUSED)
 
 

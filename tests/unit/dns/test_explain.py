@@ -13,7 +13,7 @@ from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, A, type_number
 from rrdns.model.snapshot import HostAnswer, Snapshot
 from rrdns.model.targets import Health, Override, Verdict
-from rrdns.model.zones import RRset, Whole
+from rrdns.model.zones import HostedZoneInfo, RRset
 from rrdns.selection.select import Overrides
 from rrdns.selection.snapshot import make_snapshot
 
@@ -39,7 +39,7 @@ def test_a_whole_zone_shows_what_its_owner_wrote(world: Snapshot) -> None:
     apex = from_text("zone.test.")
     mx = RRset(MX, 60, (b"\0\x0a" + from_text("mail.zone.test."),))
     zone = dataclasses.replace(
-        world.zones[apex], whole=Whole("mail", "zone.test.zone", {(b"", MX): mx})
+        world.zones[apex], whole=HostedZoneInfo("mail", "zone.test.zone", {(b"", MX): mx})
     )
     whole = dataclasses.replace(world, zones={apex: zone})
     found = tell(whole, "zone.test.", "MX")

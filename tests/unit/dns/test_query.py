@@ -8,7 +8,7 @@ import struct
 import pytest
 from support.wire.queries import message, opt
 
-from rrdns.dns.query import Edns, Query, find_tsig, limit_octets, opt_of, read_name, scan
+from rrdns.dns.query import Edns, Query, find_tsig, limit_bytes, opt_of, read_name, scan
 from rrdns.model.rrtypes import BADVERS, FORMERR
 
 NAME = b"\3wWw\4test\0"
@@ -165,7 +165,7 @@ def test_cookies_have_a_length(octets: int, fits: bool) -> None:
 )  # fmt: skip
 def test_the_limit_of_a_reply(said: int | None, ours: int, limit: int) -> None:
     edns = None if said is None else Edns(0, said, False, ())
-    assert limit_octets(edns, ours) == limit
+    assert limit_bytes(edns, ours) == limit
 
 
 @pytest.mark.parametrize(
@@ -185,9 +185,9 @@ def test_the_opt_of_a_reply(records: bytes, counts: tuple[int, int, int], found:
 
 def test_a_reply_over_ipv6_fits_the_minimum_mtu() -> None:
     asked = Edns(0, 4096, False, ())
-    assert limit_octets(asked, 4096, ipv6=True) == 1232
-    assert limit_octets(asked, 1000, ipv6=True) == 1000
-    assert limit_octets(None, 4096, ipv6=True) == 512
+    assert limit_bytes(asked, 4096, ipv6=True) == 1232
+    assert limit_bytes(asked, 1000, ipv6=True) == 1000
+    assert limit_bytes(None, 4096, ipv6=True) == 512
 
 
 SIGNATURE = b"\3key\0\0\xfa\0\xff\0\0\0\0\0\2xx"

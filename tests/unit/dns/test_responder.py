@@ -113,7 +113,7 @@ def test_then_the_type_and_last_the_zone(
 
 
 def _text_query(edns: Edns | None) -> bytes:
-    return make_query("text.test.", "TXT", tail=opt(edns.udp_octets) if edns else b"")
+    return make_query("text.test.", "TXT", tail=opt(edns.udp_bytes) if edns else b"")
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from rrdns.dns.tsig import (
     BADTIME,
     BADTRUNC,
     Chain,
-    Checked,
+    TsigResult,
     check,
     fault,
     refuse,
@@ -42,7 +42,7 @@ def asked(key: TsigKey = KEY, **changes: object) -> tuple[dns.message.Message, b
     return query, query.to_wire()
 
 
-def checked(packet: bytes, now: float | None = None) -> Checked | None:
+def checked(packet: bytes, now: float | None = None) -> TsigResult | None:
     query = scan(packet)
     assert query is not None
     assert query.tsig_at

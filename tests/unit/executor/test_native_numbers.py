@@ -2,13 +2,13 @@
 
 from support.stages.executors import require_native
 
-from rrdns.dns.cookie import SECRET_OCTETS
+from rrdns.dns.cookie import SECRET_BYTES
 from rrdns.dns.options import EDE_NOT_AUTHORITATIVE
-from rrdns.dns.query import HEADER_OCTETS
+from rrdns.dns.query import HEADER_BYTES
 from rrdns.executor import rate_limit as ratelimit
 from rrdns.features.dnssec.presigned_answers import Kind
-from rrdns.model.names import MAX_LABEL_OCTETS, MAX_NAME_OCTETS
-from rrdns.model.presignatures import LAYOUT_OCTETS
+from rrdns.model.names import MAX_LABEL_BYTES, MAX_NAME_BYTES
+from rrdns.model.presignatures import LAYOUT_BYTES
 from rrdns.model.rrtypes import FIRST_META, LAST_META, TYPE_MNEMONICS
 from rrdns.table.table import SLOTS
 
@@ -22,15 +22,15 @@ def test_numbers_in_c_are_those_in_python() -> None:
         # number.
         "TYPE_PLACES": max(TYPE_MNEMONICS) + 1,
         "SLOT_COUNT": len(SLOTS),
-        "MAX_NAME": MAX_NAME_OCTETS,
-        "MAX_LABEL": MAX_LABEL_OCTETS,
-        "HEADER": HEADER_OCTETS,
+        "MAX_NAME": MAX_NAME_BYTES,
+        "MAX_LABEL": MAX_LABEL_BYTES,
+        "HEADER": HEADER_BYTES,
         "META": (FIRST_META, LAST_META),
         "STEPS": tuple(kind.value for kind in Kind if kind is not Kind.END),
-        "LAYOUT": LAYOUT_OCTETS,
+        "LAYOUT": LAYOUT_BYTES,
         "PLACES": ratelimit.PLACES,
         "WINDOW_SECONDS": ratelimit.WINDOW_SECONDS,
-        "SECRET": SECRET_OCTETS,
+        "SECRET": SECRET_BYTES,
         "EDE_NOT_AUTHORITATIVE": EDE_NOT_AUTHORITATIVE,
     }
     assert expected == NUMBERS

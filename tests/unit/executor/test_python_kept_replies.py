@@ -94,7 +94,7 @@ def test_their_number_and_size_are_bounded(monkeypatch: pytest.MonkeyPatch) -> N
             for _ in range(2):
                 executor.execute(make_query(f"{name}.example.com.", rrtype), UDP4)
             assert kept(executor, UDP4) <= 3
-    monkeypatch.setattr(executor_module, "_MAX_KEPT_OCTETS", 10)
+    monkeypatch.setattr(executor_module, "_MAX_KEPT_BYTES", 10)
     executor = PythonExecutor(TABLE)
     for turn in range(3):
         packet = make_query("mx1.example.com.")

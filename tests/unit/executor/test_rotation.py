@@ -13,14 +13,14 @@ from hypothesis import strategies as st
 from rrdns.executor.rotation import Rotation, continuation
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import A
-from rrdns.selection.policies import Orders, round_robin, shuffled, weighted
+from rrdns.selection.policies import AddressOrders, round_robin, shuffled, weighted
 from rrdns.table.table import Rotor
 
 HOST: Name = from_text("mx1.example.com.")
 NAMES = tuple(bytes([octet]) for octet in b"abcdef")
 WEIGHTS = dict(zip(NAMES, (3, 1, 2, 5, 1, 0), strict=True))
 HALVES = dict(zip(NAMES, (4, 1, 2, 3, 2, 1), strict=True))
-POLICIES: Mapping[str, Callable[[Collection[bytes], int], Orders]] = {
+POLICIES: Mapping[str, Callable[[Collection[bytes], int], AddressOrders]] = {
     "round-robin": lambda selected, start: round_robin(NAMES, selected, start=start, max_answers=8),
     "random": lambda selected, start: shuffled(NAMES, selected, seed=b"", max_answers=8),
     "weighted": lambda selected, start: weighted(WEIGHTS, selected, start=start, max_answers=8),

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from rrdns.health.event_counts import Tally
 from rrdns.health.events import describe_change, describe_fits, describe_result, describe_target
-from rrdns.health.state import Fit, TargetState, new_state, step
+from rrdns.health.state import CertificateMatches, TargetState, new_state, step
 from rrdns.model.targets import ProbeResult, ProbeSettings, Reason, Target, Verdict
 from rrdns.process.logs import set_up
 
@@ -87,7 +87,11 @@ def test_a_tally() -> None:
 
 
 def test_hosts_that_a_certificate_does_not_match() -> None:
-    fits = [{}, {"mx2": Fit(is_out=True), "mx1": Fit(is_out=True)}, {"mx1": Fit(is_out=True)}]
+    fits = [
+        {},
+        {"mx2": CertificateMatches(is_out=True), "mx1": CertificateMatches(is_out=True)},
+        {"mx1": CertificateMatches(is_out=True)},
+    ]
     none, both, one = (replace(new_state(0.0), fits=each) for each in fits)
     assert describe_fits(none, both) == "left=mx1,mx2"
     assert describe_fits(both, one) == "back=mx2"

@@ -2,13 +2,20 @@
 
 from dataclasses import replace
 
-from rrdns.health.isolation import Blindness, Light, Sight, blindness, is_nothing_up, look
+from rrdns.health.isolation import (
+    Blindness,
+    RecoveryStage,
+    RecoveryState,
+    blindness,
+    is_nothing_up,
+    recovery_state,
+)
 from rrdns.health.state import TargetState, unprobed_state
 from rrdns.model.targets import ProbeResult, Reason, Verdict
 
 OK = ProbeResult(Reason.OK)
 LATE = ProbeResult(Reason.TIMEOUT, "connect", seconds={"connect": 2.0})
-ALONE = Sight(Light.DARK, 100.0)
+ALONE = RecoveryState(RecoveryStage.ISOLATED, 100.0)
 
 
 def up(at: float) -> TargetState:
@@ -21,47 +28,59 @@ def down(at: float) -> TargetState:
 
 def test_nothing_is_seen_until_a_check_passes() -> None:
     # The second node is still up only because its current check has not timed out yet.
-    assert look(ALONE, [down(103.0), up(99.0)]) == ALONE
+    assert recovery_state(ALONE, [down(103.0), up(99.0)]) == ALONE
 
 
 def test_a_failure_is_trusted_once_another_node_answers() -> None:
-    dawn = look(ALONE, [down(102.0), up(101.0)])
-    assert dawn == Sight(Light.DAWN, 101.0)
+    dawn = recovery_state(ALONE, [down(102.0), up(101.0)])
+    assert dawn == RecoveryState(RecoveryStage.RECOVERING, 101.0)
     # A failed check that began right after the network returned is not trusted: it may have lost
     # packets during the outage.
-    assert look(dawn, [down(106.0), up(107.0)]) == dawn
-    assert look(dawn, [down(106.1), up(107.0)]) == Sight(Light.DAY, 101.0)
+    assert recovery_state(dawn, [down(106.0), up(107.0)]) == dawn
+    assert recovery_state(dawn, [down(106.1), up(107.0)]) == RecoveryState(
+        RecoveryStage.NORMAL, 101.0
+    )
 
 
 def test_a_node_that_fails_for_the_first_time_is_checked_again() -> None:
-    dawn = Sight(Light.DAWN, 101.0)
+    dawn = RecoveryState(RecoveryStage.RECOVERING, 101.0)
     doubted = TargetState(Verdict.UP, 0.0, failures=1, last=LATE, last_at=107.0)
-    assert look(dawn, [up(107.0), doubted]) == dawn
-    assert look(dawn, [up(107.0), up(99.0)]) == dawn
-    assert look(dawn, [up(107.0), up(105.0)]).light is Light.DAY
+    assert recovery_state(dawn, [up(107.0), doubted]) == dawn
+    assert recovery_state(dawn, [up(107.0), up(99.0)]) == dawn
+    assert recovery_state(dawn, [up(107.0), up(105.0)]).stage is RecoveryStage.NORMAL
 
 
 def test_by_day_each_node_counts_for_itself() -> None:
-    day = Sight(Light.DAY, 101.0)
-    assert look(day, [down(104.0), up(101.0)]) == day
+    day = RecoveryState(RecoveryStage.NORMAL, 101.0)
+    assert recovery_state(day, [down(104.0), up(101.0)]) == day
 
 
 def test_after_an_outage_all_nodes_are_checked_first() -> None:
-    night = look(Sight(Light.DAY, 101.0), [down(104.0), down(105.0)])
-    assert night == Sight(Light.DARK, 105.0)
+    night = recovery_state(RecoveryState(RecoveryStage.NORMAL, 101.0), [down(104.0), down(105.0)])
+    assert night == RecoveryState(RecoveryStage.ISOLATED, 105.0)
     returning = replace(down(107.0), last=OK, successes=1)
-    assert look(night, [up(106.0), returning]) == Sight(Light.DAWN, 106.0)
-    assert look(Sight(Light.DAWN, 106.0), [up(110.0), up(109.5)]).light is Light.DAY
+    assert recovery_state(night, [up(106.0), returning]) == RecoveryState(
+        RecoveryStage.RECOVERING, 106.0
+    )
+    assert (
+        recovery_state(RecoveryState(RecoveryStage.RECOVERING, 106.0), [up(110.0), up(109.5)]).stage
+        is RecoveryStage.NORMAL
+    )
 
 
 def test_targets_without_checks_are_ignored() -> None:
     assert is_nothing_up([down(1.0), unprobed_state(0.0)])
     assert not is_nothing_up([down(1.0), up(1.0)])
-    assert look(ALONE, [unprobed_state(0.0)]) == Sight(Light.DARK, 0.0)
+    assert recovery_state(ALONE, [unprobed_state(0.0)]) == RecoveryState(
+        RecoveryStage.ISOLATED, 0.0
+    )
     # A target whose down state was restored after a restart, and was not checked since, does not
     # delay the recovery.
     restored = TargetState(Verdict.DOWN, 0.0)
-    assert look(Sight(Light.DAWN, 100.5), [up(104.0), restored]).light is Light.DAY
+    assert (
+        recovery_state(RecoveryState(RecoveryStage.RECOVERING, 100.5), [up(104.0), restored]).stage
+        is RecoveryStage.NORMAL
+    )
 
 
 def local(at: float, text: str | None = "no route") -> TargetState:

@@ -2,12 +2,12 @@
 
 import pytest
 
-from rrdns.health.lateness import Pulse, excuses
+from rrdns.health.lateness import StallDetector, excuses
 from rrdns.model.targets import ProbeResult, Reason
 
 
 def test_a_steady_pulse_is_never_late() -> None:
-    pulse = Pulse(10.0)
+    pulse = StallDetector(10.0)
     for beat in range(1, 100):
         now = 10.0 + beat * 0.05
         assert not pulse.is_late(now)
@@ -16,7 +16,7 @@ def test_a_steady_pulse_is_never_late() -> None:
 
 
 def test_a_stall_is_late_before_its_beat_at_it_and_a_moment_after() -> None:
-    pulse = Pulse(10.0)
+    pulse = StallDetector(10.0)
     assert not pulse.is_late(10.29)
     assert pulse.is_late(10.31)
     late = pulse.beat(15.05)

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from rrdns.health.schedule import Agenda
+from rrdns.health.schedule import ProbeSchedule
 from rrdns.model.targets import Check, TargetKey
 
 
@@ -12,7 +12,7 @@ def key(number: int) -> TargetKey:
     return TargetKey(f"192.0.2.{number}", 25, Check.EHLO)
 
 
-def taken(agenda: Agenda[TargetKey], now: float) -> list[int]:
+def taken(agenda: ProbeSchedule[TargetKey], now: float) -> list[int]:
     """Take all due targets from the schedule, and return their numbers in order."""
     found = []
     while (due := agenda.take(now)) is not None:
@@ -21,7 +21,7 @@ def taken(agenda: Agenda[TargetKey], now: float) -> list[int]:
 
 
 def test_targets_are_taken_in_time_order() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     numbers = list(range(100))
     random.Random(1).shuffle(numbers)
     for number in numbers:
@@ -37,7 +37,7 @@ def test_targets_are_taken_in_time_order() -> None:
 
 
 def test_urgent_targets_go_first_among_due_ones() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     for number in range(10):
         agenda.plan(key(number), number, urgent=number in (3, 5, 9))
     assert agenda.take(6) == (key(3), 3)
@@ -49,7 +49,7 @@ def test_urgent_targets_go_first_among_due_ones() -> None:
 
 
 def test_a_target_has_one_plan() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     agenda.plan(key(1), 1)
     agenda.plan(key(1), 3)
     agenda.plan(key(2), 2)
@@ -72,7 +72,7 @@ def test_a_target_has_one_plan() -> None:
 
 
 def test_waiting_in_line() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     assert agenda.behind_seconds(5) == 0
     agenda.plan(key(1), 3)
     agenda.plan(key(2), 4)
@@ -85,7 +85,7 @@ def test_waiting_in_line() -> None:
 
 
 def test_a_start_is_placed_where_others_are() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     # While no probes are scheduled, the time slot is chosen at random.
     assert [agenda.place(1.02, 1.41, random_sample) for random_sample in (0.0, 0.5, 0.99)] == [
         1.1,
@@ -100,7 +100,7 @@ def test_a_start_is_placed_where_others_are() -> None:
 
 
 def test_short_intervals_start_together_between_the_routine_probes() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     agenda.plan(key(1), 1.1)
     assert {agenda.place(1.04, 1.11, random_sample / 10) for random_sample in range(10)} == {1.05}
     assert agenda.place(1.09, 1.16, 0.0) == 1.15
@@ -112,7 +112,7 @@ def test_short_intervals_start_together_between_the_routine_probes() -> None:
 
 
 def test_many_starts_are_spread() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     for number in range(128):
         agenda.plan(key(number), agenda.place(1.0, 1.2, (number + 0.5) / 128))
     times = sorted(agenda.take(2.0)[1] for _ in range(128))  # type: ignore[index]
@@ -122,7 +122,7 @@ def test_many_starts_are_spread() -> None:
 
 
 def test_repeated_rescheduling_takes_no_memory() -> None:
-    agenda: Agenda[TargetKey] = Agenda()
+    agenda: ProbeSchedule[TargetKey] = ProbeSchedule()
     agenda.plan(key(1), 1e6)
     for second in range(5000):
         agenda.plan(key(2), 1e5 + second)

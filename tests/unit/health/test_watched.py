@@ -3,14 +3,14 @@
 from dataclasses import replace
 
 from rrdns.health.state import new_state, step
-from rrdns.health.watched import REFUSED_HERE, Passed, Watched, is_probed, watch
+from rrdns.health.watched import REFUSED_HERE, Passed, WatchedTarget, is_probed, watch
 from rrdns.model.targets import Check, ProbeResult, ProbeSettings, Reason, Target, Verdict
 
 SETTINGS = ProbeSettings(check=Check.TCP, connect_timeout_seconds=2.0, interval_seconds=1.0)
 HOLDS = 5.0
 
 
-def up(now: float) -> Watched:
+def up(now: float) -> WatchedTarget:
     watched = watch(Target("192.0.2.1", SETTINGS), "words", new_state(now - 1), now - 1)
     watched.state = step(watched.state, ProbeResult(Reason.OK), now, SETTINGS)
     watched.quiet_since = now
@@ -83,7 +83,7 @@ def test_a_firewall_of_ours_that_lets_others_through_refuses_a_node_for_a_reason
     far.target = Target("2001:db8::1", SETTINGS)
     slow = ProbeResult(Reason.OK, seconds={"connect": 0.5})
 
-    def judged(watched: Watched, result: ProbeResult, now: float) -> Reason:
+    def judged(watched: WatchedTarget, result: ProbeResult, now: float) -> Reason:
         return watched.judged(result, now, passed).reason
 
     assert judged(other, slow, 100) is Reason.OK

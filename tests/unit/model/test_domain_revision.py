@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from support.stages.domain_loops import KINDS, use_loops
 from support.worlds.snapshots import contents
 
-from rrdns.model.domain_revision import FarError, Revision
+from rrdns.model.domain_revision import DiffTooLargeError, Revision
 from rrdns.model.domains import NO_DOMAINS, DomainMap, DomainMapBuilder, have_same_blocks
 from rrdns.model.names import Name, from_text
 from rrdns.model.zones import Profile
@@ -58,11 +58,11 @@ def test_an_unchanged_list_is_the_known_one() -> None:
 def test_a_list_that_is_far_from_the_known_one() -> None:
     names = [from_text(f"{number}.test.") for number in range(1000)]
     known = DomainMap.of(dict.fromkeys(names[:500], PROFILES[0]))
-    with pytest.raises(FarError):
+    with pytest.raises(DiffTooLargeError):
         Revision(known).add(names[500:], PROFILES[0])
     revision = Revision(known)
     revision.add(names[:100], PROFILES[0])
-    with pytest.raises(FarError):
+    with pytest.raises(DiffTooLargeError):
         revision.build()
-    with pytest.raises(FarError):
+    with pytest.raises(DiffTooLargeError):
         Revision(NO_DOMAINS).add(names[:1], PROFILES[0])

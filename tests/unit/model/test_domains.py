@@ -157,7 +157,7 @@ def test_a_builder_says_what_it_cannot_hold(monkeypatch: pytest.MonkeyPatch) -> 
         builder.add([THREE], PROFILES[2])
     with pytest.raises(ValueError, match="zero byte"):
         builder.add([b"\2a\0\0"], PROFILES[0])
-    monkeypatch.setattr(domainmap, "MAX_BLOB_OCTETS", 30)
+    monkeypatch.setattr(domainmap, "MAX_BLOB_BYTES", 30)
     with pytest.raises(ValueError, match="more than 30 bytes of domain names"):
         builder.add([THREE], PROFILES[0])
 

@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from rrdns.prober.agent_check import AgentReport, AgentState, ask_agent, parse_reply
+from rrdns.prober.agent_check import AgentReport, AgentState, parse_reply, query_agent
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,9 @@ async def agent(reply, *, closes=True, clients=None):
 async def test_reply_ends_with_the_line_or_the_connection(reply, closes):
     clients = []
     async with agent(reply, closes=closes, clients=clients) as port:
-        report = await ask_agent("127.0.0.1", port, timeout_seconds=60, source_address="127.0.0.9")
+        report = await query_agent(
+            "127.0.0.1", port, timeout_seconds=60, source_address="127.0.0.9"
+        )
     assert report == AgentReport(AgentState.DOWN, "full", "down # full")
     assert clients == ["127.0.0.9"]
 
@@ -73,12 +75,12 @@ async def test_reply_ends_with_the_line_or_the_connection(reply, closes):
 )
 async def test_unusable_reply_says_nothing_about_the_node(reply, closes, seconds, reason):
     async with agent(reply, closes=closes) as port:
-        report = await ask_agent("127.0.0.1", port, timeout_seconds=seconds)
+        report = await query_agent("127.0.0.1", port, timeout_seconds=seconds)
     assert report == AgentReport(AgentState.UNREACHABLE, reason)
 
 
 async def test_closed_port_is_unreachable():
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
-        report = await ask_agent(*reserved.getsockname())
+        report = await query_agent(*reserved.getsockname())
     assert report == AgentReport(AgentState.UNREACHABLE, "Connection refused")

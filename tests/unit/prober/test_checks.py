@@ -147,8 +147,8 @@ async def test_a_checker_has_its_time_to_start(
     caplog.set_level("INFO")
     # Make the watchdog's interval so short that no checker process can start within its normal
     # limit.
-    monkeypatch.setattr(module, "_LOOK_SECONDS", 0.005)
-    monkeypatch.setattr(module, "_STARTING_LOOKS", 1_000_000)
+    monkeypatch.setattr(module, "_POLL_SECONDS", 0.005)
+    monkeypatch.setattr(module, "_STARTING_POLLS", 1_000_000)
     async with checking(peers, ONE) as (checks, _):
         first = checks._process.pid
         await until(lambda: "event=checker pid=" in caplog.text, "its first report")
@@ -162,13 +162,13 @@ async def test_verdicts_lapse_while_there_is_no_checker(
         raise OSError(11, "no more processes")
 
     monkeypatch.setattr(module, "spawn_checker", fails)
-    monkeypatch.setattr(module, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
     monkeypatch.setattr(module, "_AGAIN_SECONDS", 0.01)
     monkeypatch.setattr(module, "lapse", _lapse)
     async with checking(peers, TWO) as (checks, _):
-        monkeypatch.setattr(module, "_SILENT_LOOKS", 1000)
+        monkeypatch.setattr(module, "_SILENT_POLLS", 1000)
         await checks.first_round(60)
-        monkeypatch.setattr(module, "_SILENT_LOOKS", 3)
+        monkeypatch.setattr(module, "_SILENT_POLLS", 3)
         os.kill(checks._process.pid, signal.SIGKILL)
         await until(lambda: healths(checks) == {TWO: Health.UNKNOWN}, "the verdict lapses")
         await until(lambda: list(checks.troubles()), "the loss is reported")

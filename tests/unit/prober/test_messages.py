@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from support.waiting import until
 
-from rrdns.health.state import Fit, TargetState, new_state, step
+from rrdns.health.state import CertificateMatches, TargetState, new_state, step
 from rrdns.model.targets import (
     ProbeResult,
     ProbeSettings,
@@ -76,7 +76,9 @@ async def test_messages_arrive_whole_and_in_order() -> None:
 
 def test_every_field_of_a_state_arrives_with_its_type() -> None:
     result = replace(RESULT, tlsa=(TlsaRecords("mx1.example.com", (b"\3\1\1",)),))
-    full = TargetState(Verdict.DOWN, 1.0, 2, 3, result, 4.0, True, 5.0, {"mx1": Fit(1, 2, True)})
+    full = TargetState(
+        Verdict.DOWN, 1.0, 2, 3, result, 4.0, True, 5.0, {"mx1": CertificateMatches(1, 2, True)}
+    )
     other = TARGET.key._replace(port=587)
     sent = replace(REPORT, states={TARGET.key: full, other: new_state(1.0)})
     written, got = bytearray(), []

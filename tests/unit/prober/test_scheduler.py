@@ -65,8 +65,8 @@ async def test_a_failure_seen_by_a_peer_triggers_one_immediate_probe() -> None:
     async with Stage() as stage:
         await asyncio.sleep(30)
         before, hurried_at = len(stage.peers.starts), now()
-        stage.scheduler.hurry(target().key)
-        stage.scheduler.hurry(target("192.0.2.99").key)
+        stage.scheduler.probe_now(target().key)
+        stage.scheduler.probe_now(target("192.0.2.99").key)
         await asyncio.sleep(3.1)
         first, second, *_ = stage.peers.starts_of(ADDRESS)[before:]
         assert first == pytest.approx(hurried_at, abs=0.01)
@@ -84,7 +84,7 @@ async def test_failures_are_confirmed_at_the_servers_own_pace() -> None:
         before = len(stage.peers.starts)
         # Simulate cluster peers that see the same failure and repeatedly ask this server to probe.
         for _ in range(25):
-            stage.scheduler.hurry(target().key)
+            stage.scheduler.probe_now(target().key)
             await asyncio.sleep(0.01)
         stage.peers.modes[ADDRESS] = "ok"
         await asyncio.sleep(1)
@@ -103,7 +103,7 @@ async def test_servers_that_confirmed_together_get_out_of_phase_again(
             await asyncio.sleep(5)
             stage.peers.modes[ADDRESS] = "refused"
             before = len(stage.peers.starts)
-            stage.scheduler.hurry(target().key)
+            stage.scheduler.probe_now(target().key)
             await asyncio.sleep(failing_seconds)
             stage.peers.modes[ADDRESS] = "ok"
             await asyncio.sleep(5)

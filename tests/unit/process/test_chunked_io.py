@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import BinaryIO, cast
 
-from rrdns.process.chunked_io import PIECE_OCTETS, read_in_pieces, write_in_pieces
+from rrdns.process.chunked_io import PIECE_BYTES, read_in_pieces, write_in_pieces
 
 
 class Counted:
@@ -33,4 +33,4 @@ def test_a_file_in_pieces(tmp_path: Path) -> None:
     with path.open("rb") as file:
         read = Counted(file)
         assert read_in_pieces(cast("BinaryIO", read)) == octets
-    assert max(written.sizes + read.sizes) == PIECE_OCTETS
+    assert max(written.sizes + read.sizes) == PIECE_BYTES

@@ -49,7 +49,7 @@ def test_lines_come_in_order(pipe: tuple[int, int]) -> None:
 def test_overflowing_lines_are_dropped_and_counted(
     pipe: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(logwriter, "_MAX_WAITING_OCTETS", 10_000)
+    monkeypatch.setattr(logwriter, "_MAX_WAITING_BYTES", 10_000)
     monkeypatch.setattr(logwriter, "_FLUSH_SECONDS", 0.01)
     reader, writer = pipe
     log = LogWriter(writer)

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from rrdns.process.memory import (
-    Settling,
+    GcFreezer,
     give_back_free_pages,
     give_back_large_blocks,
     uncollected,
@@ -84,7 +84,7 @@ def thawed() -> Iterator[None]:
 
 @pytest.mark.usefixtures("thawed")
 def test_frozen_objects_are_collected_only_occasionally() -> None:
-    settling = Settling()
+    settling = GcFreezer()
     stays, under_way = _Cycle(), _Cycle()
     settling.settle()
     assert not any(found is stays for found in gc.get_objects())

@@ -10,7 +10,7 @@ from support.waiting import until
 
 from rrdns.process import spare_descriptors as module
 from rrdns.process.descriptors import Reserve
-from rrdns.process.spare_descriptors import Spare
+from rrdns.process.spare_descriptors import SpareDescriptors
 
 NONE_LEFT = {"message": "accept", "exception": OSError(errno.EMFILE, "Too many open files")}
 
@@ -23,7 +23,7 @@ async def test_a_shortage_begins_closes_connections_and_ends(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.ERROR, "rrdns")
-    monkeypatch.setattr(module, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
     shed: list[int] = []
     held: list[bool] = []
     are_left = False
@@ -33,7 +33,7 @@ async def test_a_shortage_begins_closes_connections_and_ends(
     # Use asyncio's default exception handler, as a server does.
     loop.set_exception_handler(None)
     with ExitStack() as stack:
-        spare = Spare(shed.append)
+        spare = SpareDescriptors(shed.append)
         spare.start()
         stack.callback(spare.stop)
 
@@ -71,7 +71,7 @@ async def test_other_errors_are_logged_as_usual(caplog: pytest.LogCaptureFixture
     # Use asyncio's default exception handler, as a server does.
     loop.set_exception_handler(None)
     with ExitStack() as stack:
-        spare = Spare(_ignore)
+        spare = SpareDescriptors(_ignore)
         spare.start()
         stack.callback(spare.stop)
         loop.call_exception_handler({"message": "some bug", "exception": ValueError("odd")})

@@ -30,9 +30,9 @@ def manager(
 
 def test_sends_the_state(manager: socket.socket) -> None:
     with closing(SystemdNotifier()) as notifier:
-        notifier.tell("READY=1")
-        notifier.tell("RELOADING=1\nMONOTONIC_USEC=5")
-    notifier.tell("too late")
+        notifier.send_state("READY=1")
+        notifier.send_state("RELOADING=1\nMONOTONIC_USEC=5")
+    notifier.send_state("too late")
     assert manager.recv(100) == b"READY=1"
     assert manager.recv(100) == b"RELOADING=1\nMONOTONIC_USEC=5"
 
@@ -42,7 +42,7 @@ def test_without_systemd_nothing_is_sent(
 ) -> None:
     monkeypatch.delenv("NOTIFY_SOCKET", raising=False)
     with closing(SystemdNotifier()) as notifier:
-        notifier.tell("READY=1")
+        notifier.send_state("READY=1")
     assert not caplog.records
 
 
@@ -51,7 +51,7 @@ def test_a_socket_that_is_gone_is_a_warning(
 ) -> None:
     monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "gone"))
     with caplog.at_level(logging.WARNING), closing(SystemdNotifier()) as notifier:
-        notifier.tell("READY=1")
+        notifier.send_state("READY=1")
     assert "cannot send systemd the notification 'READY=1': No such file" in caplog.text
 
 
@@ -63,5 +63,5 @@ def test_sending_needs_no_new_descriptor(
 
     with closing(SystemdNotifier()) as notifier:
         monkeypatch.setattr(socket, "socket", none_left)
-        notifier.tell("WATCHDOG=1")
+        notifier.send_state("WATCHDOG=1")
     assert manager.recv(100) == b"WATCHDOG=1"

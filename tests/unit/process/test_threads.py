@@ -7,7 +7,7 @@ import threading
 import pytest
 from support.waiting import wait_until
 
-from rrdns.process.threads import Patience, in_background, run_in_thread
+from rrdns.process.threads import TimeoutRunner, in_background, run_in_thread
 
 
 async def test_the_result_or_the_error_comes_back() -> None:
@@ -36,7 +36,7 @@ async def test_a_waiting_task_can_be_cancelled() -> None:
 
 
 def test_quick_pieces_share_a_thread_and_a_hanging_one_loses_its_own() -> None:
-    patience, forever = Patience(), threading.Event()
+    patience, forever = TimeoutRunner(), threading.Event()
     first = patience.run(30, threading.get_ident)
     assert patience.run(30, threading.get_ident) == first
     with pytest.raises(TimeoutError):

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from rrdns.selection.policies import MAX_VARIANTS, Orders, round_robin, shuffled, weighted
+from rrdns.selection.policies import MAX_VARIANTS, AddressOrders, round_robin, shuffled, weighted
 
 ABC = (b"a", b"b", b"c")
 
@@ -66,11 +66,11 @@ def test_over_256_addresses_each_has_a_place(count: int, start: int) -> None:
 # --- The policy `random` ----------------------------------------------------------------------
 
 
-def places_of(orders: Orders) -> Counter[bytes]:
+def places_of(orders: AddressOrders) -> Counter[bytes]:
     return Counter(address for variant in orders.variants for address in variant)
 
 
-def leads_of(orders: Orders) -> Counter[bytes]:
+def leads_of(orders: AddressOrders) -> Counter[bytes]:
     return Counter(variant[0] for variant in orders.variants)
 
 
@@ -129,22 +129,22 @@ def test_shuffled_leads_do_not_go_round_their_own_list() -> None:
 
 
 def test_nothing_to_shuffle() -> None:
-    assert shuffled((), (), seed=b"", max_answers=8) == Orders((), ())
-    assert shuffled(ABC, (), seed=b"", max_answers=8) == Orders((), ())
+    assert shuffled((), (), seed=b"", max_answers=8) == AddressOrders((), ())
+    assert shuffled(ABC, (), seed=b"", max_answers=8) == AddressOrders((), ())
     assert set(shuffled(ABC, (b"b",), seed=b"", max_answers=8).variants) == {(b"b",)}
 
 
 # --- The policy `weighted` --------------------------------------------------------------------
 
 
-def weigh(*weights: int, max_answers: int = 8, start: int = 0, without: str = "") -> Orders:
+def weigh(*weights: int, max_answers: int = 8, start: int = 0, without: str = "") -> AddressOrders:
     """Return the orders of the addresses a, b, c with these weights."""
     found = {bytes([97 + number]): weight for number, weight in enumerate(weights)}
     selected = [address for address in found if address not in without.encode()]
     return weighted(found, selected, start=start, max_answers=max_answers)
 
 
-def letters(orders: Orders) -> str:
+def letters(orders: AddressOrders) -> str:
     return b"".join(variant[0] for variant in orders.variants).decode()
 
 
@@ -284,4 +284,4 @@ def test_over_256_addresses_the_heaviest_lead_and_each_has_a_place() -> None:
 
 
 def test_nothing_to_weigh() -> None:
-    assert weighted({}, (), start=3, max_answers=8) == Orders((), ())
+    assert weighted({}, (), start=3, max_answers=8) == AddressOrders((), ())

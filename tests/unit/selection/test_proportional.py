@@ -12,7 +12,7 @@ from rrdns.model.index import targets_of
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
 from rrdns.model.targets import Health
-from rrdns.selection.policies import MAX_VARIANTS, Orders, round_robin, weighted
+from rrdns.selection.policies import MAX_VARIANTS, AddressOrders, round_robin, weighted
 from rrdns.selection.proportional import proportional
 from rrdns.selection.snapshot import make_snapshot
 
@@ -45,7 +45,7 @@ def test_equal_weights_are_round_robin(weights):
 
 
 def test_no_address_gives_no_answer():
-    assert proportional({}, start=1, max_answers=8) == Orders((), ())
+    assert proportional({}, start=1, max_answers=8) == AddressOrders((), ())
 
 
 @given(

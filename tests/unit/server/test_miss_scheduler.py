@@ -8,7 +8,7 @@ import pytest
 from support.waiting import until
 
 from rrdns.server import miss_scheduler as scheduler_module
-from rrdns.server.miss_scheduler import Allowance, MissScheduler
+from rrdns.server.miss_scheduler import CpuBudget, MissScheduler
 
 SLICE_SECONDS = 0.0005
 
@@ -22,7 +22,7 @@ def spent_in(seconds: float, waited: Callable[[float, float], float]) -> float:
     `waited` takes the current time and the time spent so far, and returns how long the server loop
     has waited for a core.
     """
-    allowance = Allowance(0.0, [0.0])
+    allowance = CpuBudget(0.0, [0.0])
     now = total = 0.0
     while now < seconds:
         until_now: list[float | None] = [waited(now, total)]
@@ -57,7 +57,7 @@ def test_the_share_follows_the_loops() -> None:
 
 
 def test_the_loop_that_waits_most_counts() -> None:
-    allowance = Allowance(0.0, [0.0] * 3)
+    allowance = CpuBudget(0.0, [0.0] * 3)
     before = allowance.share
     allowance.credit(1.0, lambda: [0.0, 0.5, 0.0])
     assert allowance.share == before / 2
@@ -66,14 +66,14 @@ def test_the_loop_that_waits_most_counts() -> None:
 
 
 def test_where_nothing_can_be_told_the_share_is_small() -> None:
-    allowance = Allowance(0.0, [None])
+    allowance = CpuBudget(0.0, [None])
     for second in range(1, 20):
         allowance.credit(float(second), lambda: [None])
     assert allowance.share == 0.02
 
 
 def test_a_miss_now_and_then_waits_for_nothing() -> None:
-    allowance = Allowance(0.0, [0.0])
+    allowance = CpuBudget(0.0, [0.0])
     for second in range(1, 100):
         assert allowance.credit(float(second), lambda: [0.0]) >= SLICE_SECONDS
         allowance.spend(0.0001)
@@ -81,7 +81,7 @@ def test_a_miss_now_and_then_waits_for_nothing() -> None:
 
 
 def test_what_was_overspent_is_waited_for() -> None:
-    allowance = Allowance(0.0, [0.0])
+    allowance = CpuBudget(0.0, [0.0])
     allowance.credit(0.0, lambda: [0.0])
     allowance.spend(0.102)
     assert allowance.credit(0.0, lambda: [0.0]) == pytest.approx(-0.1)

@@ -38,7 +38,7 @@ def test_the_first_question_for_a_signed_domain_takes_no_time_from_others() -> N
     table = compile_table(signed(SNAPSHOT), 1)
     misses = Misses(table.snapshot, still)
     misses.adopt(table)
-    Task(table.snapshot).take_asked()
+    Task(table.snapshot).take_queried()
     asked = make_query("customer.test.", "MX", tail=opt(4096, flags=0x8000))
     for is_owed in (True, False):
         assert rcode(misses.answer(asked, UDP4)) == NOERROR

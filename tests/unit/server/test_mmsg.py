@@ -18,23 +18,23 @@ from rrdns.server.mmsg import (
     Batch,
     set_receive_timeout,
 )
-from rrdns.server.sockets import Bound, bind_all
+from rrdns.server.sockets import BoundSockets, bind_all
 
 PLACES = ["127.0.0.1", "0.0.0.0", "::1", "::"]
 
 
 @pytest.fixture(params=PLACES)
-def bound(request: pytest.FixtureRequest) -> Iterator[Bound]:
+def bound(request: pytest.FixtureRequest) -> Iterator[BoundSockets]:
     (pair,) = bind_all([Endpoint(request.param, 0)])
     yield pair
     pair.close()
 
 
-def asker(bound: Bound) -> socket.socket:
+def asker(bound: BoundSockets) -> socket.socket:
     return client(bound.endpoint.port, "::1" if ":" in bound.endpoint.address else "127.0.0.1")
 
 
-def batch_of(bound: Bound, size: int) -> Batch:
+def batch_of(bound: BoundSockets, size: int) -> Batch:
     return Batch(size, bound.family, wildcard=bound.wildcard)
 
 
@@ -42,7 +42,7 @@ def length(batch: Batch, index: int) -> int:
     return batch.words[index * HEADER_WORDS + LENGTH_WORD]
 
 
-def test_a_batch_is_received_and_sent_back(bound: Bound) -> None:
+def test_a_batch_is_received_and_sent_back(bound: BoundSockets) -> None:
     batch = batch_of(bound, 4)
     with asker(bound) as peer:
         for _ in range(3):
@@ -61,11 +61,11 @@ def test_a_batch_is_received_and_sent_back(bound: Bound) -> None:
             assert [peer.recv(100) for _ in range(3)] == [b"reply 0", b"reply 1", b"reply 2"]
 
 
-def test_nothing_there_is_an_errno_below_zero(bound: Bound) -> None:
+def test_nothing_there_is_an_errno_below_zero(bound: BoundSockets) -> None:
     assert batch_of(bound, 1).receive(bound.udp[0].fileno(), MSG_DONTWAIT) == -errno.EAGAIN
 
 
-def test_too_large_a_datagram_is_marked(bound: Bound) -> None:
+def test_too_large_a_datagram_is_marked(bound: BoundSockets) -> None:
     batch = batch_of(bound, 2)
     with asker(bound) as peer:
         peer.send(bytes(DATAGRAM_OCTETS))
@@ -76,7 +76,7 @@ def test_too_large_a_datagram_is_marked(bound: Bound) -> None:
     assert [length(batch, index) for index in range(2)] == [DATAGRAM_OCTETS] * 2
 
 
-def test_an_envelope_outlives_its_batch(bound: Bound) -> None:
+def test_an_envelope_outlives_its_batch(bound: BoundSockets) -> None:
     batch, single = batch_of(bound, 2), batch_of(bound, 1)
     with asker(bound) as first, asker(bound) as second:
         first.send(b"1")
@@ -94,7 +94,7 @@ def test_an_envelope_outlives_its_batch(bound: Bound) -> None:
         assert second.recv(100) == b"x"
 
 
-def test_what_cannot_be_posted_is_told(bound: Bound) -> None:
+def test_what_cannot_be_posted_is_told(bound: BoundSockets) -> None:
     batch, single = batch_of(bound, 1), batch_of(bound, 1)
     with asker(bound) as peer:
         peer.send(b"1")

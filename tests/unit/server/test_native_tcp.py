@@ -30,7 +30,7 @@ from rrdns.model.settings import Limits
 async def test_a_client_that_never_reads_is_not_read_and_cut() -> None:
     limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.5)
     async with serving("native", limits, big_snapshot(200)) as stage:
-        _, writer = await stage.connect(receive_octets=4096)
+        _, writer = await stage.connect(receive_bytes=4096)
         writer.transport.pause_reading()  # type: ignore[attr-defined]
         writer.transport.set_write_buffer_limits(high=0)
         asked = framed(*[make_query("big.example.com.", "TXT")] * 100)

@@ -213,7 +213,7 @@ def test_rotation_stays_even_with_several_loops(workers: int) -> None:
                 assert max(abs(count - number / 3) for count in led.values()) <= workers
     finally:
         for loop in loops:
-            loop.ask_to_stop()
+            loop.request_stop()
         for loop in loops:
             loop.stop()
         pair.close()

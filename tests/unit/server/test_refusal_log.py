@@ -23,7 +23,7 @@ class _Clock:
 
 
 def test_a_line_names_client_zone_key_and_reason(caplog: pytest.LogCaptureFixture) -> None:
-    Refusals().tell(REPORT, CLIENT)
+    Refusals().log(REPORT, CLIENT)
     (line,) = caplog.messages
     assert "client=192.0.2.1 zone=example.com. kind=axfr key=key.test. reason=badkey: " in line
 
@@ -34,10 +34,10 @@ def test_of_a_flood_ten_lines_are_written_and_then_the_number_of_the_others(
     clock, told = _Clock(), Refusals()
     monkeypatch.setattr(refusals, "time", clock)
     for _ in range(13):
-        told.tell(REPORT, CLIENT)
+        told.log(REPORT, CLIENT)
     assert len(caplog.messages) == 10
     caplog.clear()
     clock.seconds += 10
-    told.tell(REPORT, CLIENT)
+    told.log(REPORT, CLIENT)
     assert caplog.messages[0] == "event=transfers_refused more=3"
     assert len(caplog.messages) == 2

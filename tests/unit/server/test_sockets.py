@@ -13,15 +13,15 @@ from rrdns.model.errors import StartError
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Family
 from rrdns.server import sockets
-from rrdns.server.sockets import Bound, bind_all
+from rrdns.server.sockets import BoundSockets, bind_all
 
 
 @pytest.fixture
-def bind() -> Iterator[Callable[..., list[Bound]]]:
+def bind() -> Iterator[Callable[..., list[BoundSockets]]]:
     """A wrapper of `bind_all` that closes the sockets after the test."""
-    all_bound: list[Bound] = []
+    all_bound: list[BoundSockets] = []
 
-    def bind_them(*endpoints: Endpoint, udp_sockets: int = 1) -> list[Bound]:
+    def bind_them(*endpoints: Endpoint, udp_sockets: int = 1) -> list[BoundSockets]:
         all_bound.extend(bind_all(endpoints, udp_sockets))
         return all_bound
 
@@ -39,7 +39,7 @@ def is_free(kind: int, port: int, address: str = "127.0.0.1") -> bool:
     return True
 
 
-def test_port_0_is_one_free_port_for_both(bind: Callable[..., list[Bound]]) -> None:
+def test_port_0_is_one_free_port_for_both(bind: Callable[..., list[BoundSockets]]) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0))
     assert pair.udp[0].getsockname() == pair.tcp.getsockname() == tuple(pair.endpoint[:2])
     assert pair.endpoint.port
@@ -48,7 +48,7 @@ def test_port_0_is_one_free_port_for_both(bind: Callable[..., list[Bound]]) -> N
     assert not pair.tcp.getblocking()
 
 
-def test_ipv6_sockets_leave_ipv4_alone(bind: Callable[..., list[Bound]]) -> None:
+def test_ipv6_sockets_leave_ipv4_alone(bind: Callable[..., list[BoundSockets]]) -> None:
     port = free_port()
     first, second = bind(Endpoint("0.0.0.0", port), Endpoint("::", port))
     assert first.wildcard
@@ -58,14 +58,16 @@ def test_ipv6_sockets_leave_ipv4_alone(bind: Callable[..., list[Bound]]) -> None
         assert sock.getsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY)
 
 
-def test_the_receive_buffer_is_large(bind: Callable[..., list[Bound]]) -> None:
+def test_the_receive_buffer_is_large(bind: Callable[..., list[BoundSockets]]) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0))
     with closing(socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as plain:
         default = plain.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF)
     assert pair.udp[0].getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) >= default
 
 
-def test_a_connection_has_small_buffers_and_sends_at_once(bind: Callable[..., list[Bound]]) -> None:
+def test_a_connection_has_small_buffers_and_sends_at_once(
+    bind: Callable[..., list[BoundSockets]],
+) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0))
     with socket.create_connection(pair.tcp.getsockname()):
         wait_until(lambda: select.select([pair.tcp], [], [], 0)[0], 20, "the connection")
@@ -78,7 +80,7 @@ def test_a_connection_has_small_buffers_and_sends_at_once(bind: Callable[..., li
 
 
 def test_without_the_privilege_the_buffer_is_what_the_kernel_lets(
-    bind: Callable[..., list[Bound]], monkeypatch: pytest.MonkeyPatch
+    bind: Callable[..., list[BoundSockets]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sockets, "_SO_RCVBUFFORCE", -1)
     (pair,) = bind(Endpoint("127.0.0.1", 0))
@@ -104,14 +106,14 @@ def test_a_busy_port_is_one_line_and_leaves_nothing_bound(kind: int) -> None:
         assert is_free(socket.SOCK_DGRAM, other)
 
 
-def test_a_second_server_on_the_same_port_is_told(bind: Callable[..., list[Bound]]) -> None:
+def test_a_second_server_on_the_same_port_is_told(bind: Callable[..., list[BoundSockets]]) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0))
     with pytest.raises(StartError, match="the port is in use by another server"):
         bind_all([pair.endpoint])
 
 
 def test_several_udp_sockets_share_a_port_that_no_other_server_gets(
-    bind: Callable[..., list[Bound]],
+    bind: Callable[..., list[BoundSockets]],
 ) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0), udp_sockets=3)
     assert {sock.getsockname() for sock in (*pair.udp, pair.tcp)} == {pair.endpoint[:2]}
@@ -122,7 +124,7 @@ def test_several_udp_sockets_share_a_port_that_no_other_server_gets(
     assert not is_free(socket.SOCK_DGRAM, pair.endpoint.port)
 
 
-def test_every_udp_socket_gets_queries(bind: Callable[..., list[Bound]]) -> None:
+def test_every_udp_socket_gets_queries(bind: Callable[..., list[BoundSockets]]) -> None:
     (pair,) = bind(Endpoint("127.0.0.1", 0), udp_sockets=2)
     silent = set(pair.udp)
     # The kernel picks the UDP socket by the client's source port, so use many different ports.
@@ -143,7 +145,7 @@ def failing(monkeypatch: pytest.MonkeyPatch, *codes: int) -> Callable[[], list[i
     left = list(codes)
     real = sockets._bind
 
-    def bind_one(endpoint: Endpoint, udp_sockets: int) -> Bound:
+    def bind_one(endpoint: Endpoint, udp_sockets: int) -> BoundSockets:
         if left:
             code = left.pop(0)
             raise OSError(code, f"error {code}")
@@ -154,7 +156,7 @@ def failing(monkeypatch: pytest.MonkeyPatch, *codes: int) -> Callable[[], list[i
 
 
 def test_a_port_0_whose_twin_is_taken_is_tried_again(
-    bind: Callable[..., list[Bound]], monkeypatch: pytest.MonkeyPatch
+    bind: Callable[..., list[BoundSockets]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     left = failing(monkeypatch, *[errno.EADDRINUSE] * 3)
     (pair,) = bind(Endpoint("127.0.0.1", 0))
@@ -200,7 +202,7 @@ def test_each_error_says_what_to_do(
 @pytest.mark.parametrize("code", [errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL])
 def test_a_default_endpoint_of_an_absent_family_is_left_out(
     code: int,
-    bind: Callable[..., list[Bound]],
+    bind: Callable[..., list[BoundSockets]],
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
 ) -> None:

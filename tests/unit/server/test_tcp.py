@@ -214,7 +214,7 @@ async def test_close_does_not_wait_for_a_client_that_does_not_read(
     monkeypatch.setattr(tcp_module, "CLOSE_SECONDS", 0.1)
 
     async with serving(snapshot=big_snapshot(200)) as stage:
-        _, writer = await stage.connect(receive_octets=4096)
+        _, writer = await stage.connect(receive_bytes=4096)
         writer.transport.pause_reading()  # type: ignore[attr-defined]
         writer.write(framed(*[make_query("big.example.com.", "TXT")] * 1500))
         (connection,) = await opened(stage, 1)

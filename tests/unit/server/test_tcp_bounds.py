@@ -27,7 +27,7 @@ from rrdns.server.tcp_fairness import MISSES_AT_ONCE, Turns
 async def test_a_client_that_never_reads_is_bounded_and_cut() -> None:
     limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.3)
     async with serving(limits=limits, snapshot=big_snapshot(200)) as stage:
-        _, writer = await stage.connect(receive_octets=4096)
+        _, writer = await stage.connect(receive_bytes=4096)
         writer.transport.pause_reading()  # type: ignore[attr-defined]
         queries = framed(*[make_query("big.example.com.", "TXT")] * 1500)
         assert len(queries) < 65536
@@ -49,7 +49,7 @@ async def test_a_slow_reader_gets_everything(kind: str) -> None:
     wanted = expected(packet, snapshot, TCP4)
 
     async with serving(kind, snapshot=snapshot) as stage:
-        reader, writer = await stage.connect(receive_octets=4096)
+        reader, writer = await stage.connect(receive_bytes=4096)
         writer.write(framed(*[packet] * 400))
         writer.write_eof()
         for _ in range(400):

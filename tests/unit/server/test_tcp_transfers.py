@@ -40,9 +40,9 @@ async def received(reader: asyncio.StreamReader, query: dns.message.Message) -> 
 
 
 async def begun(
-    stage: Stage, query: dns.message.Message, receive_octets: int = 0
+    stage: Stage, query: dns.message.Message, receive_bytes: int = 0
 ) -> asyncio.StreamReader:
-    reader, writer = await stage.connect(receive_octets=receive_octets)
+    reader, writer = await stage.connect(receive_bytes=receive_bytes)
     writer.write(framed(query.to_wire()))
     return reader
 
@@ -58,7 +58,7 @@ async def test_a_large_zone_arrives_whole_and_signed(kind: str) -> None:
 async def test_answers_do_not_wait_for_transfers(kind: str) -> None:
     async with serving(kind, snapshot=BIG) as stage:
         query = signed("example.com", "AXFR")
-        readers = [await begun(stage, query, receive_octets=4096) for _ in range(20)]
+        readers = [await begun(stage, query, receive_bytes=4096) for _ in range(20)]
         reader, writer = await stage.connect()
         packet = make_query("mx1.example.com.")
         for _ in range(100):
@@ -109,7 +109,7 @@ async def test_what_follows_a_request_that_is_far_too_long_is_answered(kind: str
 async def test_a_snapshot_stays_as_it_was_when_the_transfer_began() -> None:
     async with serving(snapshot=BIG) as stage:
         query = signed("example.com", "AXFR")
-        reader = await begun(stage, query, receive_octets=4096)
+        reader = await begun(stage, query, receive_bytes=4096)
         await until(lambda: stage.server.transfers._open, "the transfer to begin")
         stage.server.misses.snapshot = transferable(big_snapshot(1))
         assert await received(reader, query)
@@ -122,8 +122,8 @@ async def test_who_takes_nothing_is_cut_and_who_reads_slowly_is_not(
     limits = Limits(exempt=(), tcp_idle_timeout_seconds=0.6)
     async with serving(kind, limits=limits, snapshot=BIG) as stage:
         slow = signed("example.com", "AXFR")
-        reader = await begun(stage, slow, receive_octets=4096)
-        _, writer = await stage.connect(receive_octets=4096)
+        reader = await begun(stage, slow, receive_bytes=4096)
+        _, writer = await stage.connect(receive_bytes=4096)
         writer.transport.pause_reading()  # type: ignore[attr-defined]
         writer.write(framed(signed("example.com", "AXFR").to_wire()))
         await opened(stage, 2)
@@ -161,11 +161,11 @@ async def test_a_client_that_reads_the_end_of_a_transfer_is_not_idle():
 async def test_too_many_transfers_of_one_client_must_wait(
     kind: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(transfers_module, "MOST_OF_A_CLIENT", 2)
+    monkeypatch.setattr(transfers_module, "MAX_PER_CLIENT", 2)
     async with serving(kind, snapshot=BIG) as stage:
         query = signed("example.com", "AXFR")
         for _ in range(2):
-            await begun(stage, query, receive_octets=4096)
+            await begun(stage, query, receive_bytes=4096)
         await until(lambda: len(stage.server.transfers._open) == 2, "two transfers")
         reader = await begun(stage, query)
         reply = dns.message.from_wire(await message(reader), keyring=RING, request_mac=query.mac)

@@ -41,7 +41,9 @@ class Stage:
         )
         self.notified: list[tuple[Name, bytes]] = []
         self.answers = Answers(self.publisher, lambda: None)
-        self.answers.tell_notifies(lambda zone, client, _: self.notified.append((zone, client)))
+        self.answers.set_notify_listener(
+            lambda zone, client, _: self.notified.append((zone, client))
+        )
 
     async def ask(self, packet: bytes, number: int = 0) -> bytes:
         endpoint = self.answers.binding.bound[number].endpoint

@@ -9,7 +9,7 @@ import pytest
 from support.stages.service import Stage
 from support.waiting import until
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.model.errors import ConfigError, UnreadableError
 from rrdns.model.names import from_text, to_text
 from rrdns.model.zone_map import packed_zones
@@ -25,7 +25,7 @@ def _write(stage: Stage, state: Path | str) -> None:
     stage.path.write_text(text.replace("state_directory: null", f"state_directory: {state}"))
 
 
-def _domains(loaded: Loaded) -> list[str]:
+def _domains(loaded: LoadResult) -> list[str]:
     return [to_text(name) for name in loaded.config.domains]
 
 
@@ -109,7 +109,7 @@ async def test_a_stale_start_is_reported_until_a_reload_succeeds(
     _write(stage, "null")
     good = stage.loaded
     monkeypatch.setattr(
-        stage, "loaded", lambda **server: Loaded(good(**server).config, (), {}, stale="broken")
+        stage, "loaded", lambda **server: LoadResult(good(**server).config, (), {}, stale="broken")
     )
     async with stage.running() as service:
         reload = service.view().reload

@@ -10,7 +10,7 @@ import pytest
 
 from rrdns.config.files.loader import load
 from rrdns.features.primaries.zones import PrimaryZones
-from rrdns.model.errors import NoListError, UnfitChangeError
+from rrdns.model.errors import ConflictingChangeError, NoListError
 from rrdns.model.names import from_text
 from rrdns.model.settings import Config
 from rrdns.model.sources import Source
@@ -79,9 +79,11 @@ async def _nothing_held(_source: str) -> bool:
 
 
 async def test_a_profile_that_is_missing_or_unknown() -> None:
-    with pytest.raises(UnfitChangeError, match="no profile lead: the profiles are gold, silver"):
+    with pytest.raises(
+        ConflictingChangeError, match="no profile lead: the profiles are gold, silver"
+    ):
         await _ordering("gold", "silver", source="api").add(["shop.test"], None)
-    with pytest.raises(UnfitChangeError, match="no profile lead: the profiles are gold"):
+    with pytest.raises(ConflictingChangeError, match="no profile lead: the profiles are gold"):
         await _ordering("gold", source="api").add(["shop.test"], "lead")
 
 

@@ -8,7 +8,7 @@ from support.waiting import until
 from support.worlds.views import NO_TRAFFIC
 
 from rrdns.service import first_address_counts as leads_module
-from rrdns.service.first_address_counts import RecentLeads
+from rrdns.service.first_address_counts import RecentFirstAddresses
 
 
 async def test_the_oldest_of_the_last_samples_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -20,7 +20,7 @@ async def test_the_oldest_of_the_last_samples_is_kept(monkeypatch: pytest.Monkey
         taken += 1
         return replace(NO_TRAFFIC, leads={("mx1.example.com.", "192.0.2.11"): taken})
 
-    part = RecentLeads(traffic)  # type: ignore[arg-type]
+    part = RecentFirstAddresses(traffic)  # type: ignore[arg-type]
     assert part.before == {}
     async with AsyncExitStack() as stack:
         await part.start(stack)

@@ -40,7 +40,7 @@ async def test_a_source_that_hangs_delays_the_start_for_some_seconds(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(firstlists, "_SECONDS", 0.01)
-    monkeypatch.setattr(firstlists, "_LEAST_SECONDS", 0.01)
+    monkeypatch.setattr(firstlists, "_MIN_SECONDS", 0.01)
     sources = {"hangs": _source()}
     first = FirstLists(sources)
     await _start(first)

@@ -12,7 +12,7 @@ from support.worlds.tables import rcode
 
 from rrdns.features.domain_sources.fetcher import OnChange, Texts
 from rrdns.features.domain_sources.sql import SqlFetcher
-from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
+from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import from_text
 from rrdns.service import first_fetch as firstlists
 from rrdns.service import lists
@@ -170,7 +170,7 @@ async def test_changes_without_a_place_for_them(stage: Stage) -> None:
         text = stage.path.read_text()
         stage.path.write_text(text.replace("domains:\n", f"{parked}domains:\n"))
         assert not (await service.reload()).refused
-        with pytest.raises(UnfitChangeError, match="there is no profile other"):
+        with pytest.raises(ConflictingChangeError, match="there is no profile other"):
             await service.domains.add(["one.test"], "other")
         done = await service.domains.add(["one.test"], "parked")
         assert "will not survive a restart" in done.warnings[0]
@@ -192,7 +192,7 @@ async def test_a_change_that_the_disk_refuses_changes_nothing(
     async with stage.running(state_directory=str(stage.path.parent)) as service:
         with monkeypatch.context() as patch:
             patch.setattr(ListFiles, "replace", full)
-            with pytest.raises(NotKeptError, match=r"nothing was changed.*No space left"):
+            with pytest.raises(NotSavedError, match=r"nothing was changed.*No space left"):
                 await service.domains.add(["one.test"], None)
         assert not _has(service, "one.test")
         assert len((await service.domains.add(["one.test"], None)).changed) == 1

@@ -10,7 +10,7 @@ from support.stages.service import Stage
 from support.waiting import until
 from support.worlds.tables import rcode
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.service import reloads
 from rrdns.service.service import Service
 
@@ -75,7 +75,7 @@ async def test_a_bad_reload_changes_nothing(stage: Stage) -> None:
 async def test_a_fault_of_a_reload_is_reported_and_changes_nothing(
     stage: Stage, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    def broken(_path: str, **_: object) -> Loaded:
+    def broken(_path: str, **_: object) -> LoadResult:
         raise RuntimeError("a fault of ours")
 
     stage.write("127.0.4.1", check="none")
@@ -129,7 +129,7 @@ async def test_a_reload_without_change_warns_of_nothing(
     stage.path.write_text(stage.path.read_text().replace("5399", str(free_port())))
     loaded = load(stage.path)
     async with AsyncExitStack() as stack:
-        service = Service(Loaded(loaded.config, ()), None)
+        service = Service(LoadResult(loaded.config, ()), None)
         await service.start(stack)
         generation = service.view().generation
         with caplog.at_level(logging.WARNING):

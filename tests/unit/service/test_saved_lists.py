@@ -10,7 +10,7 @@ from rrdns.model.domain_changes import Changes
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import from_text
 from rrdns.model.sources import Source
-from rrdns.service.saved_lists import KeptLists
+from rrdns.service.saved_lists import SavedLists
 from rrdns.store.lists import ListFiles
 
 PANEL = Source("panel", "default", None, ("pa:nel",))
@@ -20,7 +20,7 @@ async def test_lists_are_saved_only_if_configured(stage: Stage, tmp_path: Path) 
     stage.write("127.0.4.1", check="none")
     config = stage.loaded().config
     without = replace(config, sources=replace(config.sources, keep=False))
-    kept = KeptLists(ListFiles(tmp_path))
+    kept = SavedLists(ListFiles(tmp_path))
     await kept.keep("panel", DomainMap.of(config.domains), without)
     assert await kept.text("panel", config) is None
     assert kept.good_at("panel") is None
@@ -38,7 +38,7 @@ async def test_lists_are_saved_only_if_configured(stage: Stage, tmp_path: Path) 
 async def test_without_a_disk_nothing_is_kept(stage: Stage) -> None:
     stage.write("127.0.4.1", check="none")
     config = stage.loaded().config
-    kept = KeptLists(None)
+    kept = SavedLists(None)
     await kept.keep("panel", DomainMap.of(config.domains), config)
     await kept.note_good({"panel": 7.0})
     assert await kept.text("panel", config) is None
@@ -50,7 +50,7 @@ async def test_a_list_of_an_earlier_release_is_found(stage: Stage, tmp_path: Pat
     stage.write("127.0.4.1", check="none")
     files = ListFiles(tmp_path)
     files.replace("pa:nel", [b"+default\none.test\n*\n"])
-    kept = KeptLists(files)
+    kept = SavedLists(files)
     assert await kept.digests([PANEL]) == {"panel": ""}
     assert await kept.text("panel", stage.loaded().config) == b"+default\none.test\n*\n"
 
@@ -68,7 +68,7 @@ async def test_writes_to_a_full_disk_are_retried(
     loaded = stage.loaded()
     config, domains = loaded.config, DomainMap.of(loaded.config.domains)
     files = ListFiles(tmp_path)
-    kept = KeptLists(files)
+    kept = SavedLists(files)
     files.replace("panel", [b"+default\nold.test\n*\n"])
 
     def full(*_: object) -> None:

@@ -11,11 +11,11 @@ from support.smtp.deep_cases import DEEP, DEEP_EARLY, FAILED, SECURED
 from rrdns.model.targets import Check
 from rrdns.smtp.dialogue import (
     Dialogue,
+    DialogueResult,
     Event,
     Finished,
     Handshake,
-    Judged,
-    Received,
+    ReceivedLine,
     Send,
     printable,
 )
@@ -52,8 +52,8 @@ def feed(dialogue: Dialogue, chunk: bytes) -> list[Event]:
 
 
 def verify(case: Case, events: list[Event], dialogue: Dialogue) -> None:
-    judged = [event for event in events if isinstance(event, Judged)]
-    assert judged == ([] if case.result is None else [Judged(case.result, case.detail)])
+    judged = [event for event in events if isinstance(event, DialogueResult)]
+    assert judged == ([] if case.result is None else [DialogueResult(case.result, case.detail)])
     said = [event.data for event in events if isinstance(event, Send)]
     assert said == [command.encode() + b"\r\n" for command in case.said]
     assert events.count(Finished()) == case.finished
@@ -106,7 +106,7 @@ def test_phases_of_rcpt() -> None:
 
 def test_every_line_is_reported_for_the_transcript() -> None:
     events, _ = run(Check.EHLO, [b"220-a\r\n220 \x1b[2Jb\n", b"250 c\r\n", b"221 d\r\n"])
-    lines = [event.text for event in events if isinstance(event, Received)]
+    lines = [event.text for event in events if isinstance(event, ReceivedLine)]
     assert lines == ["220-a", "220 ?[2Jb", "250 c", "221 d"]
 
 
@@ -157,11 +157,11 @@ def test_arbitrary_bytes_never_raise(chunks: list[bytes], check: Check, secures:
         if events and events[-1] == Handshake():
             events += feed(dialogue, SECURED if secures else FAILED)
         for event in events:
-            verdicts += isinstance(event, Judged)
+            verdicts += isinstance(event, DialogueResult)
             if isinstance(event, Send):
                 assert event.data.endswith(b"\r\n")
                 assert event.data.count(b"\n") == 1
-            if isinstance(event, Received):
+            if isinstance(event, ReceivedLine):
                 assert event.text.isprintable()
     assert dialogue.finished or verdicts == 1
     dialogue.receive_eof()

@@ -6,7 +6,7 @@ import hashlib
 import pytest
 
 from rrdns.model.targets import Check, Reason, Sample
-from rrdns.smtp.dialogue import Dialogue, Handshake, Judged, Send
+from rrdns.smtp.dialogue import Dialogue, DialogueResult, Handshake, Send
 from rrdns.smtp.refusals import is_greylisting, is_rate_limit
 from rrdns.smtp.samples import NONCE_BYTES, sample_message
 from rrdns.smtp.transaction import TransactionDialogue
@@ -25,7 +25,7 @@ def talk(dialogue, *replies):
         for event in events:
             if isinstance(event, Send):
                 commands.append(event.data.decode().rstrip())
-            elif isinstance(event, Judged):
+            elif isinstance(event, DialogueResult):
                 result = event.result.reason, event.result.phase, event.result.code
     return commands, result
 

@@ -9,11 +9,11 @@ import pytest
 
 from rrdns.model.names import from_text
 from rrdns.store.serials import SerialFile, Serials
-from rrdns.table.serials.numbering import Numbered
+from rrdns.table.serials.numbering import SerialState
 
 KEPT = Serials(
-    {"example.com.": Numbered(7, "ab", "cd", lower_bound=3, signing="gh")},
-    {"default": Numbered(8, "ef", signing="")},
+    {"example.com.": SerialState(7, "ab", "cd", lower_bound=3, signing="gh")},
+    {"default": SerialState(8, "ef", signing="")},
     (9, 1 << 90),
     {from_text("gone.test"): 5},
     {"default": 1 << 40},
@@ -35,19 +35,19 @@ def test_a_change_is_appended_to_the_log(tmp_path: Path, monkeypatch: pytest.Mon
     # Appending is refused until the file has been saved once.
     assert not file.append(Serials(), (), ())
     many = {
-        f"shop{number}.test.": Numbered(number, "ab", lower_bound=2, signing="")
+        f"shop{number}.test.": SerialState(number, "ab", lower_bound=2, signing="")
         for number in range(3)
     }
     file.save(Serials({**many, **KEPT.zones}, gone={back: 4}, is_complete=True))
     written = file.path.read_bytes()
-    changed = replace(KEPT, zones={"shop0.test.": Numbered(9, "xy")}, gone={gone: 5})
+    changed = replace(KEPT, zones={"shop0.test.": SerialState(9, "xy")}, gone={gone: 5})
     assert file.append(changed, ["shop1.test."], [back])
     assert file.append(replace(changed, catalog=(10, 3), gone={}), (), ())
     assert file.path.read_bytes() == written
     expected = replace(
         KEPT,
         zones={
-            "shop0.test.": Numbered(9, "xy", signing=""),
+            "shop0.test.": SerialState(9, "xy", signing=""),
             "shop2.test.": many["shop2.test."],
             **KEPT.zones,
         },
@@ -78,8 +78,8 @@ def test_a_file_of_an_older_release_is_read(tmp_path: Path) -> None:
     for key in ("gone", "followed", "floors", "signing", "members"):
         del content[key]
     file.path.write_text(json.dumps(content))
-    zones = {"example.com.": Numbered(7, "ab", "cd")}
-    profiles = {"default": Numbered(8, "ef")}
+    zones = {"example.com.": SerialState(7, "ab", "cd")}
+    profiles = {"default": SerialState(8, "ef")}
     wanted = replace(KEPT, zones=zones, profiles=profiles, gone={}, members={}, is_followed=False)
     assert file.load() == wanted
 

@@ -11,7 +11,7 @@ from support.wire.queries import make_query
 from support.worlds.tables import UDP4, configure, expected
 
 from rrdns.config.files.loader import load
-from rrdns.dns.message import Encoded
+from rrdns.dns.message import EncodedReply
 from rrdns.executor.python import PythonExecutor
 from rrdns.model.index import targets_of
 from rrdns.model.names import Name, from_text
@@ -108,11 +108,11 @@ def test_a_verdict_among_many_nodes_changes_entries_and_asks_nobody(
     table = compile_table(before, 1)
     asked: list[tuple[Name, int]] = []
 
-    def counted(snapshot: Snapshot, name: Name, rrtype: int, index: int) -> Encoded:
+    def counted(snapshot: Snapshot, name: Name, rrtype: int, index: int) -> EncodedReply:
         asked.append((name, rrtype))
-        return templates.ask(snapshot, name, rrtype, index)
+        return templates.encoded_reply_for(snapshot, name, rrtype, index)
 
-    monkeypatch.setattr(compiler, "ask", counted)
+    monkeypatch.setattr(compiler, "encoded_reply_for", counted)
     down = {t.key: Health.DOWN for t in targets_of(config) if t.address == "192.0.2.7"}
     after = make_snapshot(config, down, seed=b"seed", previous=before)
     new = compile_table(after, 2, table)

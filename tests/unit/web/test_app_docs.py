@@ -12,7 +12,7 @@ from aiohttp import ClientSession, UnixConnector
 from support.stages.service import REFUSES, set_up
 
 from rrdns.web.app import make_app
-from rrdns.web.control_api import add_verbs
+from rrdns.web.control_api import add_control_routes
 
 PAGE = (Path(__file__).parents[3] / "docs/api.md").read_text()
 # JSON objects whose keys are data, such as addresses, so the manual cannot list them.
@@ -131,5 +131,5 @@ def test_the_requests_are_those_that_there_are(documents: Documents) -> None:
         for method, path in re.findall(r"`(GET|POST|PUT|DELETE) (/[^`?]*)", PAGE)
     }
     app = make_app(Mock(), control=True)
-    add_verbs(app, Mock())
+    add_control_routes(app, Mock())
     assert listed == {(method, re.sub(r"\{\w+\}", "*", path)) for method, path in app}

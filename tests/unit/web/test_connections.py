@@ -233,7 +233,7 @@ async def exchange(request: bytes) -> bytes:
     """Send a request; return all that arrives until the server closes the connection."""
 
     async def describe(request):
-        return text_reply(f"{request.headers['host']} {request.asked('name')}")
+        return text_reply(f"{request.headers['host']} {request.parameter('name')}")
 
     async with serving(Connections(Routes({("GET", "/"): describe}), None)) as endpoint:
         streams = await connect(endpoint)

@@ -11,9 +11,9 @@ from support.worlds.snapshots import contents
 from support.worlds.views import cluster
 
 from rrdns.config.lists.name_validation import ListChange
-from rrdns.features.primaries.model import WholeState
+from rrdns.features.primaries.model import HostedZoneState
 from rrdns.model.domains import NO_DOMAINS, DomainMap
-from rrdns.model.errors import NoListError, NotKeptError, UnfitChangeError
+from rrdns.model.errors import ConflictingChangeError, NoListError, NotSavedError
 from rrdns.model.names import from_text
 from rrdns.model.zones import Profile
 from rrdns.web import domains
@@ -69,7 +69,9 @@ async def test_one_domain_and_all_that_have_it(backend: FakeBackend) -> None:
             "domain": "bbb.test", "profile": "default", "source": "domains.txt",
             "sources": ["domains.txt", "api"],
         })  # fmt: skip
-        backend.domains.zones[from_text("aaa.test")] = WholeState("192.0.2.53:53", "late", 7, 5.0)
+        backend.domains.zones[from_text("aaa.test")] = HostedZoneState(
+            "192.0.2.53:53", "late", 7, 5.0
+        )
         _, found = await _ask(session, "GET", "/api/v1/domains/aaa.test")
         assert found["zone"] == {
             "origin": "192.0.2.53:53", "state": "late", "serial": 7, "good_at": 5.0,
@@ -163,9 +165,9 @@ async def test_refusals(
             answer = 409, {"error": "a.test: it comes from domains.txt"}
             assert await _ask(session, method, "/api/v1/domains/a.test") == answer
         for error, status in (
-            (UnfitChangeError("no"), 400),
+            (ConflictingChangeError("no"), 400),
             (NoListError("no"), 409),
-            (NotKeptError("no"), 503),
+            (NotSavedError("no"), 503),
         ):
             backend.domains.error = error
             answer = status, {"error": "no"}

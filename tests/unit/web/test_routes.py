@@ -46,6 +46,6 @@ async def test_routes(method, target, body, status, document):
 
 def test_what_stands_twice_in_a_request():
     request = Request("GET", "/?a=1+2&a=3&b=", [("accept", "x"), ("accept", "y")], pieces())
-    assert [request.asked(key) for key in "abc"] == ["1 2", "", None]
+    assert [request.parameter(key) for key in "abc"] == ["1 2", "", None]
     assert request.query["a"] == ["1 2", "3"]
     assert request.headers == {"accept": "x, y"}

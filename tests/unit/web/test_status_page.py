@@ -16,7 +16,7 @@ from rrdns.selection.select import Overrides
 from rrdns.web import status
 from rrdns.web import status_page as page
 from rrdns.web.concerns import Concern, Level
-from rrdns.web.view import HookState, Told, View
+from rrdns.web.view import AlertStatus, HookState, View
 
 VOID = {"meta", "link", "rect", "br", "wbr"}
 
@@ -140,7 +140,7 @@ def test_trouble_has_a_banner() -> None:
     assert "was refused : a:1:1: no (and 1 more)" in read(replace(view, reload=refused)).text
     assert "not ready yet" in read(replace(view, ready=False)).text
     assert "a loop sleeps" in read(replace(view, troubles=("a loop sleeps",))).text
-    told = Told((), (HookState("mail", 2, "no such program", UNIX_NOW),))
+    told = AlertStatus((), (HookState("mail", 2, "no such program", UNIX_NOW),))
     assert "Notification by mail failed : no such program" in read(replace(view, told=told)).text
 
 

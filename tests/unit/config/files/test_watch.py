@@ -13,7 +13,7 @@ import watchfiles
 
 from rrdns.config.files import watch
 from rrdns.config.files.reading import Stamp, stamp
-from rrdns.config.files.watch import Places, Watcher
+from rrdns.config.files.watch import Watcher, WatchPaths
 
 DEADLINE_SECONDS = 20.0
 
@@ -199,7 +199,7 @@ async def test_whatever_ends_a_watch_is_told_once_and_files_are_followed(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     monkeypatch.setattr(watch, "_RETRY_SECONDS", 0.05)
-    monkeypatch.setattr(watch, "_MOST_REST_SECONDS", 0.05)
+    monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 0.05)
 
     async def fails(*_paths: object, **_options: object) -> AsyncIterator[Any]:
         raise error
@@ -220,7 +220,7 @@ async def test_a_reload_that_fails_does_not_end_the_watch(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(watch, "_RETRY_SECONDS", 0.05)
-    monkeypatch.setattr(watch, "_MOST_REST_SECONDS", 0.05)
+    monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 0.05)
     stage = Stage(tmp_path)
     reload, errors = stage.reload, [RuntimeError("something new")]
 
@@ -239,7 +239,7 @@ async def test_a_name_that_is_not_utf_8_does_not_end_the_watch(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(watch, "_RETRY_SECONDS", 0.05)
-    monkeypatch.setattr(watch, "_MOST_REST_SECONDS", 0.05)
+    monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 0.05)
     async with watched(Stage(tmp_path)) as stage:
         stage.main.write_text("two, longer")
         await stage.next()
@@ -252,7 +252,7 @@ async def test_a_directory_whose_name_is_not_utf_8_is_looked_at(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(watch, "_WAKE_MILLISECONDS", 50)
-    monkeypatch.setattr(watch, "_MOST_REST_SECONDS", 0.05)
+    monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 0.05)
     directory = tmp_path / os.fsdecode(b"K\xfcche")
     directory.mkdir()
     async with watched(Stage(directory)) as stage:
@@ -264,7 +264,7 @@ async def test_a_directory_that_is_made_anew_is_watched_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Disable polling, so that only an inotify event can reveal the last change.
-    monkeypatch.setattr(watch, "_MOST_REST_SECONDS", 1000.0)
+    monkeypatch.setattr(watch, "_MAX_REST_SECONDS", 1000.0)
     monkeypatch.setattr(watch, "_REST_FACTOR", 1e9)
     (tmp_path / "here").mkdir()
     async with watched(Stage(tmp_path / "here")) as stage:
@@ -288,7 +288,7 @@ def test_an_event_is_about_the_files_that_it_names(tmp_path: Path) -> None:
     pattern = str(zones / "*.zone")
     names = [pattern, *map(str, sorted(zones.iterdir()))]
     files = {name: stamp(name) for name in names}
-    places = Places.of(files)
+    places = WatchPaths.of(files)
     assert list(places.directories) == [str(other), str(zones)]
 
     def concerned(*paths: Path) -> set[str] | None:

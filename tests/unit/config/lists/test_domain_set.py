@@ -10,7 +10,7 @@ from support.worlds.snapshots import contents
 
 from rrdns.config.files.loader import load
 from rrdns.config.lists.domain_set import CONFIGURATION, NOTHING_READ, DomainSet, ReadDomains
-from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.config.sources import SourceFile
 from rrdns.config.validation import check
 from rrdns.model.domains import have_same_blocks
@@ -120,11 +120,11 @@ def test_a_name_that_stands_twice_keeps_its_first_profile() -> None:
 
 
 def test_of_many_bad_lines_the_first_are_told_and_the_number_of_all() -> None:
-    result = _Result("- {file: list}\n", list="own.test\n" * (MAX_TOLD + 1))
-    assert len(result.bad_lines) == MAX_TOLD + 1
+    result = _Result("- {file: list}\n", list="own.test\n" * (MAX_REPORTED + 1))
+    assert len(result.bad_lines) == MAX_REPORTED + 1
     assert result.bad_lines[-1] == (
-        MAX_TOLD + 1,
-        f"{MAX_TOLD + 1} bad lines in total; only the first {MAX_TOLD} are shown",
+        MAX_REPORTED + 1,
+        f"{MAX_REPORTED + 1} bad lines in total; only the first {MAX_REPORTED} are shown",
     )
 
 

@@ -296,7 +296,7 @@ def test_each_name_is_a_line(names: list[str]) -> None:
 
 
 def test_names_below_many_others_are_lines_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(domains, "_MOST_PARENTS", 1)
+    monkeypatch.setattr(domains, "_MAX_PARENTS", 1)
     names = [from_text(f"{name}.") for name in ("a.test", "b.example", "c.test", "d.test")]
     assert list(as_lines(names)) == [b"a.test\n", b"b.example\n", b"c.test\n", b"d.test\n"]
 

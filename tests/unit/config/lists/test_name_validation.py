@@ -3,8 +3,13 @@
 import pytest
 from support.worlds.snapshots import contents
 
-from rrdns.config.lists.domains import MAX_TOLD
-from rrdns.config.lists.name_validation import Odd, note_contested, read_change, read_texts
+from rrdns.config.lists.domains import MAX_REPORTED
+from rrdns.config.lists.name_validation import (
+    RejectedNames,
+    note_contested,
+    read_change,
+    read_texts,
+)
 from rrdns.model.domains import NO_DOMAINS, DomainMap, have_same_blocks
 from rrdns.model.names import from_text
 from rrdns.model.zones import Profile
@@ -34,7 +39,7 @@ def test_another_sources_domains_with_another_profile_are_told() -> None:
         "panel": DomainMap.of({ONE: PARKED}),
         "api": DomainMap.of({ONE: DEFAULT}),
     }
-    odd = Odd()
+    odd = RejectedNames()
     note_contested(odd, lists, "panel", DomainMap.of({ONE: PARKED, TWO: DEFAULT, ZONE: PARKED}))
     assert odd.first == ["one.test already has the profile default from configuration"]
 
@@ -74,8 +79,8 @@ def test_what_exports_have_beside_names_is_told(line, why):
 
 
 def test_the_first_odd_names_are_told_and_all_are_counted() -> None:
-    _, odd = read_texts({None: b"odd\n" * (MAX_TOLD + 5)}, PROFILES, "default", {})
-    assert (odd.count, len(odd.first)) == (MAX_TOLD + 5, MAX_TOLD)
+    _, odd = read_texts({None: b"odd\n" * (MAX_REPORTED + 5)}, PROFILES, "default", {})
+    assert (odd.count, len(odd.first)) == (MAX_REPORTED + 5, MAX_REPORTED)
 
 
 def test_a_change_adds_what_is_new() -> None:

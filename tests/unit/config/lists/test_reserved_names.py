@@ -4,7 +4,7 @@ from support.worlds.snapshots import contents, host
 from support.worlds.wholezones import PLAIN, WHOLE
 
 from rrdns.config.lists.reserved_names import (
-    MAX_DOMAIN_OCTETS,
+    MAX_DOMAIN_BYTES,
     hiding_names,
     refused_names,
     taken_by,
@@ -55,9 +55,9 @@ def test_a_zone_for_the_root_takes_no_domain() -> None:
 def test_refused_names_have_a_message() -> None:
     fits, long = (
         from_text(".".join(["a" * 60] * 3 + ["a" * last]) + ".")
-        for last in (MAX_DOMAIN_OCTETS - 185, MAX_DOMAIN_OCTETS - 184)
+        for last in (MAX_DOMAIN_BYTES - 185, MAX_DOMAIN_BYTES - 184)
     )
-    assert len(fits) == MAX_DOMAIN_OCTETS
+    assert len(fits) == MAX_DOMAIN_BYTES
     other = from_text("other.test.")
     assert refused_names([fits, other], {APEX: "is taken"}) == {}
     assert refused_names([], {}) == {}

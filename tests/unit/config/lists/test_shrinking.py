@@ -7,10 +7,10 @@ import pytest
 from support.worlds.snapshots import contents
 
 from rrdns.config.files.loader import load
-from rrdns.config.lists.shrinking import Counts, Held, lost, why_held_back
+from rrdns.config.lists.shrinking import Counts, HeldBackList, lost, why_held_back
 from rrdns.model.domains import NO_DOMAINS, DomainMap
 from rrdns.model.names import from_text
-from rrdns.model.zones import Profile, Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 PROFILE = Profile("default", contents("", "test."))
 
@@ -58,9 +58,11 @@ def test_nothing_can_be_lost_of_nothing() -> None:
 
 
 def test_the_last_good_list_stands_in() -> None:
-    assert Held("", _domains(1, 2)).text() == b"customer1.test\ncustomer2.test\n"
-    assert Held("", b"as it was\n").text() == b"as it was\n"
-    assert "domains.txt:1:1: held back: why, " in str(Held("why", b"").problem("domains.txt"))
+    assert HeldBackList("", _domains(1, 2)).text() == b"customer1.test\ncustomer2.test\n"
+    assert HeldBackList("", b"as it was\n").text() == b"as it was\n"
+    assert "domains.txt:1:1: held back: why, " in str(
+        HeldBackList("why", b"").problem("domains.txt")
+    )
 
 
 def test_zones_and_domains_that_vanish_from_a_configuration(tmp_path: Path) -> None:
@@ -82,7 +84,7 @@ def test_zones_and_domains_that_vanish_from_a_configuration(tmp_path: Path) -> N
         "zones: 21 of 30 zones are gone"
     ]
     assert lost(full, replace(full, zones=dict(list(zones.items())[:10]))) == []
-    whole = Whole("default", "zone1.test.zone", {})
+    whole = HostedZoneInfo("default", "zone1.test.zone", {})
     one = Zone(from_text("whole.test."), contents("", "whole.test."), whole)
     with_whole = replace(full, zones={**zones, one.apex: one}, profiles={"default": PROFILE})
     assert lost(with_whole, with_whole) == []

@@ -7,7 +7,7 @@ import dns.message
 import dns.rrset
 from support.machines.ports import free_port
 
-from rrdns.dns.client.direct import ask_server
+from rrdns.dns.client.direct import query_server
 from rrdns.dns.client.replies import records
 from rrdns.features.dnssec.keys import tag_of
 from rrdns.model.names import from_text
@@ -48,11 +48,11 @@ async def test_it_asks_over_udp_and_over_tcp() -> None:
             datagrams.setblocking(False)
             datagrams.bind((where.address, where.port))
             answering = asyncio.create_task(answer(datagrams))
-            keys = await ask_server(where, APEX, DNSKEY, dnssec_ok=True)
+            keys = await query_server(where, APEX, DNSKEY, dnssec_ok=True)
             await answering
         assert keys is not None
         assert [tag_of(rdata) for rdata, _ in records(keys, DNSKEY, APEX)] == [TAG]
-        zone = await ask_server(where, APEX, SOA, over_tcp=True)
+        zone = await query_server(where, APEX, SOA, over_tcp=True)
         assert zone is not None
         assert records(zone, SOA, APEX)
 
@@ -61,5 +61,5 @@ async def test_nobody_there_is_none() -> None:
     with socket.socket() as busy:
         busy.bind(("127.0.0.1", free_port()))
         where = Endpoint(*busy.getsockname())
-        assert await ask_server(where, APEX, SOA) is None
-        assert await ask_server(where, APEX, SOA, over_tcp=True) is None
+        assert await query_server(where, APEX, SOA) is None
+        assert await query_server(where, APEX, SOA, over_tcp=True) is None

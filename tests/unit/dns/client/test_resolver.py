@@ -7,7 +7,13 @@ from support.servers.fake_resolver import fake_resolver
 
 from rrdns.dns.client import resolver as asker_module
 from rrdns.dns.client.replies import records
-from rrdns.dns.client.resolver import Asker, CannotAskError, Pace, Shared, system_resolvers
+from rrdns.dns.client.resolver import (
+    DnsClient,
+    QueryPacer,
+    ResolverUnavailableError,
+    SharedCache,
+    system_resolvers,
+)
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, SERVFAIL
 from rrdns.model.settings import Endpoint
@@ -22,10 +28,10 @@ async def test_records_are_in_wire_format() -> None:
         "mx.test. 5 MX 1 MX.test.",
     )
     with fake_resolver(*answers) as resolver:
-        asker = Asker(resolver.endpoint, 10_000)
+        asker = DnsClient(resolver.endpoint, 10_000)
         assert await asker.addresses(HOST) == ("192.0.2.1",)
         assert await asker.texts(HOST) == ("v=spf1 -all",)
-        reply = await asker.ask(HOST, MX)
+        reply = await asker.query(HOST, MX)
         assert reply is not None
         assert records(reply, MX) == [(b"\0\1" + HOST, 5)]
         assert records(reply, MX, from_text("other.test.")) == []
@@ -38,9 +44,9 @@ async def test_a_resolver_that_stopped_answering_is_named(monkeypatch: pytest.Mo
     monkeypatch.setattr(asker_module, "_TIMEOUT_SECONDS", 0.05)
     with fake_resolver() as resolver:
         resolver.silent |= {"mx.test.", "."}
-        asker = Asker(resolver.endpoint, 10_000)
-        with pytest.raises(CannotAskError, match="does not answer: name another one"):
-            await asker.ask(HOST, MX)
+        asker = DnsClient(resolver.endpoint, 10_000)
+        with pytest.raises(ResolverUnavailableError, match="does not answer: name another one"):
+            await asker.query(HOST, MX)
 
 
 async def test_the_next_resolver_takes_the_place_of_one_that_gives_no_answers(monkeypatch):
@@ -48,14 +54,14 @@ async def test_the_next_resolver_takes_the_place_of_one_that_gives_no_answers(mo
     with fake_resolver("mx.test. 5 MX 1 mx.test.") as good, fake_resolver() as bad:
         for way in (bad.silent, bad.refusing):
             way |= {"mx.test.", "."}
-            asker = Asker(bad.endpoint, 10_000, (good.endpoint,))
+            asker = DnsClient(bad.endpoint, 10_000, (good.endpoint,))
             await asker.check()
-            assert len(records(await asker.ask(HOST, MX), MX)) == 1
+            assert len(records(await asker.query(HOST, MX), MX)) == 1
             assert asker.resolver == good.endpoint
             way.clear()
         bad.refusing.add(".")
-        with pytest.raises(CannotAskError, match="refuses queries from this machine"):
-            await Asker(bad.endpoint, 10_000, (bad.endpoint,)).check()
+        with pytest.raises(ResolverUnavailableError, match="refuses queries from this machine"):
+            await DnsClient(bad.endpoint, 10_000, (bad.endpoint,)).check()
 
 
 def test_the_resolvers_of_this_machine_are_those_that_the_c_library_takes(tmp_path):
@@ -74,20 +80,20 @@ def test_the_resolvers_of_this_machine_are_those_that_the_c_library_takes(tmp_pa
 async def test_a_resolver_that_fails_at_everything_is_named():
     with fake_resolver() as resolver:
         resolver.failing.add("mx.test.")
-        asker = Asker(resolver.endpoint, 10_000)
+        asker = DnsClient(resolver.endpoint, 10_000)
 
         async def ask_often():
             for _ in range(60):
-                assert (await asker.ask(HOST, MX)).rcode == SERVFAIL
+                assert (await asker.query(HOST, MX)).rcode == SERVFAIL
 
         await ask_often()
         resolver.failing.add(".")
-        with pytest.raises(CannotAskError, match="answers SERVFAIL to all queries"):
+        with pytest.raises(ResolverUnavailableError, match="answers SERVFAIL to all queries"):
             await ask_often()
 
 
 async def test_questions_are_spread_evenly() -> None:
-    pace, loop = Pace(100), asyncio.get_running_loop()
+    pace, loop = QueryPacer(100), asyncio.get_running_loop()
     begun = loop.time()
     for _ in range(4):
         await pace.turn()
@@ -102,6 +108,6 @@ async def test_what_many_need_is_worked_out_once() -> None:
         await asyncio.sleep(0)
         return key.upper()
 
-    shared = Shared(work_out)
+    shared = SharedCache(work_out)
     assert await asyncio.gather(*map(shared.get, "aab")) == ["A", "A", "B"]
     assert worked == ["a", "b"]

@@ -202,7 +202,9 @@ async def test_an_unreachable_name_server_is_an_error_unless_nat_explains_it(
 
 
 async def test_a_secondary_of_a_hidden_primary_must_serve_the_zone(monkeypatch):
-    transfers = Transfers(secondaries=(Secondary(ip_network("127.0.0.5"), None, 53, is_told=True),))
+    transfers = Transfers(
+        secondaries=(Secondary(ip_network("127.0.0.5"), None, 53, gets_notify=True),)
+    )
     async with with_name_servers(monkeypatch, "a lame", transfers=transfers) as acme:
         result = await acme.set_texts("mx1.example.com", ["one"], 60)
     assert result["troubles"] == [SILENT.replace("silent", "lame")]

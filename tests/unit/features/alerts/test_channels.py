@@ -22,7 +22,7 @@ from rrdns.features.alerts.channels import (
     HookError,
     Mail,
     Page,
-    PartlyError,
+    PartialDeliveryError,
     PrivatePage,
     RefusedError,
     UnavailableError,
@@ -248,7 +248,7 @@ async def test_apprise_retries_only_the_urls_that_failed(tmp_path: Path) -> None
     file, base = tmp_path / "notify.urls", url.replace("http", "json")
     file.write_text(f"{base}?+X-Name=a\n\n{base}?+X-Name=b\nnothing://s3cret\n")
     try:
-        with pytest.raises(PartlyError) as error:
+        with pytest.raises(PartialDeliveryError) as error:
             await Apprise(str(file)).send(MESSAGE)
         assert error.match(r"line 3: JSON: .*404.*line 4: Apprise does not accept this URL$")
         assert "s3cret" not in str(error.value)
@@ -289,7 +289,7 @@ async def test_apprise_sends_through_a_relay_with_a_login(
     relay.start()
     try:
         file.write_text(f"{url}s3cret\n{url}wr0ng\n")
-        with pytest.raises(PartlyError, match="line 2: E-Mail") as error:
+        with pytest.raises(PartialDeliveryError, match="line 2: E-Mail") as error:
             await Apprise(str(file)).send(MESSAGE)
     finally:
         relay.stop()
@@ -364,7 +364,7 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
             assert b"rcpt to:<root@localhost>\r\n" in map(bytes.lower, taken)
             assert any(b"\r\nTo: root@localhost\r\n" in each for each in taken)
             with pytest.raises(
-                PartlyError, match=r"were accepted: typo1, typo2: 550 5.1.1 unknown user$"
+                PartialDeliveryError, match=r"were accepted: typo1, typo2: 550 5.1.1 unknown user$"
             ):
                 await Mail(["root", "typo1", "typo2"]).send(MESSAGE)
             with pytest.raises(HookError, match=r"accept it: typo: 550 5.1.1 unknown user$"):
@@ -379,7 +379,7 @@ async def test_mail_leaves_by_smtp_where_the_program_cannot_work(
 
 async def test_a_recipient_that_sendmail_refuses_does_not_stop_the_others(sendmail: Path) -> None:
     sendmail.write_text('#!/bin/sh\ncase "$*" in *typo*) exit 67;; esac\necho "$*" >> "$0.log"\n')
-    with pytest.raises(PartlyError, match=r"typo: .* ended with 67") as error:
+    with pytest.raises(PartialDeliveryError, match=r"typo: .* ended with 67") as error:
         await Mail(["root", "typo", "ops"]).send(MESSAGE)
     assert error.value.deferred == ["typo"]
     assert sendmail.with_suffix(".log").read_text() == "-i root\n-i ops\n"
@@ -423,7 +423,7 @@ async def test_smtp_replies_decide_about_a_retry(monkeypatch) -> None:
             "rcpt to:<later@example.com>": 450,
             "rcpt to:<typo@example.com>": 550,
         }
-        with pytest.raises(PartlyError) as error:
+        with pytest.raises(PartialDeliveryError) as error:
             await hook.send(MESSAGE)
         assert error.value.deferred == ["later@example.com"]
         assert "rcpt to:<root@ns1.example.com>" in commands

@@ -3,7 +3,13 @@
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from rrdns.features.alerts.lifecycle import CALM_SECONDS, Alert, is_worth_keeping, look, renamed
+from rrdns.features.alerts.lifecycle import (
+    CALM_SECONDS,
+    Alert,
+    advance_alerts,
+    is_worth_keeping,
+    renamed,
+)
 from rrdns.features.alerts.model import Key
 
 NODE: Key = ("Down", frozenset({("node", "filter1")}))
@@ -24,7 +30,7 @@ class Looks:
         told = []
         for _ in range(int(seconds / 5)):
             self.now += 5
-            change = look(
+            change = advance_alerts(
                 self.alerts,
                 dict.fromkeys(found, 1.0),
                 unsure,
@@ -151,5 +157,5 @@ def test_a_crash_loses_little_of_a_pending_alerts_age() -> None:
 
 def test_alerts_move_to_a_new_name_of_the_server() -> None:
     old, new = (("Rule", frozenset({("instance", name), ("node", "a")})) for name in ("old", "new"))
-    alerts = {old: Alert(old, 1.0, 5.0, told="1", told_as="old")}
-    assert renamed(alerts, "new") == {new: Alert(new, 1.0, 5.0, told="1", told_as="old")}
+    alerts = {old: Alert(old, 1.0, 5.0, told="1", sent_as="old")}
+    assert renamed(alerts, "new") == {new: Alert(new, 1.0, 5.0, told="1", sent_as="old")}

@@ -9,14 +9,14 @@ from support.worlds.views import UNIX_NOW, cluster, host, make_view, member, sta
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.messages import Conditions, chat, mail, shortened
 from rrdns.features.alerts.model import Key
-from rrdns.features.peers.model import OtherServer, OtherState
+from rrdns.features.peers.model import PeerState, PeerStatus
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import Verdict
 
 
 def down(conditions: Conditions) -> Alert:
     """Return the alert about the node that is down in the sample cluster."""
-    found = conditions.ask(replace(cluster(), name="ns1"), []).values
+    found = conditions.evaluate(replace(cluster(), name="ns1"), []).values
     (key,) = (key for key in found if ("address", "192.0.2.21") in key[1])
     return Alert(key, found[key], UNIX_NOW - 60)
 
@@ -94,9 +94,9 @@ def test_urgent_alerts_come_first_and_message_size_is_bounded() -> None:
 def test_a_second_difference_is_an_alert_of_its_own_and_the_advice_stands_once() -> None:
     conditions = Conditions()
     about = ("192.0.2.11", "192.0.2.12")
-    server = OtherServer(Endpoint("203.0.113.53", 53), OtherState.DIFFERS, 5.0, about=about)
+    server = PeerStatus(Endpoint("203.0.113.53", 53), PeerState.DIFFERS, 5.0, about=about)
     found = [
-        conditions.ask(replace(make_view(), others=(server._replace(about=each),)), []).values
+        conditions.evaluate(replace(make_view(), others=(server._replace(about=each),)), []).values
         for each in (about[:1], about)
     ]
     alerts = [Alert(key, 1.0, UNIX_NOW) for key in found[1] if key[0] == "RrdnsServersDiffer"]
@@ -122,7 +122,7 @@ def test_a_rule_that_is_gone_can_still_end() -> None:
     conditions = Conditions()
     assert conditions.after_seconds("RrdnsOld") == 0.0
     assert not conditions.is_shared("RrdnsOld")
-    assert conditions.ask(make_view(), [gone.key]).unsure == set()
+    assert conditions.evaluate(make_view(), [gone.key]).unsure == set()
     message = conditions.message(make_view(), [], "1", [gone])
     assert message["alerts"][0]["annotations"]["summary"] == "RrdnsOld"
 
@@ -131,18 +131,18 @@ def test_rules_that_need_history_are_unsure_after_a_start() -> None:
     conditions = Conditions()
     view = cluster()
     failing: Key = ("RrdnsSourceFailing", frozenset({("source", "panel")}))
-    assert conditions.ask(view, [failing]).unsure == {failing}
+    assert conditions.evaluate(view, [failing]).unsure == {failing}
     later = replace(view, unix_now=view.unix_now + 301)
-    assert conditions.ask(later, [failing]).unsure == set()
+    assert conditions.evaluate(later, [failing]).unsure == set()
 
 
 def test_a_server_that_has_just_started_resolves_nothing() -> None:
     conditions = Conditions()
     view = cluster()
     differs: Key = ("RrdnsServersDiffer", frozenset({("server", "192.0.2.53:53")}))
-    assert conditions.ask(view, [differs]).unsure == {differs}
+    assert conditions.evaluate(view, [differs]).unsure == {differs}
     later = replace(view, unix_now=view.unix_now + 31)
-    assert conditions.ask(later, [differs]).unsure == set()
+    assert conditions.evaluate(later, [differs]).unsure == set()
 
 
 def test_a_node_that_was_down_before_a_start_is_up_after_its_first_check() -> None:
@@ -151,7 +151,7 @@ def test_a_node_that_was_down_before_a_start_is_up_after_its_first_check() -> No
     unsure = {}
     for health in (Verdict.UNKNOWN, Verdict.UP):
         states = dict.fromkeys(view.states, state(health))
-        found = Conditions().ask(replace(view, states=states), [key])
+        found = Conditions().evaluate(replace(view, states=states), [key])
         assert key not in found.values
         unsure[health] = found.unsure
     assert unsure == {Verdict.UNKNOWN: {key}, Verdict.UP: set()}
@@ -160,10 +160,10 @@ def test_a_node_that_was_down_before_a_start_is_up_after_its_first_check() -> No
 def test_an_alert_seen_since_startup_can_resolve() -> None:
     conditions = Conditions()
     view = cluster()
-    found = conditions.ask(replace(view, blind=True), []).values
+    found = conditions.evaluate(replace(view, blind=True), []).values
     (blind,) = (key for key in found if key[0] == "RrdnsBlind")
-    assert conditions.ask(view, [blind]).unsure == set()
-    assert Conditions().ask(view, [blind]).unsure == {blind}
+    assert conditions.evaluate(view, [blind]).unsure == set()
+    assert Conditions().evaluate(view, [blind]).unsure == {blind}
 
 
 def test_chat_text_has_no_mentions() -> None:
@@ -223,7 +223,7 @@ def test_a_total_outage_lists_every_node_once() -> None:
     failed = next(each for each in cluster().states.values() if each.verdict is Verdict.DOWN)
     view = make_view(*hosts, states={one.target.key: failed for one in members}, failopen=True)
     conditions = Conditions()
-    keys = conditions.ask(view, []).values
+    keys = conditions.evaluate(view, []).values
     # Leave out the alerts about server1, as if they had been sent earlier.
     alerts = [Alert(key, 1.0, UNIX_NOW) for key in keys if ("node", "server1") not in key[1]]
     alerts.append(Alert(("RrdnsReloadFailed", frozenset()), 1.0, UNIX_NOW))

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from support.servers.monitoring import ALERT_CASES
 
-from rrdns.features.alerts.promql import Condition, History, Moment, seconds_of
+from rrdns.features.alerts.promql import Condition, EvaluationInput, History, seconds_of
 from rrdns.features.alerts.rules import RULES
 from rrdns.features.alerts.templates import written
 
@@ -49,7 +49,7 @@ def fired(name: str, given: list[Series], interval: int, end: int) -> Iterator[l
                     yield labels, values[index]
 
         history.note(now, samples)
-        found = condition.at(Moment(now, samples, history))
+        found = condition.at(EvaluationInput(now, samples, history))
         since = {labels: since.get(labels, now) for labels in found}
         yield [
             (
@@ -96,7 +96,7 @@ def test_operators_between_a_scalar_and_series() -> None:
         return [({"a": "1"}, 3.0), ({"a": "2"}, 5.0)]
 
     def at(text: str) -> list[float]:
-        return sorted(Condition(text).at(Moment(10.0, samples, History({}))).values())
+        return sorted(Condition(text).at(EvaluationInput(10.0, samples, History({}))).values())
 
     assert at("2 * 3 * x - 1") == [17.0, 29.0]
     assert at("x - x") == [0.0, 0.0]

@@ -9,7 +9,7 @@ from rrdns.features.alerts import queue as alert_queue
 from rrdns.features.alerts.channels import (
     PENDING_RECIPIENTS,
     HookError,
-    PartlyError,
+    PartialDeliveryError,
     RefusedError,
     UnavailableError,
 )
@@ -124,7 +124,7 @@ async def test_a_notification_that_is_too_large_is_shortened(queue, receiver):
 
 
 async def test_a_mail_is_retried_for_deferred_recipients_only(queue, receiver):
-    receiver.errors["mail"] = PartlyError("450", ["ops"])
+    receiver.errors["mail"] = PartialDeliveryError("450", ["ops"])
     queue.add(notification("mail"))
     await until(lambda: receiver.attempts)
     receiver.errors = {}

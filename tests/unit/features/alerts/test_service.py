@@ -20,7 +20,7 @@ from rrdns.features.alerts import messages as web
 from rrdns.features.alerts import queue as alert_queue
 from rrdns.features.alerts import service
 from rrdns.features.alerts import sharing as alertsharing
-from rrdns.features.alerts.channels import HookError, PartlyError
+from rrdns.features.alerts.channels import HookError, PartialDeliveryError
 from rrdns.features.alerts.messages import Conditions
 from rrdns.features.alerts.model import AlertSettings
 from rrdns.features.alerts.service import Alerts
@@ -67,7 +67,7 @@ class Publisher:
 @pytest.fixture
 def told(monkeypatch: pytest.MonkeyPatch) -> Told:
     found = Told()
-    monkeypatch.setattr(service, "LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(service, "EVALUATION_SECONDS", 0.01)
     monkeypatch.setattr(alert_queue, "FIRST_PAUSE_SECONDS", 0.01)
     monkeypatch.setattr(service, "_LAST_SECONDS", 0.05)
     monkeypatch.setattr(standing, "CALM_SECONDS", 0.05)
@@ -209,8 +209,8 @@ async def test_a_server_skips_one_evaluation_after_a_stall(
     async def look(*_: object) -> None:
         looks.append(time.monotonic())
 
-    monkeypatch.setattr(Alerts, "_look", look)
-    monkeypatch.setattr(service, "LOOK_SECONDS", 0.1)
+    monkeypatch.setattr(Alerts, "_evaluate", look)
+    monkeypatch.setattr(service, "EVALUATION_SECONDS", 0.1)
     async with Stage(None):
         await until(lambda: looks)
         count = len(looks)
@@ -234,7 +234,7 @@ async def test_a_disk_that_hangs_delays_nothing(
 
 
 async def test_a_message_that_some_have_is_not_sent_again(told: Told, tmp_path: Path) -> None:
-    told.trouble, told.kind = "typo: unknown user", PartlyError
+    told.trouble, told.kind = "typo: unknown user", PartialDeliveryError
     async with Stage(tmp_path) as stage:
         stage.view = cluster()
         await until(lambda: stage.part.told is not None and stage.part.told.hooks[0].trouble)
@@ -302,7 +302,7 @@ async def test_a_bug_ends_nothing(
 ) -> None:
     async with Stage(None) as stage:
         with monkeypatch.context() as broken:
-            broken.setattr(Conditions, "ask", None)
+            broken.setattr(Conditions, "evaluate", None)
             await until(lambda: "event=alerts_failed" in caplog.text)
         with monkeypatch.context() as broken:
             broken.setattr(Told, "send", None)
@@ -311,19 +311,21 @@ async def test_a_bug_ends_nothing(
         await until(lambda: told.said == [("firing", NODE)])
 
 
-def member(name: str, *tellers: str, alone: bool = False) -> Cluster:
-    """Return a member's view of a cluster; the first of `tellers` has been running longest."""
+def member(name: str, *alert_senders: str, alone: bool = False) -> Cluster:
+    """Return a member's view of a cluster; the first of `alert_senders` is the oldest."""
     return Cluster(
         name=name,
         connected=True,
         alone_since=1.0 if alone else None,
         quorum="majority",
-        members={one: (float(at), "0", "majority") for at, one in enumerate(("ns9", *tellers))},
+        members={
+            one: (float(at), "0", "majority") for at, one in enumerate(("ns9", *alert_senders))
+        },
         votes={},
         healths={TargetKey("192.0.2.21", 25, Check.EHLO): Health.DOWN},
         since={},
         name_taken=False,
-        tellers=frozenset(tellers),
+        alert_senders=frozenset(alert_senders),
     )
 
 
@@ -344,7 +346,7 @@ async def test_in_a_cluster_one_server_sends(told: Told, monkeypatch: pytest.Mon
 async def test_an_alert_that_a_peer_sent_is_not_sent_again(told: Told) -> None:
     names: list[frozenset[str]] = []
     async with Stage(None) as stage:
-        stage.part._tell_others = names.append
+        stage.part._share_sent = names.append
         stage.view = replace(cluster(), cluster=member("ns1", "ns1", "ns2"))
         await until(lambda: told.said == [("firing", NODE)] and names[-1])
     async with Stage(None) as stage:

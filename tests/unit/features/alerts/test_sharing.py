@@ -6,7 +6,7 @@ from support.worlds.views import UNIX_NOW, make_view
 
 from rrdns.features.alerts.lifecycle import Alert
 from rrdns.features.alerts.model import Key
-from rrdns.features.alerts.sharing import Sharing, told_here
+from rrdns.features.alerts.sharing import Sharing, sent_by_this_server
 from rrdns.model.targets import Check, TargetKey, Verdict
 from rrdns.web.view import Cluster
 
@@ -36,7 +36,7 @@ def sharing(name: str, votes: dict[str, list[str]], **more: object) -> Sharing:
         healths={},
         since={},
         name_taken=False,
-        tellers=frozenset(votes),
+        alert_senders=frozenset(votes),
     )
     view = replace(make_view(), cluster=made._replace(**more))
     return Sharing(view, is_shared)
@@ -64,16 +64,16 @@ def test_a_member_sends_once_it_is_cut_off_for_a_lease_period() -> None:
     assert sharing("ns2", votes, alone_since=UNIX_NOW - 100).is_ours(HOST)
     # A member that has been cut off for less than a lease period does not send alerts yet.
     assert not sharing("ns1", votes, alone_since=UNIX_NOW + 1).is_ours(HOST)
-    assert not sharing("ns2", votes, tellers=frozenset()).is_ours(HOST)
+    assert not sharing("ns2", votes, alert_senders=frozenset()).is_ours(HOST)
 
 
 def test_an_alert_that_a_peer_sent_is_marked_as_sent() -> None:
     votes = {"ns1": ["a"], "ns2": ["a"]}
     alerts = {key: Alert(key, 1.0, UNIX_NOW) for key in (HOST, down("a"))}
     told = {key: replace(each, told="1") for key, each in alerts.items()}
-    names = told_here({**alerts, HOST: told[HOST]}, is_shared)
+    names = sent_by_this_server({**alerts, HOST: told[HOST]}, is_shared)
     assert len(names) == 1
-    assert told_here({HOST: replace(told[HOST], told="")}, is_shared) == frozenset()
+    assert sent_by_this_server({HOST: replace(told[HOST], told="")}, is_shared) == frozenset()
     for name, has_returned, known in (
         ("ns2", False, True),
         ("ns1", False, False),

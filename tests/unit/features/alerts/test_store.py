@@ -3,10 +3,10 @@ from pathlib import Path
 import pytest
 
 from rrdns.features.alerts.lifecycle import Alert
-from rrdns.features.alerts.store import NOTHING, AlertFile, KeptAlerts
+from rrdns.features.alerts.store import NOTHING, AlertFile, SavedAlerts
 
 ALERT = Alert(("Down", frozenset({("node", "filter1")})), 1.0, 1000.0, 30.0, 5.0, told="1030")
-KEPT = KeptAlerts({ALERT.key: ALERT}, {"mail": [{"version": "4"}]})
+KEPT = SavedAlerts({ALERT.key: ALERT}, {"mail": [{"version": "4"}]})
 
 
 def test_sent_alerts_survive_a_restart(tmp_path: Path) -> None:

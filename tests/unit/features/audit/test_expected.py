@@ -12,7 +12,7 @@ from rrdns.features.audit.expected import (
 from rrdns.model.names import ROOT, from_text
 from rrdns.model.rrtypes import NS
 from rrdns.model.settings import Config
-from rrdns.model.zones import Contents, RRset, Whole, Zone
+from rrdns.model.zones import Contents, HostedZoneInfo, RRset, Zone
 from rrdns.zonefile.rdata import parse_rdata
 from rrdns.zonefile.records_file import parse_zone_file
 
@@ -54,7 +54,7 @@ def test_a_whole_zone_has_the_name_servers_that_it_names() -> None:
     servers = RRset(NS, 60, (from_text("ns.panel.test.").upper(),))
     contents = Contents(profile.contents.soa, {b"": {NS: servers}})
     apex = from_text("shop.test.")
-    zone = Zone(apex, contents, Whole("default", "shop.test.zone", {}))
+    zone = Zone(apex, contents, HostedZoneInfo("default", "shop.test.zone", {}))
     config = replace(config, zones={**config.zones, apex: zone})
     assert config.domain_count == len(config.domains) + 1
     common = expected(config, profile)

@@ -18,7 +18,7 @@ def test_it_runs_only_while_nobody_else_wants_the_core(monkeypatch: pytest.Monke
 
     monkeypatch.setattr(os, "nice", refused)
     monkeypatch.setattr(os, "sched_setscheduler", refused)
-    survey._give_way()
+    survey._use_idle_priority()
     assert asked[:3] == [10, 0, os.SCHED_IDLE]
 
 

@@ -5,7 +5,7 @@ from aiohttp import StreamReader
 from aiohttp.base_protocol import BaseProtocol
 from support.servers.fake_resolver import fake_resolver
 
-from rrdns.dns.client.resolver import Asker
+from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit import mta_sts_lookup as policies
 from rrdns.features.audit.mta_sts_lookup import parse_policy
 from rrdns.features.audit.observed import StsPolicy
@@ -75,5 +75,7 @@ async def test_senders_look_for_a_policy_that_is_announced_once(monkeypatch, rec
     monkeypatch.setattr(policies.Policies, "_fetch", fetch)
     lines = [f'_mta-sts.shop.test. 60 TXT "{each}"' for each in records]
     with fake_resolver(*lines) as resolver:
-        found = await policies.Policies(Asker(resolver.endpoint, 1000)).find(from_text("shop.test"))
+        found = await policies.Policies(DnsClient(resolver.endpoint, 1000)).find(
+            from_text("shop.test")
+        )
     assert found == (StsPolicy("none", ()) if counts else None)

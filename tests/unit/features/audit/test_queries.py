@@ -8,10 +8,10 @@ import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
 from rrdns.dns.client.replies import Record, Reply
-from rrdns.dns.client.resolver import Asker
+from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit.expected import Exchange, Expected
 from rrdns.features.audit.observed import Observed, Outcome
-from rrdns.features.audit.queries import Looker, parent_of
+from rrdns.features.audit.queries import DomainInspector, parent_of
 from rrdns.model.names import ROOT, Name, from_text
 from rrdns.model.rrtypes import MX, NOERROR, SOA
 
@@ -21,18 +21,18 @@ DOMAIN = from_text("shop.test.")
 
 
 @asynccontextmanager
-async def _looker(resolver: FakeResolver) -> AsyncIterator[Looker]:
-    looker = Looker(Asker(resolver.endpoint, 10_000))
+async def _looker(resolver: FakeResolver) -> AsyncIterator[DomainInspector]:
+    inspector = DomainInspector(DnsClient(resolver.endpoint, 10_000))
     try:
-        yield looker
+        yield inspector
     finally:
-        await looker.close()
+        await inspector.close()
 
 
 async def _look(*records: str) -> Observed:
     with fake_resolver(*records) as resolver:
-        async with _looker(resolver) as looker:
-            return await looker.look(DOMAIN, EXPECTED)
+        async with _looker(resolver) as inspector:
+            return await inspector.inspect(DOMAIN, EXPECTED)
 
 
 async def test_mx_records_and_their_ttl() -> None:
@@ -47,11 +47,11 @@ async def test_a_long_ttl_is_asked_of_the_domains_own_server(
     mx = Record(DOMAIN, MX, 172_800, b"\0\x0a" + MX1)
     asked = []
 
-    async def answer(_: Asker, address: str, name: Name, rrtype: int) -> Reply:
+    async def answer(_: DnsClient, address: str, name: Name, rrtype: int) -> Reply:
         asked.append((address, name, rrtype))
         return Reply(NOERROR, [mx], [])
 
-    monkeypatch.setattr(Asker, "ask_server", answer)
+    monkeypatch.setattr(DnsClient, "query_server", answer)
     records = ("shop.test. 60 NS ns.shop.test.", "ns.shop.test. 60 A 127.0.0.9")
     # The real TTL is two days. The resolver capped it at one day and has counted it down since.
     seen = await _look("shop.test. 70000 MX 10 mx1.example.com.", *records)
@@ -67,12 +67,12 @@ async def test_a_domain_without_mx_and_one_that_is_gone() -> None:
     assert (await _look("shop.test. 300 A 192.0.2.80")).has_address
     with fake_resolver() as resolver:
         resolver.missing.add("shop.test.")
-        async with _looker(resolver) as looker:
-            assert (await looker.look(DOMAIN, EXPECTED)).outcome is Outcome.NO_NAME
+        async with _looker(resolver) as inspector:
+            assert (await inspector.inspect(DOMAIN, EXPECTED)).outcome is Outcome.NO_NAME
         resolver.missing.clear()
         resolver.failing.add("shop.test.")
-        async with _looker(resolver) as looker:
-            assert (await looker.look(DOMAIN, EXPECTED)).failure == "SERVFAIL"
+        async with _looker(resolver) as inspector:
+            assert (await inspector.inspect(DOMAIN, EXPECTED)).failure == "SERVFAIL"
 
 
 async def test_an_exchange_that_is_an_alias_is_told_with_its_end() -> None:
@@ -85,13 +85,17 @@ async def test_an_exchange_that_is_an_alias_is_told_with_its_end() -> None:
 async def test_an_exchange_with_an_address_of_ours_leads_to_us():
     records = "shop.test. 9 MX 5 a.shop.test.", "a.shop.test. 9 A 192.0.2.9"
     with fake_resolver(*records) as resolver:
-        async with _looker(resolver) as looker:
+        async with _looker(resolver) as inspector:
             ours = replace(EXPECTED, addresses={bytes([192, 0, 2, 9]): MX1})
-            assert (await looker.look(DOMAIN, ours)).aliases == {from_text("a.shop.test."): MX1}
-            assert (await looker.look(DOMAIN, EXPECTED)).aliases == {}
+            assert (await inspector.inspect(DOMAIN, ours)).aliases == {
+                from_text("a.shop.test."): MX1
+            }
+            assert (await inspector.inspect(DOMAIN, EXPECTED)).aliases == {}
         resolver.missing.add("a.shop.test.")
-        async with _looker(resolver) as looker:
-            assert (await looker.look(DOMAIN, ours)).aliases == {from_text("a.shop.test."): ROOT}
+        async with _looker(resolver) as inspector:
+            assert (await inspector.inspect(DOMAIN, ours)).aliases == {
+                from_text("a.shop.test."): ROOT
+            }
 
 
 def test_parents() -> None:
@@ -108,5 +112,5 @@ async def test_an_mx_name_has_no_address_only_if_its_zone_says_so(monkeypatch, h
             return Reply(NOERROR, [Record(DOMAIN, MX, 300, b"\0\x0a" + MX1)], [])
         return Reply(NOERROR, [], [Record(ROOT, SOA, 60, bytes(22))] * has_soa)
 
-    monkeypatch.setattr(Asker, "ask", answer)
+    monkeypatch.setattr(DnsClient, "query", answer)
     assert (await _look()).unresolved == unresolved

@@ -63,7 +63,7 @@ def test_a_collector_makes_the_report_of_an_audit() -> None:
 
 
 def test_of_very_many_bad_domains_the_worst_are_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(report, "MOST_ENTRIES", 100)
+    monkeypatch.setattr(report, "MAX_ENTRIES", 100)
     collector = Collector(started_at=0.0)
     for number in range(200):
         collector.add(entry(from_text(f"d{number}.test."), [TTL]))

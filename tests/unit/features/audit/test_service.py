@@ -53,7 +53,7 @@ def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Config:
     monkeypatch.setattr(audit_module, "_SURVEY", (sys.executable, "-c", SURVEY))
     terms = audit_module._terms
     monkeypatch.setattr(
-        audit_module, "_terms", lambda *asked: replace(terms(*asked), second_look_seconds=0.0)
+        audit_module, "_terms", lambda *asked: replace(terms(*asked), recheck_seconds=0.0)
     )
     (tmp_path / "rrdns.yaml").write_text(CONFIGURATION)
     (tmp_path / "more.txt").write_text("more.test\na..b\n")

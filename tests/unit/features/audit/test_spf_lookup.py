@@ -3,7 +3,7 @@
 import pytest
 from support.servers.fake_resolver import fake_resolver
 
-from rrdns.dns.client.resolver import Asker
+from rrdns.dns.client.resolver import DnsClient
 from rrdns.features.audit.spf_lookup import SpfReader
 from rrdns.model.names import from_text
 
@@ -14,7 +14,9 @@ async def _read(spf, *records, failing=()):
     own = [f'shop.test. 300 TXT "{each}"' for each in ([spf] if isinstance(spf, str) else spf)]
     with fake_resolver(*own, OURS, *records) as resolver:
         resolver.failing |= set(failing)
-        return await SpfReader(Asker(resolver.endpoint, 10_000)).read(from_text("shop.test."), 2)
+        return await SpfReader(DnsClient(resolver.endpoint, 10_000)).read(
+            from_text("shop.test."), 2
+        )
 
 
 @pytest.mark.parametrize(
@@ -120,7 +122,7 @@ async def test_a_record_may_allow_our_servers_without_the_include(words, allows_
         'half.test. 300 TXT "v=spf1 ip4:192.0.2.128/25 -all"',
         OURS,
     ) as resolver:
-        reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
+        reader = SpfReader(DnsClient(resolver.endpoint, 10_000), from_text("_spf.example.com."))
         record = await reader.read(from_text("shop.test."), 2, {from_text("mx1.example.com.")})
     assert record.allows_ours == allows_ours
 
@@ -137,7 +139,7 @@ async def test_a_record_may_allow_our_servers_without_the_include(words, allows_
 )
 async def test_a_term_before_the_include_may_deny_our_servers(words, term):
     with fake_resolver(f'shop.test. 300 TXT "v=spf1 {words}"', OURS) as resolver:
-        reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
+        reader = SpfReader(DnsClient(resolver.endpoint, 10_000), from_text("_spf.example.com."))
         assert (await reader.read(from_text("shop.test."), 2)).blocks_ours == term
 
 
@@ -152,5 +154,5 @@ async def test_a_term_before_the_include_may_deny_our_servers(words, term):
 async def test_a_term_in_a_nested_include_may_deny_our_servers(words, term):
     nested = '_spf.shop.test. 300 TXT "v=spf1 -ip4:192.0.2.7 include:_spf.example.com"'
     with fake_resolver(f'shop.test. 300 TXT "v=spf1 {words}"', nested, OURS) as resolver:
-        reader = SpfReader(Asker(resolver.endpoint, 10_000), from_text("_spf.example.com."))
+        reader = SpfReader(DnsClient(resolver.endpoint, 10_000), from_text("_spf.example.com."))
         assert (await reader.read(from_text("shop.test."), 2)).blocks_ours == term

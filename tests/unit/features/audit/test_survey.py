@@ -8,10 +8,10 @@ import pytest
 from support.servers.fake_resolver import FakeResolver, fake_resolver
 
 from rrdns.dns.client import resolver as asker
-from rrdns.dns.client.resolver import CannotAskError
+from rrdns.dns.client.resolver import ResolverUnavailableError
 from rrdns.features.audit.codes import Finding
 from rrdns.features.audit.expected import Exchange, Expected
-from rrdns.features.audit.survey import Subject, Terms, survey
+from rrdns.features.audit.survey import Subject, SurveySettings, survey
 from rrdns.model.names import Name, from_text, to_text
 
 MX1 = from_text("mx1.example.com.")
@@ -28,7 +28,7 @@ async def _codes(
         found[to_text(domain)] = {str(finding.code) for finding in findings}
 
     subjects = [Subject(from_text(name), EXPECTED) for name in names]
-    terms = Terms(resolver.endpoint, rate, None, again)
+    terms = SurveySettings(resolver.endpoint, rate, None, again)
     asked = await survey(subjects, terms, note)
     assert asked == sum(resolver.asked.values())
     return found
@@ -103,5 +103,5 @@ async def test_a_silent_resolver_says_nothing_about_domains(
     monkeypatch.setattr(asker, "_TIMEOUT_SECONDS", 0.2)
     with fake_resolver() as resolver:
         resolver.silent |= {".", "silent.test."}
-        with pytest.raises(CannotAskError, match="does not answer: name another one"):
+        with pytest.raises(ResolverUnavailableError, match="does not answer: name another one"):
             await _codes(resolver, "silent.test.")

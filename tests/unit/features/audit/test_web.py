@@ -38,10 +38,10 @@ def test_a_customer_can_be_looked_up() -> None:
 
 
 def test_of_many_domains_the_worst_are_shown() -> None:
-    many = replace(REPORT, entries=[ENTRY] * (audit_module.MOST_ROWS + 1))
+    many = replace(REPORT, entries=[ENTRY] * (audit_module.MAX_ROWS + 1))
     page = _page(Audit(True, many))
-    assert f"The worst {audit_module.MOST_ROWS} of {audit_module.MOST_ROWS + 1} domains" in page
-    assert page.count("Long.") == audit_module.MOST_ROWS
+    assert f"The worst {audit_module.MAX_ROWS} of {audit_module.MAX_ROWS + 1} domains" in page
+    assert page.count("Long.") == audit_module.MAX_ROWS
 
 
 async def test_the_audit_is_a_page_and_json() -> None:

@@ -39,14 +39,14 @@ async def test_changes_are_written_until_etcd_has_them() -> None:
     ballot.damped = frozenset({ONE})
     damped = {DAMPED: b"192.0.2.1,25,ehlo"}
     assert await written() == damped
-    ballot.begin_anew([TWO])
+    ballot.resend_all([TWO])
     assert await written() == {FIRST: b"down", SECOND: None, SEEN: b"12", TOLD: b"a b", **damped}
 
 
 async def test_keys_lost_during_a_write_are_written_again() -> None:
     ballot, etcd = Ballot(Keys("/r"), "ns1"), AsyncMock()
     ballot.votes = {ONE: Verdict.UP}
-    etcd.write.side_effect = lambda *_: ballot.begin_anew()
+    etcd.write.side_effect = lambda *_: ballot.resend_all()
     await ballot.write(etcd, 7)
     await ballot.write(etcd, 7)
     first, second = (call.args[0] for call in etcd.write.await_args_list)

@@ -26,7 +26,7 @@ def test_a_member_comes_and_goes() -> None:
     pool.take("members", "ns1", Item(write_member(MEMBER), 1, is_leased=True))
     assert pool.left == {}
     # When etcd is read again after an outage, members count as having left until their key is seen.
-    assert pool.anew().left.keys() == {"ns1"}
+    assert pool.emptied().left.keys() == {"ns1"}
 
 
 def test_a_vote_is_replaced_and_withdrawn() -> None:

@@ -114,7 +114,7 @@ async def test_a_woken_member_does_not_wake_others(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hurried: list[TargetKey] = []
-    monkeypatch.setattr(server.checks, "hurry", hurried.append)
+    monkeypatch.setattr(server.checks, "probe_now", hurried.append)
     server.see(server.one, OK)
     server.part.on_wake(server.one)
     server.part.on_wake(server.one._replace(port=26))

@@ -3,10 +3,10 @@ from pathlib import Path
 import pytest
 
 from rrdns.features.cluster.override_records import Record
-from rrdns.features.cluster.store import NOTHING, KeptOverrides, SharedOverridesFile
+from rrdns.features.cluster.store import NOTHING, SavedOverrides, SharedOverridesFile
 from rrdns.model.targets import Verdict
 
-KEPT = KeptOverrides(
+KEPT = SavedOverrides(
     {("server1", None): Record(None, 5.0, "ns1")},
     {("server1", None): Record(Verdict.DOWN, 4.0, "ns2", "disks", 1.0, 60.0)},
     {("server1", None): 7},

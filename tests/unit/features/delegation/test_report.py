@@ -1,9 +1,9 @@
 from rrdns.features.delegation.report import (
     Code,
     Finding,
-    Passed,
+    PassedCheck,
     Report,
-    Unchecked,
+    SkippedCheck,
     confirmed,
     document,
     line,
@@ -15,7 +15,7 @@ UNRESOLVED = Finding(Code.MX_UNRESOLVED, "mx1.test", "NXDOMAIN", "Wait.")
 
 
 def test_results_are_grouped_and_causes_come_first():
-    passed, unchecked = Passed("mx2.test", "resolves"), Unchecked("", "no resolver")
+    passed, unchecked = PassedCheck("mx2.test", "resolves"), SkippedCheck("", "no resolver")
     report = report_of([UNRESOLVED, passed, LOST, unchecked, LOST])
     assert report == Report((LOST, UNRESOLVED), (unchecked,), (passed,))
     assert [line(passed), line(unchecked)] == ["mx2.test: resolves", "no resolver"]
@@ -37,7 +37,7 @@ def test_a_finding_needs_two_rounds_and_ends_after_one():
 
 def test_a_finding_stays_only_while_its_own_check_cannot_run():
     def after(subject, *codes):
-        latest = Report(unchecked=(Unchecked(subject, "no reply", codes),))
+        latest = Report(unchecked=(SkippedCheck(subject, "no reply", codes),))
         return confirmed((LOST, UNRESOLVED), Report(), latest)
 
     assert after("", *Code) == (LOST, UNRESOLVED)

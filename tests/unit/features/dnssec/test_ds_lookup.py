@@ -4,8 +4,8 @@ import dns.rrset
 import pytest
 from support.servers.fake_resolver import fake_resolver
 
-from rrdns.dns.client.resolver import Asker, CannotAskError
-from rrdns.features.dnssec.ds_lookup import ask_parent
+from rrdns.dns.client.resolver import DnsClient, ResolverUnavailableError
+from rrdns.features.dnssec.ds_lookup import query_parent_ds
 from rrdns.model.names import from_text
 
 ZONE = from_text("example.com.")
@@ -17,7 +17,7 @@ SIGNATURE = "example.com. 7 RRSIG DS 13 2 3600 20300101000000 20200101000000 1 c
 @pytest.mark.parametrize(("records", "ttl"), [((DS, SIGNATURE), 3600), ((DS,), 7)])
 async def test_the_ttl_is_the_one_that_the_parent_gives(records: tuple[str], ttl: int) -> None:
     with fake_resolver(*records) as resolver:
-        found = await ask_parent(Asker(resolver.endpoint, 10_000), ZONE, 5)
+        found = await query_parent_ds(DnsClient(resolver.endpoint, 10_000), ZONE, 5)
     assert found.rdatas == {bytes([0, 1, 13, 2]) + b"\xab" * 32}
     assert (found.ttl_seconds, found.at) == (ttl, 5)
 
@@ -25,26 +25,26 @@ async def test_the_ttl_is_the_one_that_the_parent_gives(records: tuple[str], ttl
 async def test_no_ds_is_something_else_than_no_knowledge(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rrdns.dns.client.resolver._TIMEOUT_SECONDS", 0.05)
     with fake_resolver() as resolver:
-        asker = Asker(resolver.endpoint, 10_000)
-        assert not (await ask_parent(asker, ZONE, 5)).rdatas
+        asker = DnsClient(resolver.endpoint, 10_000)
+        assert not (await query_parent_ds(asker, ZONE, 5)).rdatas
         resolver.missing.add("example.com.")
-        assert not (await ask_parent(asker, ZONE, 5)).rdatas
+        assert not (await query_parent_ds(asker, ZONE, 5)).rdatas
         resolver.failing.add("example.com.")
-        with pytest.raises(CannotAskError, match="answers SERVFAIL"):
-            await ask_parent(asker, ZONE, 5)
+        with pytest.raises(ResolverUnavailableError, match="answers SERVFAIL"):
+            await query_parent_ds(asker, ZONE, 5)
         resolver.silent.add("example.com.")
-        with pytest.raises(CannotAskError, match="gives no answer"):
-            await ask_parent(asker, ZONE, 5)
+        with pytest.raises(ResolverUnavailableError, match="gives no answer"):
+            await query_parent_ds(asker, ZONE, 5)
 
 
 async def test_the_zone_itself_knows_nothing_of_its_ds() -> None:
     soa = "ns1. hostmaster. 1 7200 900 1209600 60"
     with fake_resolver() as resolver:
-        asker = Asker(resolver.endpoint, 10_000)
+        asker = DnsClient(resolver.endpoint, 10_000)
         resolver.authority = [dns.rrset.from_text("com.", 60, "IN", "SOA", soa)]
-        assert not (await ask_parent(asker, ZONE, 5)).rdatas
+        assert not (await query_parent_ds(asker, ZONE, 5)).rdatas
         resolver.authority = [dns.rrset.from_text("example.com.", 60, "IN", "SOA", soa)]
         with pytest.raises(
-            CannotAskError, match="sends the DS query to the zone's own name servers"
+            ResolverUnavailableError, match="sends the DS query to the zone's own name servers"
         ):
-            await ask_parent(asker, ZONE, 5)
+            await query_parent_ds(asker, ZONE, 5)

@@ -10,7 +10,12 @@ from support.worlds.signing import make_key
 from rrdns.config.files.loader import load
 from rrdns.features.dnssec import first_keys as firstkeys
 from rrdns.features.dnssec import peer_key_lookup as otherkeys
-from rrdns.features.dnssec.first_keys import OtherKeyError, UndecidedError, first_keys, told_key
+from rrdns.features.dnssec.first_keys import (
+    ForeignKeyError,
+    UndecidedError,
+    first_keys,
+    key_mismatch_message,
+)
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.keys import Timing
 from rrdns.model.names import from_text
@@ -55,7 +60,7 @@ def test_no_key_is_made_while_another_server_signs(
 ) -> None:
     config, directory = configured(tmp_path), KeyDirectory(tmp_path / "keys")
     keys, refusals = first_keys(config, directory, [ZONE], 5, is_start=is_start)
-    assert (keys, isinstance(refusals[ZONE], OtherKeyError)) == ({}, True)
+    assert (keys, isinstance(refusals[ZONE], ForeignKeyError)) == ({}, True)
     assert f"127.0.0.1 signs example.com with the key {KEY.tag}, which is" in str(refusals[ZONE])
     assert f"{KEY.file_stem}.private" in str(refusals[ZONE])
     assert not directory.files()
@@ -127,22 +132,24 @@ def test_a_server_with_another_key_than_ours_is_reported(tmp_path: Path) -> None
     config = configured(tmp_path)
     other = make_key(ZONE, flags=256)
     seen = {config.server.listen[0]: frozenset({KEY.dnskey})}
-    assert told_key(config, ZONE, seen, [KEY]) is None
-    lacks = told_key(config, ZONE, seen, [KEY, other]) or ""
+    assert key_mismatch_message(config, ZONE, seen, [KEY]) is None
+    lacks = key_mismatch_message(config, ZONE, seen, [KEY, other]) or ""
     assert f"127.0.0.9 lacks the key {other.tag} of example.com: copy {other.file_stem}.*" in lacks
     both = {config.server.listen[0]: frozenset({KEY.dnskey, other.dnskey})}
-    has = told_key(config, ZONE, both, [KEY]) or ""
+    has = key_mismatch_message(config, ZONE, both, [KEY]) or ""
     assert f"127.0.0.9 has the key {other.tag} of example.com, which is not here" in has
-    assert "with another key" in (told_key(config, ZONE, seen, [other]) or "")
+    assert "with another key" in (key_mismatch_message(config, ZONE, seen, [other]) or "")
     # In a rollover, a server that did not get the updated key files still uses the old key.
     gone, leaving = (
         make_key(ZONE, Timing(1, 1, 1, **times))
         for times in ({"delete": 2, "inactive": 2, "sync_delete": 1}, {"sync_delete": 1})
     )
     both = {config.server.listen[0]: frozenset({KEY.dnskey, gone.dnskey})}
-    has = told_key(config, ZONE, both, [KEY, gone]) or ""
+    has = key_mismatch_message(config, ZONE, both, [KEY, gone]) or ""
     assert "which is retired here: copy the key files to that server" in has
-    lacks = told_key(config, ZONE, seen, [KEY, leaving]) or ""
+    lacks = key_mismatch_message(config, ZONE, seen, [KEY, leaving]) or ""
     assert f"at 127.0.0.9, the key {leaving.tag} of example.com is retired: copy" in lacks
-    unsigned = told_key(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""
+    unsigned = (
+        key_mismatch_message(config, ZONE, {config.server.listen[0]: frozenset()}, [KEY]) or ""
+    )
     assert "127.0.0.9 serves example.com without signatures: sign the zone" in unsigned

@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import encode_dss_signature
 
 from rrdns.features.dnssec.algorithms import ECDSAP256SHA256, ED25519
-from rrdns.features.dnssec.key_pairs import open_pair, public_octets, read_pem, signing
+from rrdns.features.dnssec.key_pairs import open_pair, public_key_bytes, read_pem, signing
 
 PRIVATE = bytes(range(32))
 DATA = b"data"
@@ -26,13 +26,13 @@ def pem(pair: Any, password: bytes = b"") -> bytes:
 
 def test_signatures_of_ed25519() -> None:
     pair = open_pair(ED25519, PRIVATE)
-    public = ed25519.Ed25519PublicKey.from_public_bytes(public_octets(pair))
+    public = ed25519.Ed25519PublicKey.from_public_bytes(public_key_bytes(pair))
     public.verify(signing(pair)(DATA), DATA)
 
 
 def test_signatures_of_ecdsa_are_two_numbers_and_always_the_same() -> None:
     pair = open_pair(ECDSAP256SHA256, PRIVATE)
-    octets, signature = public_octets(pair), signing(pair)(DATA)
+    octets, signature = public_key_bytes(pair), signing(pair)(DATA)
     assert (len(octets), len(signature)) == (64, 64)
     assert signing(pair)(DATA) == signature
     public = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), b"\4" + octets)
@@ -56,7 +56,7 @@ def test_a_pem_file_by_gnutls_has_a_number_for_a_key() -> None:
     # Knot (GnuTLS) stores the key as a signed integer. Its length differs from 32 bytes if the
     # first byte is zero or has its highest bit set.
     for private in (b"\x80" + PRIVATE[1:], PRIVATE):
-        octets = public_octets(open_pair(ECDSAP256SHA256, private))
+        octets = public_key_bytes(open_pair(ECDSAP256SHA256, private))
         number = private.lstrip(b"\0")
         number = number if number[0] < 0x80 else b"\0" + number
         text = base64.encodebytes(b"\x02\x01\x01\x04" + bytes([len(number)]) + number + octets)

@@ -61,15 +61,15 @@ def test_other_queries_are_not_for_it(table: Table, packet: bytes) -> None:
 def _asked(snapshot: Snapshot) -> dict[bytes, bytes | None]:
     on_demand = OnDemandSigner(compile_table(snapshot, 1))
     task = Task(snapshot)
-    task.take_asked()
+    task.take_queried()
     for _ in range(2):
         assert ask(on_demand, make_query("customer.test.", "MX", tail=DO)) is not None
-    return task.take_asked()
+    return task.take_queried()
 
 
 def test_it_counts_the_presignatures_that_it_makes() -> None:
     on_demand = OnDemandSigner(compile_table(signed(PLAIN, ["wild"]), 1))
-    Task(SNAPSHOT).take_asked()
+    Task(SNAPSHOT).take_queried()
     assert on_demand.made == 0
     for rrtype in ("MX", "SOA"):
         assert ask(on_demand, make_query("customer.test.", rrtype, tail=DO)) is not None

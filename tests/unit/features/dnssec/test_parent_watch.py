@@ -34,7 +34,7 @@ async def world(tmp_path: Path) -> AsyncIterator[SigningStage]:
 async def test_it_tells_what_the_parent_has_and_for_how_long_caches_do(
     world: SigningStage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(module, "_POLL_SECONDS", 0.01)
     seen: list[tuple[Name, int, int]] = []
 
     async def follow(apex: Name, parent: Parent, ttl_seconds: int) -> None:
@@ -54,7 +54,7 @@ async def test_it_tells_what_the_parent_has_and_for_how_long_caches_do(
         await until(lambda: (ZONE, 0, 77 + PROPAGATION_SECONDS) in seen)
         # A failed lookup does not mean that the DS records were removed.
         resolver.failing.add("example.com.")
-        assert await looking.look_again(ZONE) is None
+        assert await looking.recheck(ZONE) is None
         assert looking.parents[ZONE].ttl_seconds == 77
         await until(lambda: "answers SERVFAIL" in looking.unknown.get(ZONE, ""))
 

@@ -7,7 +7,12 @@ from support.servers.fake_resolver import fake_resolver
 from support.worlds.signing import make_key
 
 from rrdns.config.files.loader import load
-from rrdns.features.dnssec.peer_key_lookup import Company, ask_keys, company, secondaries
+from rrdns.features.dnssec.peer_key_lookup import (
+    PeerKeyQuery,
+    peer_key_query,
+    query_peer_keys,
+    secondaries,
+)
 from rrdns.model.names import from_text
 from rrdns.model.settings import Endpoint
 
@@ -41,11 +46,11 @@ def test_the_others_are_in_the_configuration(
     path.write_text(TEXT.format(listen=listen, first=first))
     config = load(path).config
     servers = tuple(Endpoint(address, 53) for address in others)
-    assert company(config, ZONE) == Company(ZONE, servers, place)
-    assert company(config, "default") == Company(from_text("a.test."), servers, place)
-    assert company(config, "empty") == Company(None, servers, place)
+    assert peer_key_query(config, ZONE) == PeerKeyQuery(ZONE, servers, place)
+    assert peer_key_query(config, "default") == PeerKeyQuery(from_text("a.test."), servers, place)
+    assert peer_key_query(config, "empty") == PeerKeyQuery(None, servers, place)
     path.write_text(path.read_text() + "other_servers: ['127.0.0.7:5353']\n")
-    assert company(load(path).config, ZONE).others == (Endpoint("127.0.0.7", 5353), *servers)
+    assert peer_key_query(load(path).config, ZONE).others == (Endpoint("127.0.0.7", 5353), *servers)
 
 
 @pytest.mark.parametrize(
@@ -73,7 +78,7 @@ nodes: {{server1: {{primary: 192.0.2.11}}}}
 zones: {{mx1.example.com: {{nameservers: {{{nameservers}}}}}}}
 {more}
 """)
-    found = company(load(path).config, from_text("mx1.example.com."))
+    found = peer_key_query(load(path).config, from_text("mx1.example.com."))
     assert found.unknown == tuple(map(from_text, unknown))
 
 
@@ -85,7 +90,7 @@ def test_secondaries_still_have_the_keys_that_a_server_lost(tmp_path: Path) -> N
     config = load(path).config
     more = list(secondaries(config))
     assert more == [Endpoint("127.0.0.6", 5353)]
-    assert company(config, ZONE, more).others[-1:] == tuple(more)
+    assert peer_key_query(config, ZONE, more).others[-1:] == tuple(more)
 
 
 async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
@@ -93,12 +98,13 @@ async def test_a_server_shows_its_keys_or_none_or_says_nothing() -> None:
     record = key.public_text().splitlines()[-1].replace("IN", "60", 1)
     with fake_resolver(record) as server:
         asked = [
-            Company(name, (server.endpoint,)) for name in (ZONE, *map(from_text, ("b.test.", "c.")))
+            PeerKeyQuery(name, (server.endpoint,))
+            for name in (ZONE, *map(from_text, ("b.test.", "c.")))
         ]
         server.failing.add("c.")
-        found = await ask_keys(asked, 30)
+        found = await query_peer_keys(asked, 30)
         server.silent.add("example.com.")
-        found += await ask_keys(asked[:1], 0.01)
+        found += await query_peer_keys(asked[:1], 0.01)
     assert [each.get(server.endpoint, "no zone") for each in found] == [
         {key.dnskey},
         "no zone",

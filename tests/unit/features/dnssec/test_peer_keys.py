@@ -24,7 +24,7 @@ async def test_a_server_that_comes_back_with_another_key_is_reported(
     *,
     is_new: bool,
 ) -> None:
-    monkeypatch.setattr(otherkeys, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(otherkeys, "_POLL_SECONDS", 0.01)
     # Old keys are compared too, because the peer may have been restored from a backup.
     monkeypatch.setattr(otherkeys, "_OFTEN_SECONDS", 86400 if is_new else -86400)
     key = make_key(ZONE)
@@ -52,7 +52,7 @@ async def test_a_server_that_comes_back_with_another_key_is_reported(
 async def test_cds_is_delayed_while_a_peer_lacks_the_key(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(otherkeys, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(otherkeys, "_POLL_SECONDS", 0.01)
     later = SimpleNamespace(time=lambda: time.time() + 3600)
     async with AsyncExitStack() as stack:
         stage = SigningStage(tmp_path, stack)

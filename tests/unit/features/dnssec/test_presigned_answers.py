@@ -10,7 +10,7 @@ from rrdns.features.dnssec.presigned_answers import Sample, presigned
 from rrdns.features.dnssec.presigner import Presigner
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX, NS, A
-from rrdns.table.templates import ask
+from rrdns.table.templates import encoded_reply_for
 
 WORLD = signed(snapshot_of())
 PROFILE = WORLD.profiles["default"]
@@ -22,7 +22,10 @@ def sample(apex: Name, prefix: str, rrtype: int) -> Sample:
     name = (from_text(prefix)[:-1] if prefix else b"") + apex
     alone = replace(WORLD, zones={}, domains={apex: PROFILE})
     return Sample(
-        name, apex, PRESIGNER.presignature(apex), ask(alone, name, rrtype, 0, dnssec_ok=True)
+        name,
+        apex,
+        PRESIGNER.presignature(apex),
+        encoded_reply_for(alone, name, rrtype, 0, dnssec_ok=True),
     )
 
 

@@ -11,7 +11,7 @@ from support.worlds.tables import CONFIGURATION, configure
 from rrdns.features.dnssec.presigner import Task
 from rrdns.features.dnssec.signer import Signer
 from rrdns.model.names import Name, from_text
-from rrdns.model.presignatures import NO_PRESIGNATURES, SIGNATURE_OCTETS, Presignatures
+from rrdns.model.presignatures import NO_PRESIGNATURES, SIGNATURE_BYTES, Presignatures
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 
@@ -43,12 +43,12 @@ def test_a_presignature_is_made_again_for_new_keys_records_and_windows() -> None
 def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
     snapshot = presigned(signed(make_snapshot(CONFIG, {})))
     task = Task(snapshot)
-    task.take_asked()
+    task.take_queried()
     signer = snapshot.signed["default"].signer
     contents = snapshot.profiles["default"].contents
     signer.sign(NAME, NAME, next(iter(contents.rrsets[b""].values())))
-    assert task.take_asked() == {NAME: None}
-    assert not task.take_asked()
+    assert task.take_queried() == {NAME: None}
+    assert not task.take_queried()
     assert not task.useless(snapshot.presignatures)
     left = replace(snapshot, domains={OTHER: snapshot.domains[OTHER]})
     assert set(Task(left).useless(snapshot.presignatures)) == set(snapshot.domains) - {OTHER}
@@ -57,7 +57,7 @@ def test_what_was_asked_for_is_taken_once_and_what_left_is_useless() -> None:
 def test_a_presignature_has_a_signature_for_each_set() -> None:
     snapshot = signed(make_snapshot(CONFIG, {}))
     # Eight signatures: SOA, DNSKEY, MX, CNAME, TXT, and the NSEC records of the apex, www and x.y.
-    assert len(Task(snapshot).presignature(NAME)) == 16 + 8 * SIGNATURE_OCTETS
+    assert len(Task(snapshot).presignature(NAME)) == 16 + 8 * SIGNATURE_BYTES
 
 
 def test_many_presignatures_may_be_made_elsewhere() -> None:
@@ -82,11 +82,11 @@ def test_on_demand_presignatures_are_kept_up_to_a_limit(
 ) -> None:
     snapshot = signed(make_snapshot(CONFIG, {}), ["wild"])
     task = Task(snapshot)
-    task.take_asked()
-    monkeypatch.setattr("rrdns.features.dnssec.presigner.MOST_ASKED", 1)
+    task.take_queried()
+    monkeypatch.setattr("rrdns.features.dnssec.presigner.MAX_QUERIED", 1)
     presignatures = {name: task.presign_queried(name, None) for name in snapshot.domains}
     assert presignatures == {
         name: None if name == OTHER else task.presignature(name) for name in presignatures
     }
     assert task.presign_queried(NAME, presignatures[NAME]) is presignatures[NAME]
-    assert len(task.take_asked()) == 1
+    assert len(task.take_queried()) == 1

@@ -33,7 +33,7 @@ class Parent:
     def __init__(self, resolver: Endpoint, _per_second: float) -> None:
         self.resolver = resolver
 
-    async def ask(
+    async def query(
         self, name: Name, rrtype: int, *, validated: bool, dnssec_ok: bool
     ) -> Reply | None:
         assert (validated, dnssec_ok) == (False, True)
@@ -54,7 +54,7 @@ async def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         for patched in (parents, module, signing):
             monkeypatch.setattr(patched, "time", SimpleNamespace(time=lambda: made.now))
         monkeypatch.setattr(signing, "_RETRY_SECONDS", 0.01)
-        monkeypatch.setattr(parents, "_LOOK_SOON_SECONDS", 0.01)
+        monkeypatch.setattr(parents, "_FAST_POLL_SECONDS", 0.01)
         monkeypatch.setattr(parents, "_COUNT_SECONDS", 0.01)
         monkeypatch.setattr(parents, "Asker", Parent)
         Parent.ds = None

@@ -14,7 +14,7 @@ from support.waiting import until
 
 from rrdns.features.dnssec import key_directory as keys
 from rrdns.features.dnssec import service as module
-from rrdns.features.dnssec.first_keys import OtherKeyError
+from rrdns.features.dnssec.first_keys import ForeignKeyError
 from rrdns.features.dnssec.key_directory import KeyFileError
 from rrdns.features.dnssec.store import SignedFile
 from rrdns.features.secondaries.contents import records, zone_at
@@ -146,7 +146,7 @@ async def test_a_key_of_another_server_is_waited_for(
         known: object,
     ) -> tuple[dict[bytes, object], dict[bytes, KeyFileError]]:
         starts.append(is_start)
-        return {}, dict.fromkeys(holders, OtherKeyError(other))
+        return {}, dict.fromkeys(holders, ForeignKeyError(other))
 
     monkeypatch.setattr(module, "first_keys", refuse)
     if is_new:

@@ -12,7 +12,7 @@ from support.worlds.signing import make_key
 
 from rrdns.config.files.loader import load
 from rrdns.config.lists.shrinking import Counts
-from rrdns.features.dnssec.first_keys import OtherKeyError, first_keys
+from rrdns.features.dnssec.first_keys import ForeignKeyError, first_keys
 from rrdns.features.dnssec.key_directory import KeyDirectory
 from rrdns.features.dnssec.signer import Signer
 from rrdns.features.dnssec.store import SignedFile
@@ -118,7 +118,7 @@ def test_a_whole_zone_waits_for_the_key_of_its_profile(world: Stage) -> None:
     world.write(names="other.test", domains=WHOLE)
     config, directory = load(world.path).config, KeyDirectory(world.directory / "keys")
     keys, refusals = first_keys(config, directory, [SHOP], 5, is_start=True)
-    assert (keys, type(refusals[SHOP])) == ({}, OtherKeyError)
+    assert (keys, type(refusals[SHOP])) == ({}, ForeignKeyError)
     assert "profile:default has no key yet" in str(refusals[SHOP])
     keys, refusals = first_keys(config, directory, ["default", SHOP], 5, is_start=True)
     assert refusals == {}

@@ -7,7 +7,7 @@ from rrdns.features.dnssec.algorithms import ED25519
 from rrdns.features.dnssec.keys import Key, Timing
 from rrdns.features.dnssec.model import INCEPTION_SECONDS
 from rrdns.features.dnssec.rollover import begin_roll, begin_withdrawal
-from rrdns.features.dnssec.signer import KeyRing, Signer, Terms, Windows
+from rrdns.features.dnssec.signer import KeyRing, Signer, SignerInputs, Windows
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import DNSKEY, MX, A
 from rrdns.model.zones import RRset
@@ -17,7 +17,7 @@ SET = RRset(A, 60, (b"\2\0\0\2", b"\1\0\0\1"))
 
 
 def signer(*keys: Key, now: int = NOW) -> Signer:
-    return Signer(Terms(keys or (make_key(ZONE),), WINDOWS, 3600, cds=True, now=now))
+    return Signer(SignerInputs(keys or (make_key(ZONE),), WINDOWS, 3600, cds=True, now=now))
 
 
 def test_the_order_of_records_and_the_case_of_names_change_no_signature() -> None:
@@ -114,7 +114,7 @@ def test_the_oldest_signatures_of_many_zones_end_no_earlier_than_told() -> None:
 
 
 def test_the_list_of_queried_domains_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rrdns.features.dnssec.signer.MOST_ASKED", 1)
+    monkeypatch.setattr("rrdns.features.dnssec.signer.MAX_QUERIED", 1)
     one, other = signer(), from_text("other.test.")
     one.series([(b"", SET)]).sign(other)
     assert not one.asked

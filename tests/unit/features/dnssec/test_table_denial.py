@@ -57,7 +57,7 @@ def test_a_wildcard_answers_in_each_gap_below_its_encloser() -> None:
 
 
 def test_a_large_zone_is_left_to_the_responder(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(denial, "MOST_LINKS", 2)
+    monkeypatch.setattr(denial, "MAX_LINKS", 2)
     assert denial_for("b TXT x\n") is not None
     assert denial_for("b TXT x\nc TXT x\n") is None
 

@@ -93,6 +93,6 @@ def test_a_presignature_of_other_records_is_of_no_use(make_executor: Maker) -> N
 def test_a_profile_with_too_many_records_is_left_to_the_responder(
     make_executor: Maker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(presigning_module, "MOST_SIGNATURES", 3)
+    monkeypatch.setattr(presigning_module, "MAX_SIGNATURES", 3)
     executor = make_executor(compile_table(SNAPSHOT, 1))
     assert executor.execute(make_query("customer.test.", "MX", tail=DO), UDP4) is None

@@ -78,7 +78,7 @@ def test_domains_without_presignatures_stay_with_the_responder(make_executor: Ma
 def test_the_gaps_of_a_large_zone_stay_with_the_responder(
     make_executor: Maker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(denial, "MOST_LINKS", 3)
+    monkeypatch.setattr(denial, "MAX_LINKS", 3)
     executor = make_executor(compile_table(SNAPSHOT, 1))
     assert executor.execute(make_query("absent.example.com.", tail=DO), UDP4) is None
     assert executor.execute(make_query("absent.example.com."), UDP4) is not None

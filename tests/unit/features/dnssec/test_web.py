@@ -7,7 +7,7 @@ from support.worlds.views import cluster
 
 from rrdns.features.dnssec.report import describe
 from rrdns.features.dnssec.rollover import Parent
-from rrdns.features.dnssec.web import in_trouble, table
+from rrdns.features.dnssec.web import table, zones_at_risk
 from rrdns.model.names import from_text
 from rrdns.web.view import SignedView
 
@@ -30,4 +30,4 @@ def test_a_zone_in_trouble_is_in_the_status() -> None:
     found = describe(zone, [make_key(zone)], NOW, None, NOW)
     view = replace(cluster(), signed=SignedView([found, found | {"trouble": "another key"}]))
     wanted = {"zone": "example.com", "parent": "not asked", "trouble": "another key"}
-    assert list(in_trouble(view)) == [wanted]
+    assert list(zones_at_risk(view)) == [wanted]

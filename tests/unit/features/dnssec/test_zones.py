@@ -6,14 +6,14 @@ from support.worlds.signing import DAY, NOW, WINDOWS, make_key, signed, world_of
 from support.worlds.snapshots import contents, snapshot
 from support.worlds.views import APEX, make_view
 
-from rrdns.features.dnssec.zones import Keys, World, contents_of, owner_of, sign_all
+from rrdns.features.dnssec.zones import Keys, ServedZones, contents_of, owner_of, sign_all
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import DS
 
 ZONE, CHILD, DOMAIN = map(from_text, ("test.", "child.test.", "customer.test."))
 
 
-def world(*domains: str, zone: str = "") -> World:
+def world(*domains: str, zone: str = "") -> ServedZones:
     made = snapshot(
         {"test.": contents(zone, "test."), "child.test.": contents("", "child.test.")},
         {"mail": contents("", "any."), "other": contents("", "any.")},

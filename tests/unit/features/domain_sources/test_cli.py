@@ -5,7 +5,7 @@ from pathlib import Path
 from support.servers.sources import REST
 
 from rrdns.config.files.loader import load
-from rrdns.features.domain_sources.cli import FetchedList, not_asked
+from rrdns.features.domain_sources.cli import FetchedList, unfetched_suffix
 
 URL = "url: {url: 'http://127.0.0.1:1/'}"
 SQL = "sql: {url: 'sqlite:///x.db', query: select 1}"
@@ -21,7 +21,7 @@ def test_what_was_not_asked(tmp_path: Path) -> None:
     }.items():
         listed = "".join(f"  - {item}\n" for item in items) or "  - names: [a.test]\n"
         path.write_text(f"{REST}domains:\n{listed}")
-        assert not_asked(load(path).config) == words
+        assert unfetched_suffix(load(path).config) == words
 
 
 def test_a_list_that_cannot_be_had() -> None:

@@ -8,7 +8,7 @@ from support.waiting import until
 
 from rrdns.features.domain_sources import command as module
 from rrdns.features.domain_sources.command import Command, CommandFetcher
-from rrdns.features.domain_sources.fetcher import FetchError, Texts, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, Texts
 
 
 async def _fetch(*run: str, timeout: float = 30) -> Texts | None:  # noqa: ASYNC109
@@ -24,19 +24,22 @@ async def test_what_it_prints_is_the_list() -> None:
 @pytest.mark.parametrize(
     ("run", "trouble", "said"),
     [
-        (("sh", "-c", "echo one.test; echo 'no database' >&2; exit 3"), Trouble.REFUSED,
+        (("sh", "-c", "echo one.test; echo 'no database' >&2; exit 3"), FailureReason.REFUSED,
          "it ended with 3: no database"),
-        (("false",), Trouble.REFUSED, "it ended with 1"),
-        (("/nowhere/list",), Trouble.LOCAL, "cannot run /nowhere/list: No such file or directory"),
-        (("a\0b",), Trouble.LOCAL, "embedded null byte"),
-        (("cat /srv/domains",), Trouble.LOCAL, "write each argument as a separate list item"),
-        (("sh", "-c", "kill -9 $$"), Trouble.REFUSED, "it was ended by SIGKILL"),
-        (("sh", "-c", "cat /nowhere/list | sort"), Trouble.REFUSED,
+        (("false",), FailureReason.REFUSED, "it ended with 1"),
+        (("/nowhere/list",), FailureReason.LOCAL,
+         "cannot run /nowhere/list: No such file or directory"),
+        (("a\0b",), FailureReason.LOCAL, "embedded null byte"),
+        (("cat /srv/domains",), FailureReason.LOCAL, "write each argument as a separate list item"),
+        (("sh", "-c", "kill -9 $$"), FailureReason.REFUSED, "it was ended by SIGKILL"),
+        (("sh", "-c", "cat /nowhere/list | sort"), FailureReason.REFUSED,
          "the command printed no domains; its error output was: cat: /nowhere/list"),
-        (("echo", "<html>"), Trouble.INVALID, "this is HTML"),
+        (("echo", "<html>"), FailureReason.INVALID, "this is HTML"),
     ],
 )  # fmt: skip
-async def test_a_failure_is_reported(run: tuple[str, ...], trouble: Trouble, said: str) -> None:
+async def test_a_failure_is_reported(
+    run: tuple[str, ...], trouble: FailureReason, said: str
+) -> None:
     with pytest.raises(FetchError, match=said) as caught:
         await _fetch(*run)
     assert caught.value.trouble is trouble
@@ -54,7 +57,7 @@ async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) 
     script = f"sleep 60 & echo $! > {pid}; wait"
     with pytest.raises(FetchError, match=r"not done within 0\.5 s") as caught:
         await _fetch("sh", "-c", script, timeout=0.5)
-    assert caught.value.trouble is Trouble.TIMEOUT
+    assert caught.value.trouble is FailureReason.TIMEOUT
 
     def is_gone() -> bool:
         # A zombie counts as gone, because there may be no init process to reap it.
@@ -67,7 +70,7 @@ async def test_one_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) 
 
 
 async def test_too_much_output(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "MAX_OCTETS", 1000)
+    monkeypatch.setattr(module, "MAX_BYTES", 1000)
     script = "import sys; print('x' * 2000); sys.stdout.flush(); input()"
     with pytest.raises(FetchError, match="more than 1000 bytes"):
         await _fetch(sys.executable, "-c", script)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.features.domain_sources.command import Command
 from rrdns.features.domain_sources.config import ApiDomains, former_lists
 from rrdns.features.domain_sources.sql import SqlQuery
@@ -27,7 +27,7 @@ domains:
 """
 
 
-def _load(directory: Path, text: str) -> Loaded:
+def _load(directory: Path, text: str) -> LoadResult:
     (directory / "rrdns.yaml").write_text(BASE + text)
     return load(directory / "rrdns.yaml")
 

@@ -9,8 +9,8 @@ import pytest
 from rrdns.features.domain_sources.command import Command, CommandFetcher
 from rrdns.features.domain_sources.config import ApiDomains
 from rrdns.features.domain_sources.fetcher import (
+    FailureReason,
     FetchError,
-    Trouble,
     fetcher_for,
     in_thread,
     read_secret,
@@ -51,7 +51,7 @@ def test_a_secret_is_read_or_its_file_is_named(tmp_path: Path) -> None:
     file.write_bytes(b"\xff")
     with pytest.raises(FetchError, match=f"cannot read {file}: it is not UTF-8 text") as caught:
         read_secret(str(file))
-    assert caught.value.trouble is Trouble.LOCAL
+    assert caught.value.trouble is FailureReason.LOCAL
     with pytest.raises(FetchError, match="No such file"):
         read_secret(str(tmp_path / "none"))
 
@@ -62,4 +62,4 @@ async def test_work_that_hangs_is_left_behind() -> None:
     with pytest.raises(FetchError, match=r"no answer within 0\.01 s") as caught:
         await in_thread(end.wait, 0.01)
     end.set()
-    assert caught.value.trouble is Trouble.TIMEOUT
+    assert caught.value.trouble is FailureReason.TIMEOUT

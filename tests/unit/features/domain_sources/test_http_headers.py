@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.http_headers import read_headers
 
 
@@ -31,5 +31,5 @@ def test_an_invalid_header_line_is_reported_but_not_quoted(tmp_path: Path, text:
         FetchError, match="line 2: write one header per line, as NAME: VALUE"
     ) as caught:
         read_headers(str(tmp_path / "h"))
-    assert caught.value.trouble is Trouble.LOCAL
+    assert caught.value.trouble is FailureReason.LOCAL
     assert "topsecret" not in str(caught.value)

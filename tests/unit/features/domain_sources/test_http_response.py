@@ -63,7 +63,7 @@ def test_a_body_in_the_charset_that_its_header_names(written: str, charset: str 
 
 
 def test_a_few_bytes_that_become_very_many(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(webreply, "MAX_OCTETS", len(TEXT))
+    monkeypatch.setattr(webreply, "MAX_BYTES", len(TEXT))
     assert unpacked(PACKED, "gzip") == TEXT
     with pytest.raises(FetchError, match="larger than"):
         unpacked(gzip.compress(TEXT + b"x"), "gzip")

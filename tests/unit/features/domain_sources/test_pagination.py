@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from rrdns.features.domain_sources.pagination import Next, following, next_link, on_same_host
+from rrdns.features.domain_sources.pagination import PageInfo, following, next_link, on_same_host
 
 PAGE = "https://panel.example:8443/api/domains?page=1"
 
@@ -12,49 +12,52 @@ PAGE = "https://panel.example:8443/api/domains?page=1"
 @pytest.mark.parametrize(
     ("document", "said"),
     [
-        ([], Next()),
-        ({"data": ["next"]}, Next()),
-        ({"next": None, "count": 2}, Next()),
-        ({"next": "https://panel.example/api?page=2"}, Next("https://panel.example/api?page=2")),
-        ({"links": {"next": "/api?page=2"}, "meta": {"total": 250}}, Next("/api?page=2")),
-        ({"_links": {"next": {"href": "?page=2"}}}, Next("?page=2")),
-        ({"next_page_url": "", "last_page": 3, "current_page": 3}, Next()),
-        ({"meta": {"pagination": {"total_pages": 3}}}, Next(pages=3)),
-        ({"meta": {"current_page": 2, "last_page": 3}}, Next(pages=3)),
-        ({"hasMore": True}, Next(is_more=True)),
-        ({"next_page_token": "x1"}, Next(is_more=True)),
-        ({"meta": {"next": 2}}, Next(is_more=True)),
-        ({"total": 250, "page": True}, Next(total=250)),
-        ({"total": "250", "page": "1", "pages": "3"}, Next(total=250, pages=3)),
-        ({"has_more": 1, "total": "many"}, Next(is_more=True)),
-        ({"data": {"total": 250}}, Next()),
-        ({"page": {"page": {"page": {"page": {"total": 250}}}}}, Next()),
-        ({"links": {"pages": {"next": "/api?page=2", "last": "/api?page=9"}}}, Next("/api?page=2")),
-        ({"links": [{"rel": "self", "href": "/1"}, {"rel": "next", "href": "/2"}, 3]}, Next("/2")),
-        ({"paging": {"next": {"after": "x1", "link": "/api?after=x1"}}}, Next("/api?after=x1")),
-        ({"paging": {"next": {"after": "x1"}}}, Next(is_more=True)),
-        ({"content": [], "last": False}, Next(is_more=True)),
-        ({"count": 250}, Next()),
-        ({"count": 250, "limit": 100}, Next(total=250)),
+        ([], PageInfo()),
+        ({"data": ["next"]}, PageInfo()),
+        ({"next": None, "count": 2}, PageInfo()),
+        ({"next": "https://panel.example/api?page=2"},
+         PageInfo("https://panel.example/api?page=2")),
+        ({"links": {"next": "/api?page=2"}, "meta": {"total": 250}}, PageInfo("/api?page=2")),
+        ({"_links": {"next": {"href": "?page=2"}}}, PageInfo("?page=2")),
+        ({"next_page_url": "", "last_page": 3, "current_page": 3}, PageInfo()),
+        ({"meta": {"pagination": {"total_pages": 3}}}, PageInfo(pages=3)),
+        ({"meta": {"current_page": 2, "last_page": 3}}, PageInfo(pages=3)),
+        ({"hasMore": True}, PageInfo(is_more=True)),
+        ({"next_page_token": "x1"}, PageInfo(is_more=True)),
+        ({"meta": {"next": 2}}, PageInfo(is_more=True)),
+        ({"total": 250, "page": True}, PageInfo(total=250)),
+        ({"total": "250", "page": "1", "pages": "3"}, PageInfo(total=250, pages=3)),
+        ({"has_more": 1, "total": "many"}, PageInfo(is_more=True)),
+        ({"data": {"total": 250}}, PageInfo()),
+        ({"page": {"page": {"page": {"page": {"total": 250}}}}}, PageInfo()),
+        ({"links": {"pages": {"next": "/api?page=2", "last": "/api?page=9"}}},
+         PageInfo("/api?page=2")),
+        ({"links": [{"rel": "self", "href": "/1"}, {"rel": "next", "href": "/2"}, 3]},
+         PageInfo("/2")),
+        ({"paging": {"next": {"after": "x1", "link": "/api?after=x1"}}}, PageInfo("/api?after=x1")),
+        ({"paging": {"next": {"after": "x1"}}}, PageInfo(is_more=True)),
+        ({"content": [], "last": False}, PageInfo(is_more=True)),
+        ({"count": 250}, PageInfo()),
+        ({"count": 250, "limit": 100}, PageInfo(total=250)),
     ],
 )  # fmt: skip
-def test_what_a_page_says(document: Any, said: Next) -> None:
+def test_what_a_page_says(document: Any, said: PageInfo) -> None:
     assert following(document) == said
 
 
 @pytest.mark.parametrize(
     ("headers", "said"),
     [
-        ({"X-Total-Count": "250", "X-Other": "9"}, Next(total=250)),
-        ({"X-WP-Total": "250", "X-WP-TotalPages": "3"}, Next(total=250, pages=3)),
-        ({"X-Next-Page": "2"}, Next(is_more=True)),
-        ({"X-Next-Page": "", "X-Page": "3", "X-Total-Pages": "3"}, Next()),
-        ({"Content-Range": "items 0-99/250"}, Next(total=250)),
-        ({"Content-Range": "0-99/*"}, Next()),
-        ({"Content-Range": "bytes 0-99/250"}, Next()),
+        ({"X-Total-Count": "250", "X-Other": "9"}, PageInfo(total=250)),
+        ({"X-WP-Total": "250", "X-WP-TotalPages": "3"}, PageInfo(total=250, pages=3)),
+        ({"X-Next-Page": "2"}, PageInfo(is_more=True)),
+        ({"X-Next-Page": "", "X-Page": "3", "X-Total-Pages": "3"}, PageInfo()),
+        ({"Content-Range": "items 0-99/250"}, PageInfo(total=250)),
+        ({"Content-Range": "0-99/*"}, PageInfo()),
+        ({"Content-Range": "bytes 0-99/250"}, PageInfo()),
     ],
 )
-def test_what_the_headers_of_a_page_say(headers: dict[str, str], said: Next) -> None:
+def test_what_the_headers_of_a_page_say(headers: dict[str, str], said: PageInfo) -> None:
     assert following([], headers=headers) == said
 
 

@@ -7,7 +7,7 @@ from support.waiting import until
 
 from rrdns.features.domain_sources import polling as listsource
 from rrdns.features.domain_sources.config import ApiDomains
-from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Texts, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, Fetcher, FetchError, Texts
 from rrdns.features.domain_sources.polling import ListSource
 from rrdns.model.sources import Source, SourceState
 
@@ -41,7 +41,7 @@ async def test_a_failure_is_reported_until_the_list_is_there_again(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO")
-    away = FetchError(Trouble.TIMEOUT, "no answer within 5 s")
+    away = FetchError(FailureReason.TIMEOUT, "no answer within 5 s")
     fetcher = _Fetcher(b"a\nb\n", away, b"a\n")
     monkeypatch.setattr(listsource, "fetcher_for", lambda _source: fetcher)
     monkeypatch.setattr(listsource, "_PAUSE_SECONDS", 0.0)
@@ -87,7 +87,7 @@ async def test_the_same_list_is_taken_once_for_each_configuration(
         found.refresh()
         await until(lambda: len(taken) == 2, "the next list")
         before = len(made)
-        found.look_again()
+        found.recheck()
         found.refresh()
         await until(lambda: len(taken) == 3, "the same list for another configuration")
     finally:
@@ -118,7 +118,7 @@ async def test_names_that_changed_are_fetched_alone_where_that_can_be(
     fetcher = SomeFetcher(*[b"a\n"] * 5)
     monkeypatch.setattr(listsource, "fetcher_for", lambda _source: fetcher)
     monkeypatch.setattr(listsource, "_PAUSE_SECONDS", 0.0)
-    monkeypatch.setattr(listsource, "_MOST_NAMES", 3)
+    monkeypatch.setattr(listsource, "_MAX_NAMES", 3)
     found = ListSource(SOURCE, 0.0, _take, take_some)
     try:
         await until(lambda: found.state.domains == 1, "the first list")

@@ -9,7 +9,13 @@ from support.waiting import until
 
 from rrdns.features.domain_sources import polling as listsource
 from rrdns.features.domain_sources.config import ApiDomains
-from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, OnChange, Texts, Trouble
+from rrdns.features.domain_sources.fetcher import (
+    FailureReason,
+    Fetcher,
+    FetchError,
+    OnChange,
+    Texts,
+)
 from rrdns.features.domain_sources.polling import ListSource, pause_after
 from rrdns.model.sources import Source, SourceState
 
@@ -65,7 +71,9 @@ async def test_any_error_is_reported_and_followed_by_another_try(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     monkeypatch.setattr(listsource, "_RETRY_SECONDS", 0.001)
-    fetcher = _Fetcher(TypeError("odd"), UnicodeError("odd"), FetchError(Trouble.REFUSED, "no"))
+    fetcher = _Fetcher(
+        TypeError("odd"), UnicodeError("odd"), FetchError(FailureReason.REFUSED, "no")
+    )
     found = follow(fetcher)
     try:
         await until(lambda: found.state.domains, "the list")
@@ -82,7 +90,7 @@ async def test_a_missing_library_is_no_end(
     monkeypatch.setattr(listsource, "_RETRY_SECONDS", 0.001)
     monkeypatch.setattr(listsource, "_DEAF_SECONDS", 0.001)
     found = follow(_Fetcher())
-    lacking = [FetchError(Trouble.LOCAL, "not installed")]
+    lacking = [FetchError(FailureReason.LOCAL, "not installed")]
 
     def fetcher_for(_: Source) -> Fetcher:
         if lacking:
@@ -113,7 +121,7 @@ def test_pauses_grow(usual: float, pauses: list[float]) -> None:
 async def test_a_source_is_left_alone_as_long_as_it_wants(
     follow: Callable[[Fetcher], ListSource],
 ) -> None:
-    fetcher = _Fetcher(FetchError(Trouble.REFUSED, "429", 0.5))
+    fetcher = _Fetcher(FetchError(FailureReason.REFUSED, "429", 0.5))
     found = follow(fetcher)
     try:
         await found.tried.wait()
@@ -133,7 +141,7 @@ async def test_a_source_that_tells_of_no_changes_is_asked_more_often(
     caplog.set_level("INFO")
     monkeypatch.setattr(listsource, "_DEAF_SECONDS", 0.001)
     monkeypatch.setattr(listsource, "_LISTEN_AGAIN_SECONDS", 0.2)
-    fetcher = _Fetcher(deaf=FetchError(Trouble.REFUSED, "a pooler"))
+    fetcher = _Fetcher(deaf=FetchError(FailureReason.REFUSED, "a pooler"))
     found = follow(fetcher)
     try:
         await until(lambda: found.state.trouble is not None, "the trouble")
@@ -150,12 +158,12 @@ async def test_a_source_that_tells_of_no_changes_is_asked_more_often(
 async def test_a_reload_tries_one_that_failed_at_once(
     follow: Callable[[Fetcher], ListSource],
 ) -> None:
-    fetcher = _Fetcher(FetchError(Trouble.REFUSED, "a wrong password"))
+    fetcher = _Fetcher(FetchError(FailureReason.REFUSED, "a wrong password"))
     following = follow(fetcher)
     try:
         await following.tried.wait()
         assert following.state.trouble == "a wrong password"
-        following.look_again()
+        following.recheck()
         await until(lambda: following.state.trouble is None, "it works")
     finally:
         following.close()

@@ -12,8 +12,8 @@ from rrdns.config import fields
 from rrdns.config.files import loader as files
 from rrdns.config.files.loader import load
 from rrdns.features.domain_sources import schema
-from rrdns.features.domain_sources.config import Here
-from rrdns.features.domain_sources.fetcher import Fetcher, FetchError, Kind, Texts, Trouble
+from rrdns.features.domain_sources.config import SourceLocation
+from rrdns.features.domain_sources.fetcher import FailureReason, Fetcher, FetchError, Kind, Texts
 from rrdns.model.errors import ConfigError
 
 
@@ -28,7 +28,7 @@ class Mailboxes(Kind):
         """The directory as written in the configuration."""
         return self.directory
 
-    def checked(self, here: Here) -> Self:
+    def checked(self, here: SourceLocation) -> Self:
         """Return these settings with an absolute path."""
         if self.directory == "/":
             here.error("directory", "name the directory of the mailboxes")
@@ -51,7 +51,7 @@ class MailboxesFetcher(Fetcher):
         try:
             names = sorted(path.name for path in self._directory.iterdir())
         except OSError as error:
-            raise FetchError(Trouble.LOCAL, error.strerror or str(error)) from None
+            raise FetchError(FailureReason.LOCAL, error.strerror or str(error)) from None
         return {None: "\n".join(names).encode()}
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from rrdns.features.domain_sources import sql
-from rrdns.features.domain_sources.fetcher import FetchError, Texts, Trouble, in_thread
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError, Texts, in_thread
 from rrdns.features.domain_sources.sql import SqlFetcher, SqlQuery
 
 
@@ -62,13 +62,13 @@ async def test_no_rows_are_an_empty_list(database: Path) -> None:
 async def test_failures_are_reported(database: Path) -> None:
     with pytest.raises(FetchError, match="no such table: customers") as caught:
         await _fetch(database, "select name from customers")
-    assert caught.value.trouble is Trouble.REFUSED
+    assert caught.value.trouble is FailureReason.REFUSED
     with pytest.raises(FetchError, match="attempt to write a readonly database"):
         await _fetch(database, "delete from domains")
     missing = database.parent / "nowhere.db"
     with pytest.raises(FetchError, match="No such file") as caught:
         await _fetch(missing, "select 1")
-    assert caught.value.trouble is Trouble.UNREACHABLE
+    assert caught.value.trouble is FailureReason.UNREACHABLE
     assert not missing.exists()
 
 
@@ -85,7 +85,7 @@ async def test_a_database_at_rest_in_wal_mode_is_read_without_the_files_beside_i
         # Simulate a user who cannot write to the directory, and so cannot create SQLite's WAL
         # files.
         if "immutable" not in url.query:
-            raise FetchError(Trouble.REFUSED, "attempt to write a readonly database")
+            raise FetchError(FailureReason.REFUSED, "attempt to write a readonly database")
         if changes[0]:
             os.utime(database, (1, 1))
         return fetch_from(fetcher, url)
@@ -105,7 +105,7 @@ async def test_profiles_are_read_without_blanks_and_long_lists_refused(
     rows = "('a.test', 'parked\r'), ('b.test', ' '), ('c.test', 'parked')"
     query = f"select * from (values {rows})"
     assert await _fetch(database, query) == {"parked": b"a.test\n\nc.test\n", None: b"b.test\n"}
-    monkeypatch.setattr(sql, "MAX_OCTETS", 10)
+    monkeypatch.setattr(sql, "MAX_BYTES", 10)
     with pytest.raises(FetchError, match="larger than 10 bytes"):
         await _fetch(database, query)
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import sqlalchemy
 
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.sql_connection import (
     connected,
     is_wal_at_rest,
@@ -57,7 +57,7 @@ def test_a_driver_may_raise_anything(monkeypatch: pytest.MonkeyPatch, error: Exc
         connected(url, 1),
     ):
         pass
-    assert caught.value.trouble is Trouble.LOCAL
+    assert caught.value.trouble is FailureReason.LOCAL
 
 
 def test_a_file_with_more_than_the_password_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -91,13 +91,13 @@ def test_a_query_ends_in_time_and_its_result_may_be_odd(tmp_path: Path) -> None:
         connected(url, 0.05) as connection,
     ):
         connection.exec_driver_sql(endless).all()
-    assert caught.value.trouble is Trouble.TIMEOUT
+    assert caught.value.trouble is FailureReason.TIMEOUT
     with (
         pytest.raises(FetchError, match="the query's result cannot be read: odd") as caught,
         connected(url, 1),
     ):
         raise ValueError("odd")
-    assert caught.value.trouble is Trouble.INVALID
+    assert caught.value.trouble is FailureReason.INVALID
 
 
 def test_a_database_in_wal_mode_is_at_rest_when_nobody_has_it_open(tmp_path: Path) -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.sql_connection import read_address
 from rrdns.features.domain_sources.sql_notifications import listen, names_of
 
@@ -26,5 +26,5 @@ async def test_a_database_that_is_away_is_reported_without_the_password() -> Non
     url = read_address("postgresql://panel:topsecret@127.0.0.1:1/panel", None)
     with pytest.raises(FetchError, match="127") as caught:
         await listen(url, "rrdns_domains", lambda *_: None)
-    assert caught.value.trouble is Trouble.UNREACHABLE
+    assert caught.value.trouble is FailureReason.UNREACHABLE
     assert "topsecret" not in str(caught.value)

@@ -13,7 +13,7 @@ from support.smtp.tls import context, issued, trusted
 
 from rrdns.features.domain_sources import http_response as webreply
 from rrdns.features.domain_sources import url as module
-from rrdns.features.domain_sources.fetcher import FetchError, Trouble
+from rrdns.features.domain_sources.fetcher import FailureReason, FetchError
 from rrdns.features.domain_sources.url import WebFetcher, WebPage
 
 Handler = Callable[[web.BaseRequest], Awaitable[web.StreamResponse]]
@@ -85,20 +85,20 @@ async def test_json_and_headers_from_a_file(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("response", "trouble", "said"),
     [
-        ({"status": 403}, Trouble.REFUSED, "it answered 403 Forbidden"),
-        ({"status": 302, "headers": {"Location": "http://127.0.0.1:1/"}}, Trouble.REFUSED,
+        ({"status": 403}, FailureReason.REFUSED, "it answered 403 Forbidden"),
+        ({"status": 302, "headers": {"Location": "http://127.0.0.1:1/"}}, FailureReason.REFUSED,
          "it answered 302 Found and redirects to http://127.0.0.1:1/: configure the final URL"),
-        ({"text": "<html>log in"}, Trouble.INVALID, "the response is not JSON"),
-        ({"text": "[" * 100_000}, Trouble.INVALID, "nested too deep"),
-        ({"text": '{"error": "busy"}'}, Trouble.INVALID, "the response has no key data"),
-        ({"text": "x" * 2000}, Trouble.INVALID, "larger than 1000 bytes"),
+        ({"text": "<html>log in"}, FailureReason.INVALID, "the response is not JSON"),
+        ({"text": "[" * 100_000}, FailureReason.INVALID, "nested too deep"),
+        ({"text": '{"error": "busy"}'}, FailureReason.INVALID, "the response has no key data"),
+        ({"text": "x" * 2000}, FailureReason.INVALID, "larger than 1000 bytes"),
     ],
 )  # fmt: skip
 async def test_a_failure_is_reported(
-    monkeypatch: pytest.MonkeyPatch, response: dict[str, object], trouble: Trouble, said: str
+    monkeypatch: pytest.MonkeyPatch, response: dict[str, object], trouble: FailureReason, said: str
 ) -> None:
     if said.startswith("larger"):
-        monkeypatch.setattr(webreply, "MAX_OCTETS", 1000)
+        monkeypatch.setattr(webreply, "MAX_BYTES", 1000)
 
     async def handler(_: web.BaseRequest) -> web.StreamResponse:
         return web.Response(**response)  # type: ignore[arg-type]
@@ -133,7 +133,7 @@ async def test_a_file_of_headers_that_is_none(tmp_path: Path, text: str) -> None
     (tmp_path / "h").write_text(text)
     with pytest.raises(FetchError, match="write one header per line, as NAME: VALUE") as caught:
         await _page("http://127.0.0.1:1", headers=str(tmp_path / "h")).fetch()
-    assert caught.value.trouble is Trouble.LOCAL
+    assert caught.value.trouble is FailureReason.LOCAL
     with pytest.raises(FetchError, match="cannot read"):
         await _page("http://127.0.0.1:1", headers=str(tmp_path / "none")).fetch()
 

@@ -13,13 +13,13 @@ from support.worlds.configurations import load_text
 from rrdns.dns.client.replies import Record, Reply
 from rrdns.features.peers.comparison import (
     NO_ANSWER,
+    AnswerSet,
     Question,
-    Said,
+    answer_set,
     in_words,
+    local_answer,
+    peer_answers,
     questions,
-    said,
-    said_here,
-    said_there,
 )
 from rrdns.features.peers.model import Kind
 from rrdns.model.names import to_text
@@ -55,8 +55,8 @@ async def test_servers_with_the_same_configuration_say_the_same(tmp_path: Path) 
     assert {each.rrtype for each in named(asked, Kind.HOST)} == {A, AAAA}
     assert {each.rrtype for each in named(asked, Kind.DOMAIN)} == {MX, NS}
     async with answering(snapshot(tmp_path, TEXT.replace("12:", "12: "))) as other:
-        there = await said_there(other.endpoint, asked, here)
-    assert all(said_here(here, each) == there[each] for each in asked)
+        there = await peer_answers(other.endpoint, asked, here)
+    assert all(local_answer(here, each) == there[each] for each in asked)
 
 
 async def test_what_another_server_lacks_is_reported_in_words(tmp_path: Path) -> None:
@@ -65,17 +65,17 @@ async def test_what_another_server_lacks_is_reported_in_words(tmp_path: Path) ->
     asked = dict.fromkeys(questions(here, (0.5,)), 1)
     host, domain = Question(Kind.HOST, b"\3mx1\7example\3com\0", A), named(list(asked), Kind.DOMAIN)
     async with answering(snapshot(tmp_path, text)) as other:
-        there = await said_there(other.endpoint, asked, here)
-        assert said_here(here, host) - there[host] == {"192.0.2.12"}
-        assert in_words(said_here(here, domain[0]), there[domain[0]]) == (
+        there = await peer_answers(other.endpoint, asked, here)
+        assert local_answer(here, host) - there[host] == {"192.0.2.12"}
+        assert in_words(local_answer(here, domain[0]), there[domain[0]]) == (
             "10 mx1.example.com.",
             "REFUSED",
         )
         assert there[domain[0]] == {"REFUSED"}
         other.snapshot = replace(here, zones={})
         zone = Question(Kind.ZONE, b"\7example\3com\0", SOA)
-        assert (await said_there(other.endpoint, [zone], here))[zone] == {"REFUSED"}
-        assert in_words(said_here(here, zone), Said({"REFUSED"})) == ("the zone", "REFUSED")
+        assert (await peer_answers(other.endpoint, [zone], here))[zone] == {"REFUSED"}
+        assert in_words(local_answer(here, zone), AnswerSet({"REFUSED"})) == ("the zone", "REFUSED")
 
 
 @pytest.mark.parametrize(
@@ -108,11 +108,11 @@ async def test_whatever_a_forgotten_reload_leaves_is_reported(
     here = snapshot(tmp_path, text)
     asked = list(questions(here, (0.5,)))
     async with answering(snapshot(tmp_path, text.replace(before, after))) as other:
-        there = await said_there(other.endpoint, asked, here)
+        there = await peer_answers(other.endpoint, asked, here)
     found = {
-        to_text(each.name): in_words(said_here(here, each), there[each])
+        to_text(each.name): in_words(local_answer(here, each), there[each])
         for each in asked
-        if said_here(here, each) != there[each]
+        if local_answer(here, each) != there[each]
     }
     full = name if "." in name else f"{name}.example.com".removeprefix(".")
     for words, expected in zip(found[f"{full}."], told, strict=True):
@@ -124,7 +124,7 @@ def test_the_letter_case_of_names_makes_no_difference() -> None:
     srv = 33
     question = Question(Kind.ZONE, b"\1s\0", srv)
     texts = [
-        said(Reply(NOERROR, [Record(b"\1s\0", srv, 60, bytes(6) + name)], []), question)
+        answer_set(Reply(NOERROR, [Record(b"\1s\0", srv, 60, bytes(6) + name)], []), question)
         for name in (b"\1A\0", b"\1a\0")
     ]
     assert texts[0] == texts[1] == {"SRV 0 0 0 a.", "TTL 60"}
@@ -136,10 +136,10 @@ def test_signatures_that_do_not_hold_now_are_reported() -> None:
     question = Question(Kind.KEY, b"\1s\0", DNSKEY)
     key = Record(b"\1s\0", DNSKEY, 60, b"\1\1\3\r" + bytes(64))
 
-    def answer(since: int, until: int) -> Said:
+    def answer(since: int, until: int) -> AnswerSet:
         times = struct.pack("!2I", until, since)
         signature = Record(b"\1s\0", RRSIG, 60, bytes(8) + times + bytes(70))
-        return said(Reply(NOERROR, [key, signature], []), question)
+        return answer_set(Reply(NOERROR, [key, signature], []), question)
 
     valid = answer(now - day, now + day)
     assert len(valid) == 2
@@ -161,12 +161,12 @@ async def test_one_that_says_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyP
     question = Question(Kind.DOMAIN, b"\1a\4test\0", MX)
     async with answering(snapshot(tmp_path)) as other:
         where = other.endpoint
-    assert (await said_there(where, [question], other.snapshot))[question] == NO_ANSWER
+    assert (await peer_answers(where, [question], other.snapshot))[question] == NO_ANSWER
 
 
 async def test_a_host_that_is_gone_on_both_servers_is_no_difference(tmp_path: Path) -> None:
     before, now = snapshot(tmp_path), snapshot(tmp_path, TEXT.replace("mx1", "mx9"))
     gone = next(each for each in questions(before, ()) if each.kind is Kind.HOST)
     async with answering(now) as other:
-        there = await said_there(other.endpoint, [gone], now)
-    assert there[gone] == said_here(now, gone) == {"NXDOMAIN"}
+        there = await peer_answers(other.endpoint, [gone], now)
+    assert there[gone] == local_answer(now, gone) == {"NXDOMAIN"}

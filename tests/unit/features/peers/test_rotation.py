@@ -12,7 +12,7 @@ from support.servers.answering import Answering, answering
 from support.worlds.configurations import load_text
 
 from rrdns.dns.options import Transport
-from rrdns.features.peers.comparison import Question, in_words, said_here, said_there
+from rrdns.features.peers.comparison import Question, in_words, local_answer, peer_answers
 from rrdns.features.peers.model import Kind
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import A
@@ -61,8 +61,8 @@ zones:
 
 async def _difference(here, there) -> set[str]:
     async with answering(there) as other:
-        answers = await said_there(other.endpoint, [HOST], here)
-    return said_here(here, HOST) ^ answers[HOST]
+        answers = await peer_answers(other.endpoint, [HOST], here)
+    return local_answer(here, HOST) ^ answers[HOST]
 
 
 @pytest.mark.parametrize("policy", ["round-robin", "random", "weighted", "proportional"])
@@ -75,7 +75,7 @@ async def test_one_drain_among_200_nodes_is_the_only_difference(
     assert await _difference(plain, twin) == set()
     assert await _difference(plain, drained) == {"192.0.2.77"}
     assert await _difference(drained, plain) == {"192.0.2.77"}
-    here, there = in_words(said_here(plain, HOST), said_here(drained, HOST))
+    here, there = in_words(local_answer(plain, HOST), local_answer(drained, HOST))
     assert here == f"192.0.2.77, {there}"
 
 

@@ -11,11 +11,11 @@ from support.waiting import until
 from rrdns.config.files.loader import load
 from rrdns.features.alerts.lifecycle import TOGETHER_SECONDS
 from rrdns.features.alerts.messages import Conditions
-from rrdns.features.alerts.service import LOOK_SECONDS
+from rrdns.features.alerts.service import EVALUATION_SECONDS
 from rrdns.features.peers import service as others
-from rrdns.features.peers.model import Kind, OtherState
-from rrdns.features.peers.service import Others
-from rrdns.features.peers.watch import Open
+from rrdns.features.peers.model import Kind, PeerState
+from rrdns.features.peers.service import PeerMonitor
+from rrdns.features.peers.watch import OpenDifference
 from rrdns.health.state import lapse_seconds
 from rrdns.model.settings import Endpoint
 from rrdns.model.targets import ProbeSettings, Verdict
@@ -40,11 +40,11 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
         _name(stage.path, other.endpoint)
         async with stage.running() as service:
             await until(lambda: service.features.get("peers").states, "the other server is asked")
-            assert service.features.get("peers").states[0].state is OtherState.SAME
+            assert service.features.get("peers").states[0].state is PeerState.SAME
 
             done = await service.override(OverrideRequest("server2", Verdict.DOWN))
             assert [(each.endpoint, each.state) for each in done.unlike] == [
-                (other.endpoint, OtherState.DIFFERS)
+                (other.endpoint, PeerState.DIFFERS)
             ]
             await until(
                 lambda: service.features.get("peers").states[0].differences, "it is asked at once"
@@ -58,7 +58,7 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
             done = await service.override(OverrideRequest("server2", None))
             assert done.unlike == ()
             await until(
-                lambda: service.features.get("peers").states[0].state is OtherState.SAME,
+                lambda: service.features.get("peers").states[0].state is PeerState.SAME,
                 "it is over",
             )
 
@@ -85,7 +85,9 @@ async def test_a_drain_and_a_forgotten_reload_are_reported(
 def test_a_server_that_missed_a_change_alerts_within_two_minutes() -> None:
     """The worst case: the peer has the change, and lagging health checks could explain it."""
     seconds = others._ROUND_SECONDS + lapse_seconds(ProbeSettings()) + others._CONFIRM_SECONDS
-    seconds += Conditions().after_seconds("RrdnsServersDiffer") + LOOK_SECONDS + TOGETHER_SECONDS
+    seconds += (
+        Conditions().after_seconds("RrdnsServersDiffer") + EVALUATION_SECONDS + TOGETHER_SECONDS
+    )
     assert seconds < 110
 
 
@@ -95,11 +97,11 @@ async def test_a_difference_keeps_its_age_after_a_restart_or_a_new_peer(
     monkeypatch.setattr(others, "_CONFIRM_SECONDS", 0.02)
     seen: list[float] = []
 
-    def patience(_: Others, found: Open) -> float:
+    def patience(_: PeerMonitor, found: OpenDifference) -> float:
         seen.append(found.since)
         return 0.0
 
-    monkeypatch.setattr(Others, "_patience", patience)
+    monkeypatch.setattr(PeerMonitor, "_patience", patience)
     stage.write(ONE, TWO, check="none")
     async with answering(make_snapshot(load(stage.path).config, {})) as other:
         for _ in range(2):
@@ -135,7 +137,7 @@ async def test_a_server_that_is_away_is_reported_with_the_override(
     _name(stage.path, Endpoint("127.53.9.9", 5353))
     async with stage.running() as service:
         done = await service.override(OverrideRequest("server2", Verdict.DOWN))
-        assert [each.state for each in done.unlike] == [OtherState.SILENT]
+        assert [each.state for each in done.unlike] == [PeerState.SILENT]
 
 
 async def test_an_override_of_a_cluster_gets_time_to_arrive(

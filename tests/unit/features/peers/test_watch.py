@@ -8,9 +8,9 @@ from support.servers.answering import answering
 from support.worlds.configurations import FILTERED, load_text
 
 from rrdns.features.peers import watch as otherwatch
-from rrdns.features.peers.comparison import Question, Said
-from rrdns.features.peers.model import Difference, Kind, OtherState
-from rrdns.features.peers.watch import Open, OtherWatch
+from rrdns.features.peers.comparison import AnswerSet, Question
+from rrdns.features.peers.model import Difference, Kind, PeerState
+from rrdns.features.peers.watch import OpenDifference, PeerWatch
 from rrdns.model.names import from_text
 from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
@@ -23,35 +23,35 @@ def snapshot(directory: Path, text: str) -> Snapshot:
 async def test_a_difference_counts_after_its_time_and_ends(tmp_path: Path) -> None:
     here = snapshot(tmp_path, FILTERED)
     patience = 1e9
-    watch = OtherWatch
+    watch = PeerWatch
     async with answering(snapshot(tmp_path, FILTERED.replace("2.11", "2.12"))) as other:
 
-        def wait(found: Open) -> float:
+        def wait(found: OpenDifference) -> float:
             assert found.here == {"192.0.2.11"}
             return patience
 
-        watch = OtherWatch(other.endpoint, lambda: here, wait)
-        await watch.look(())
+        watch = PeerWatch(other.endpoint, lambda: here, wait)
+        await watch.compare(())
         assert watch.state is not None
-        assert (watch.state.state, watch.is_sure, watch.is_well) == (OtherState.SAME, False, False)
+        assert (watch.state.state, watch.is_sure, watch.is_well) == (PeerState.SAME, False, False)
         patience = 0.0
         # The waiting time has ended, but `state` still says SAME: `rrdns compare` must query again.
         assert not watch.is_sure
         asked = other.asked
-        await watch.look_again()
+        await watch.recheck()
         # A recheck sends two queries: one for reachability, and one for the known difference.
         assert other.asked == asked + 2
-        assert (watch.state.state, watch.is_sure) == (OtherState.DIFFERS, True)
+        assert (watch.state.state, watch.is_sure) == (PeerState.DIFFERS, True)
         assert watch.state.differences == (
             Difference(Kind.HOST, "mx1.example.com", "192.0.2.11", "192.0.2.12"),
         )
         other.snapshot = here
-        await watch.look_again()
-        assert (watch.state.state, watch.is_well) == (OtherState.SAME, True)
+        await watch.recheck()
+        assert (watch.state.state, watch.is_well) == (PeerState.SAME, True)
         asked = other.asked
-        await watch.look_for_life()
+        await watch.check_liveness()
         assert (other.asked, watch.is_well) == (asked + 1, True)
-    await watch.look_for_life()
+    await watch.check_liveness()
     assert not watch.is_well
 
 
@@ -81,7 +81,7 @@ async def test_each_address_has_a_time_of_its_own(
         for address in ("192.0.2.11", "192.0.2.12", "192.0.2.13")
     }
     async with answering(here) as other:
-        watch = OtherWatch(other.endpoint, lambda: here, lambda _: 30.0)
+        watch = PeerWatch(other.endpoint, lambda: here, lambda _: 30.0)
 
         async def about(seconds: int, *addresses: str) -> tuple[str, ...]:
             """For `seconds`, make the peer omit each of `addresses` in rotation."""
@@ -89,7 +89,7 @@ async def test_each_address_has_a_time_of_its_own(
                 for address in addresses:
                     other.snapshot = lacking[address]
                     clock.now += 10
-                    await watch.look_again()
+                    await watch.recheck()
             assert watch.state is not None
             return watch.state.about
 
@@ -102,8 +102,8 @@ async def test_each_address_has_a_time_of_its_own(
         assert await about(30, "both") == ("192.0.2.12",)
         assert await about(10, "both") == ("192.0.2.11", "192.0.2.12")
         # The differences and their ages survive a restart.
-        again = OtherWatch(other.endpoint, lambda: here, lambda _: 30.0, watch.opened)
-        await again.look(())
+        again = PeerWatch(other.endpoint, lambda: here, lambda _: 30.0, watch.opened)
+        await again.compare(())
         assert again.state is not None
         assert again.state.about == ("192.0.2.11", "192.0.2.12")
 
@@ -122,7 +122,9 @@ async def test_each_address_has_a_time_of_its_own(
 def test_what_a_difference_is_about(
     kind: Kind, here: set[str], there: set[str], about: set[str]
 ) -> None:
-    found = Open(Question(kind, from_text("a.test."), 1), Said(here), Said(there), 0.0)
+    found = OpenDifference(
+        Question(kind, from_text("a.test."), 1), AnswerSet(here), AnswerSet(there), 0.0
+    )
     assert set(found.about) == about
 
 
@@ -133,13 +135,13 @@ async def test_it_is_silent_after_two_looks(
     here = snapshot(tmp_path, FILTERED)
     async with answering(here) as other:
         where = other.endpoint
-    watch = OtherWatch(where, lambda: here, lambda _: 0.0)
-    await watch.look(())
+    watch = PeerWatch(where, lambda: here, lambda _: 0.0)
+    await watch.compare(())
     assert (watch.state, watch.is_sure) == (None, False)
-    await watch.look_again()
+    await watch.recheck()
     assert watch.state is not None
     assert (watch.state.state, watch.state.trouble) == (
-        OtherState.SILENT,
+        PeerState.SILENT,
         "no response over UDP: Connection refused",
     )
     assert watch.is_sure
@@ -148,8 +150,8 @@ async def test_it_is_silent_after_two_looks(
 async def test_a_domain_that_another_server_lacks_is_reported_once(tmp_path: Path) -> None:
     here = snapshot(tmp_path, f"{FILTERED}domains: [{{names: [a.test]}}]\n")
     async with answering(replace(here, domains={}, zones={})) as other:
-        watch = OtherWatch(other.endpoint, lambda: here, lambda _: 0.0)
-        await watch.look((0.5,))
+        watch = PeerWatch(other.endpoint, lambda: here, lambda _: 0.0)
+        await watch.compare((0.5,))
         assert watch.state is not None
         assert [(each.name, each.there) for each in watch.state.differences] == [
             ("example.com", "REFUSED"),

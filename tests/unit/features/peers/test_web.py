@@ -5,18 +5,18 @@ from dataclasses import replace
 import pytest
 from support.worlds.views import cluster
 
-from rrdns.features.peers.model import Difference, Kind, OtherServer, OtherState
+from rrdns.features.peers.model import Difference, Kind, PeerState, PeerStatus
 from rrdns.features.peers.web import FAMILIES, document, read_servers, table
 from rrdns.model.settings import Endpoint
 from rrdns.web.metric_family import Scrape
 
-DIFFERS = OtherServer(
+DIFFERS = PeerStatus(
     Endpoint("203.0.113.53", 53),
-    OtherState.DIFFERS,
+    PeerState.DIFFERS,
     5.0,
     (Difference(Kind.HOST, "mx1.example.com", "192.0.2.11", "<b>nothing</b>"),),
 )
-SILENT = OtherServer(Endpoint("2001:db8::53", 53), OtherState.SILENT, 6.0, trouble="no answer")
+SILENT = PeerStatus(Endpoint("2001:db8::53", 53), PeerState.SILENT, 6.0, trouble="no answer")
 
 
 def test_the_table_has_a_row_for_each_difference() -> None:

@@ -6,9 +6,9 @@ import pytest
 
 from rrdns.config.files.loader import load
 from rrdns.features.primaries.catalog import Listing
-from rrdns.features.primaries.catalog_members import catalogs_of, fitting, tell_of_kept
+from rrdns.features.primaries.catalog_members import catalogs_of, fitting, log_ignored_zones
 from rrdns.model.names import from_text
-from rrdns.model.zones import Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Zone
 
 SHOP, BANK, ONE, TWO = (from_text(f"{name}.test") for name in ("shop", "bank", "one", "two"))
 TEXT = """\
@@ -28,7 +28,7 @@ def test_a_zone_that_is_dropped_meanwhile_is_free(tmp_path: Path) -> None:
     feeds = catalogs_of(config)
     assert list(feeds) == [ONE, TWO]
     contents = config.profiles["default"].contents
-    put = {SHOP: Zone(SHOP, contents, Whole("default", "two.test", {}))}
+    put = {SHOP: Zone(SHOP, contents, HostedZoneInfo("default", "two.test", {}))}
     assert fitting(config, feeds[ONE], {SHOP, BANK, from_text("test")}, put) == {BANK}
     assert fitting(config, feeds[TWO], {SHOP}, put) == {SHOP}
     assert fitting(config, feeds[ONE], {SHOP}, {}, {SHOP}) == {SHOP}
@@ -41,7 +41,7 @@ def test_a_member_that_stays_with_another_catalog_is_reported(
     path.write_text(TEXT)
     feed = catalogs_of(load(path).config)[TWO]
     listing = Listing({SHOP: b"\1a", BANK: b"\1b"}, {BANK: ONE})
-    tell_of_kept(feed, listing, {ONE: {SHOP, BANK}, TWO: ()})
+    log_ignored_zones(feed, listing, {ONE: {SHOP, BANK}, TWO: ()})
     assert [each.getMessage() for each in caplog.records] == [
         "event=member_refused catalog=two.test: shop.test. comes from one.test. already"
     ]

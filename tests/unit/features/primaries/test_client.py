@@ -8,7 +8,7 @@ import pytest
 from support.stages.primary import KEY, Answers, message, plainly, scripted, signed, soa
 
 from rrdns.features.primaries import client as module
-from rrdns.features.primaries.client import Fetched, fetch
+from rrdns.features.primaries.client import TransferResult, fetch
 from rrdns.features.primaries.model import Primary, PrimarySettings
 from rrdns.features.primaries.transfers import Fault, PrimaryTransfer, TransferError
 from rrdns.features.secondaries.model import TsigKey
@@ -20,7 +20,7 @@ NS = "shop.test. 3600 IN NS ns.panel.test."
 WHOLE = plainly(soa(7), NS, soa(7))
 
 
-async def _fetched(answers: Answers, key: TsigKey | None = None, **bounds: float) -> Fetched:
+async def _fetched(answers: Answers, key: TsigKey | None = None, **bounds: float) -> TransferResult:
     async with scripted(answers) as server:
         return await fetch(APEX, [server.at(key)], None, PrimarySettings((), **bounds))  # type: ignore[arg-type]
 

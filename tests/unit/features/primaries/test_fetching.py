@@ -7,8 +7,8 @@ from threading import current_thread
 
 import pytest
 
-from rrdns.features.primaries.client import Fetched
-from rrdns.features.primaries.fetching import AwayError, PrimaryFetches
+from rrdns.features.primaries.client import TransferResult
+from rrdns.features.primaries.fetching import PrimariesUnreachableError, PrimaryFetches
 from rrdns.features.primaries.model import Primary, PrimarySettings, PrimarySource
 from rrdns.features.primaries.transfers import Fault, TransferError
 from rrdns.features.primaries.versions import Version
@@ -33,7 +33,7 @@ class Asking:
         self.running = self.most = 0
         self.fetches = PrimaryFetches(lambda: None)
 
-    async def _fetch(self, _: Name, primaries: list[Primary], *__: object) -> Fetched:
+    async def _fetch(self, _: Name, primaries: list[Primary], *__: object) -> TransferResult:
         self.threads.add(current_thread().name)
         self.running += 1
         self.most = max(self.most, self.running)
@@ -43,13 +43,13 @@ class Asking:
         raise TransferError(self.fault, "no")
 
     async def ask(
-        self, name: str, told_by: str | None = None, source: PrimarySource = SOURCE
+        self, name: str, notified_by: str | None = None, source: PrimarySource = SOURCE
     ) -> type[Exception]:
         """Try to transfer a zone, and return the type of the exception."""
         settings = PrimarySettings()
         try:
-            await self.fetches.fetch(from_text(name), source, self.held, told_by, settings)
-        except (TransferError, AwayError) as error:
+            await self.fetches.fetch(from_text(name), source, self.held, notified_by, settings)
+        except (TransferError, PrimariesUnreachableError) as error:
             return type(error)
         raise AssertionError(name)
 
@@ -68,7 +68,7 @@ async def test_primaries_that_are_away_are_left_alone_for_a_while(
     asking = Asking(monkeypatch)
     asking.fault = Fault.UNREACHABLE
     assert await asking.ask("shop.test", "192.0.2.2") is TransferError
-    assert await asking.ask("bank.test") is AwayError
+    assert await asking.ask("bank.test") is PrimariesUnreachableError
     # A source whose primaries changed in a reload is tried again at once.
     assert await asking.ask("bank.test", source=replace(SOURCE, primaries=(ONE,))) is TransferError
     # After a NOTIFY, the primaries are tried again at once, starting with its sender.

@@ -4,7 +4,7 @@ import pytest
 from support.waiting import until
 
 from rrdns.features.primaries import notify_log as primarynotices
-from rrdns.features.primaries.notify_log import Ignored
+from rrdns.features.primaries.notify_log import RejectedNotifyLog
 from rrdns.model.names import from_text
 
 SHOP = from_text("shop.test")
@@ -15,19 +15,19 @@ def test_logging_is_rate_limited_per_client(
 ) -> None:
     now = 1000.0
     monkeypatch.setattr(primarynotices.time, "monotonic", lambda: now)
-    ignored = Ignored(lambda _: True)
+    ignored = RejectedNotifyLog(lambda _: True)
     for _ in range(3):
-        ignored.tell(SHOP, "192.0.2.7", "another address")
-    ignored.tell(SHOP, "192.0.2.7", "another key")
+        ignored.log(SHOP, "192.0.2.7", "another address")
+    ignored.log(SHOP, "192.0.2.7", "another key")
     assert caplog.messages == [
         "event=notify_ignored zone=shop.test. client=192.0.2.7: another address",
         "event=notify_ignored zone=shop.test. client=192.0.2.7: another key",
     ]
     for number in range(200):
-        ignored.tell(SHOP, f"2001:db8::{number}", "another address")
+        ignored.log(SHOP, f"2001:db8::{number}", "another address")
     assert len(caplog.messages) == 100
     now += 600.0
-    ignored.tell(SHOP, "192.0.2.7", "another address")
+    ignored.log(SHOP, "192.0.2.7", "another address")
     assert len(caplog.messages) == 101
 
 
@@ -36,7 +36,7 @@ async def test_a_new_zone_is_reported_if_no_catalog_lists_it_soon(
 ) -> None:
     monkeypatch.setattr(primarynotices, "_CATALOG_SECONDS", 0)
     given = {SHOP}
-    ignored = Ignored(given.__contains__)
+    ignored = RejectedNotifyLog(given.__contains__)
     ignored.hear(SHOP, "192.0.2.7", "another address")
     assert len(caplog.messages) == 1
     names = [from_text(f"new{number}.test") for number in range(101)]

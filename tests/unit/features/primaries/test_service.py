@@ -126,12 +126,12 @@ async def test_an_invalid_transfer_changes_nothing_and_is_reported(
                 primary.answers = answers
                 service.features.get("primaries").notice(SHOP, b"\x7f\0\0\1")
 
-                def is_told(why: str = why) -> bool:
+                def gets_notify(why: str = why) -> bool:
                     """Return whether the source's error in `rrdns status` contains `why`."""
                     (state,) = service.features.get("primaries").states().values()
                     return why in (state.trouble or "")
 
-                await until(is_told, why)
+                await until(gets_notify, why)
                 told = [line for line in caplog.messages if "event=zone_not_transferred" in line]
                 assert why in told[-1]
                 assert await _ask(stage, "www.shop.test.", "A") == ("NOERROR", ["192.0.2.7"])

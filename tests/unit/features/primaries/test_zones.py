@@ -11,7 +11,7 @@ from rrdns.features.primaries import zones as primaryzones
 from rrdns.features.primaries.model import Primary, PrimarySource
 from rrdns.features.primaries.versions import Version
 from rrdns.features.primaries.zone_state import PrimaryZone
-from rrdns.features.primaries.zones import PrimaryZones, asks_others
+from rrdns.features.primaries.zones import PrimaryZones, source_changed
 from rrdns.features.whole_zones.replacing import with_zones
 from rrdns.model.names import Name, from_text
 from rrdns.model.rrtypes import MX, NS, PTR, SOA, TXT, A
@@ -126,7 +126,7 @@ def test_a_reload_makes_only_those_zones_anew_whose_profile_changed(config: Conf
     other = zones.completed(replace(config, profiles={"default": changed}))
     assert all(other.zones[name].contents.rrsets[b""][MX] == mail for name in names)
     # Rebuilding all zones from scratch gives the same result as patching them.
-    zones.in_force = None
+    zones.active_config = None
     assert zones.completed(replace(config, profiles={"default": changed})).zones == other.zones
 
 
@@ -191,13 +191,13 @@ def test_a_member_moves_to_another_catalog(
     zones, refused = PrimaryZones(), {}
     found = zones.changed(two_catalogs, {CATALOG: _listing("a.test", "b.test")}, refused)
     zones.adopt(found)
-    zones.anew.clear()
+    zones.to_refetch.clear()
     found = zones.changed(found, {MOVED: VERSION}, refused)
     for step in steps:
         # During the move, the old primary may still send a new version of the zone.
         found = zones.changed(found, {MOVED: VERSION, **step} if is_kept else step, refused)
         zones.adopt(found)
-        zones.anew, anew = set(), zones.anew
+        zones.to_refetch, to_refetch = set(), zones.to_refetch
         assert STAYS in found.zones
     assert refused == {}
     assert zones.feeds(found)[MOVED].catalog == OTHER
@@ -205,7 +205,7 @@ def test_a_member_moves_to_another_catalog(
     assert found.zones[MOVED].whole.file == "other.test"
     assert found.zones[MOVED].contents.is_partial != is_kept
     assert (MOVED in zones.held) == is_kept
-    assert anew <= {MOVED}
+    assert to_refetch <= {MOVED}
     # After a reload or a restart, the zone still belongs to the new catalog.
     for members in (zones.members, {}):
         zones.members = members
@@ -235,9 +235,9 @@ def test_a_hundred_thousand_zones_are_not_compared_for_each_of_them() -> None:
             raise AssertionError("compared")
 
     old, same = (PrimarySource("panel", "default", (), (), (Dear(SHOP),)) for _ in range(2))
-    assert not asks_others(old, same)
-    assert asks_others(old, PrimarySource("panel", "default", (Primary("192.0.2.1"),), ()))
-    assert asks_others(None, same)
+    assert not source_changed(old, same)
+    assert source_changed(old, PrimarySource("panel", "default", (Primary("192.0.2.1"),), ()))
+    assert source_changed(None, same)
 
 
 def test_a_secondary_may_answer_for_as_long_as_we(monkeypatch: pytest.MonkeyPatch) -> None:

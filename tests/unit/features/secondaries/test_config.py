@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.features.secondaries.model import Catalog, Secondary, Transfers, TsigKey
 from rrdns.model.names import from_text
 
@@ -18,7 +18,7 @@ zones:
 """
 
 
-def loaded(directory: Path, text: str) -> Loaded:
+def loaded(directory: Path, text: str) -> LoadResult:
     (directory / "fleet.key").write_text("MDEyMzQ1Njc4OWFi\nY2RlZg==\n")
     (directory / "rrdns.yaml").write_text(ZONE + text)
     return load(directory / "rrdns.yaml")

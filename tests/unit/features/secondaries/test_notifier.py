@@ -122,7 +122,7 @@ def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("key", [FLEET, None])
 async def test_an_up_to_date_secondary_is_notified_once(key: TsigKey | None) -> None:
     async with stage(says(), key) as (secondary, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         assert notifier.behind == 1
         await until(lambda: not notifier.behind, "what it has")
         assert (secondary.told, secondary.asked) == ([("zone0.test.", 7)], ["zone0.test."])
@@ -133,7 +133,7 @@ async def test_an_up_to_date_secondary_is_notified_once(key: TsigKey | None) -> 
 
 async def test_a_secondary_that_acknowledges_but_never_transfers_is_behind() -> None:
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         await until(lambda: len(secondary.told) >= 3, "some repetitions")
         assert notifier.behind == 1
         secondary.held["zone0.test."] = 7
@@ -145,8 +145,8 @@ async def test_a_silent_secondary_is_told_again_with_the_newest_serial(
 ) -> None:
     caplog.set_level("INFO")
     async with stage(lambda _: None, serials=iter(range(1000)), held={}) as (secondary, notifier):
-        notifier.tell(ZONES[0])
-        notifier.tell(ZONES[1])
+        notifier.notify(ZONES[0])
+        notifier.notify(ZONES[1])
         await until(lambda: len(secondary.told) >= 6, "some repetitions")
         assert notifier.behind == 2
         assert notifier.results["timeout"] >= 4
@@ -164,7 +164,7 @@ async def test_a_returning_secondary_gets_pending_notifications_at_once(
     async with stage(lambda _: None) as (secondary, notifier):
         heard, secondary._receive = secondary._receive, lambda: secondary.socket.recv(4096)
         asyncio.get_running_loop().add_reader(secondary.socket, secondary._receive)
-        notifier.tell_unsure(ZONES)
+        notifier.notify_if_outdated(ZONES)
         await until(lambda: notifier.behind == len(ZONES), "the first repetition")
         secondary.answer = says()
         asyncio.get_running_loop().add_reader(secondary.socket, heard)
@@ -179,7 +179,7 @@ async def test_an_unresponsive_secondary_is_notified_of_a_change_at_once(
     monkeypatch.setattr(module, "LONGEST_SECONDS", 100.0)
     async with stage(says()) as (secondary, notifier):
         notifier._is_silent = True
-        notifier.tell_slowly(ZONES[:1])
+        notifier.notify_paced(ZONES[:1])
         await until(lambda: not notifier.behind, "the change")
         assert set(secondary.told) == {("zone0.test.", 7)}
 
@@ -194,12 +194,12 @@ async def test_a_secondary_without_the_zone_is_neither_behind_nor_unresponsive(
         return answer(message) if str(message.question[0].name) == "zone0.test." else None
 
     async with stage(as_nsd, held={"zone0.test.": 7}) as (secondary, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         await until(lambda: not notifier.behind, "the one that it has")
-        notifier.tell(ZONES[1])
+        notifier.notify(ZONES[1])
         await until(lambda: not notifier.behind, "its answer to the question")
         assert secondary.told.count(("zone1.test.", 7)) == 2
-        notifier.tell_unsure(ZONES[1:])
+        notifier.notify_if_outdated(ZONES[1:])
         await until(lambda: len(set(secondary.asked)) == len(ZONES), "all questions")
         await until(lambda: not notifier._open, "all answers")
         assert len(secondary.told) == 3
@@ -209,7 +209,7 @@ async def test_a_secondary_without_the_zone_is_neither_behind_nor_unresponsive(
 async def test_a_refusal_without_a_signature_is_one() -> None:
     # NSD replies with an unsigned NXDOMAIN to a signed NOTIFY for a zone that it lacks.
     async with stage(says(dns.rcode.NXDOMAIN, signed=False), held={}) as (_, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         await until(lambda: not notifier.behind, "its answer to the question")
         assert notifier.results["nxdomain"]
 
@@ -220,7 +220,7 @@ async def test_a_secondary_that_cannot_transfer_a_zone_is_behind(
     monkeypatch.setattr(secondaryzones, "_LATE_SECONDS", 0.1)
     # BIND, Knot and NSD answer SERVFAIL for a zone that is configured but not yet transferred.
     async with stage(says(), held={"zone0.test.": 0, "zone1.test.": 7}) as (secondary, notifier):
-        notifier.tell_unsure(ZONES[:2])
+        notifier.notify_if_outdated(ZONES[:2])
         await until(lambda: secondary.asked.count("zone0.test.") > 2, "questions")
         await until(lambda: (notifier.behind, notifier.late) == (1, 1), "a longer time")
         secondary.held["zone0.test."] = 7
@@ -230,14 +230,14 @@ async def test_a_secondary_that_cannot_transfer_a_zone_is_behind(
 async def test_a_notify_after_an_soa_query_is_signed() -> None:
     # Knot accepts only signed NOTIFY messages from a primary that has a TSIG key.
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
-        notifier.tell_unsure(ZONES[:3])
+        notifier.notify_if_outdated(ZONES[:3])
         await until(lambda: len(secondary.told) >= 3, "a message for each")
         assert secondary.unsigned == 0
 
 
 async def test_a_transfer_ends_it() -> None:
     async with stage(lambda _: None) as (_, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         notifier.note_transfer(ZONES[0], 6)
         assert notifier.behind == 1
         notifier.note_transfer(ZONES[0], 7)
@@ -250,7 +250,7 @@ async def test_a_secondary_that_refuses_queries_is_still_notified(is_silent: boo
         secondary.is_closed = True
         if is_silent:
             secondary._says = lambda *_: None
-        notifier.tell_unsure(ZONES[:2])
+        notifier.notify_if_outdated(ZONES[:2])
         await until(lambda: len(secondary.told) == 2, "both zones")
         await until(lambda: not notifier._open, "the end")
         assert len(secondary.told) == 2
@@ -260,14 +260,14 @@ async def test_a_newer_serial_than_ours_is_passed_on() -> None:
     newer = []
     held = {"zone0.test.": 9}
     async with stage(says(), held=held, on_other=lambda *pair: newer.append(pair)) as (_, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         await until(lambda: not notifier.behind, "what it has")
     assert newer == [(ZONES[0], 9)]
 
 
 async def test_an_unsigned_answer_counts_for_nothing() -> None:
     async with stage(says(signed=False), held={}) as (_, notifier):
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         await until(lambda: notifier.results["badsig"] >= 2, "answers")
         assert notifier.behind == 1
 
@@ -275,15 +275,15 @@ async def test_an_unsigned_answer_counts_for_nothing() -> None:
 async def test_a_long_list_goes_out_as_it_is_fetched_and_news_at_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(secondaryzones, "MOST_UNDER_WAY", 40)
+    monkeypatch.setattr(secondaryzones, "MAX_IN_FLIGHT", 40)
     monkeypatch.setattr(module, "FIRST_SECONDS", 10.0)
     async with stage(says(), held=HAS_NOTHING.copy()) as (secondary, notifier):
-        notifier.tell_slowly([*ZONES[1:], from_text("gone.test")])
+        notifier.notify_paced([*ZONES[1:], from_text("gone.test")])
         assert notifier.behind == len(ZONES)
         await until(lambda: len(secondary.told) == 10, "the first ones")
         await asyncio.sleep(0.05)
         assert len(secondary.told) == 10
-        notifier.tell(ZONES[0])
+        notifier.notify(ZONES[0])
         await until(lambda: len(secondary.told) == 11, "the news")
         assert secondary.told[-1] == ("zone0.test.", 7)
 
@@ -302,7 +302,7 @@ async def test_only_outdated_zones_are_notified_after_a_start(
     monkeypatch.setattr(module, "FIRST_SECONDS", 10.0)
     held = {to_text(zone): 7 for zone in ZONES}
     async with stage(says(), held=held | {"zone5.test.": 6}) as (secondary, notifier):
-        notifier.tell_unsure(ZONES)
+        notifier.notify_if_outdated(ZONES)
         # Zones whose serial has not been queried yet are assumed to be up to date.
         assert notifier.behind == 0
         await until(lambda: len(secondary.asked) >= len(ZONES), "all questions")

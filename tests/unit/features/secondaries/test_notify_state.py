@@ -2,7 +2,7 @@
 
 import pytest
 
-from rrdns.features.secondaries.notify_state import Width, socket_to, source_for
+from rrdns.features.secondaries.notify_state import NotifyWindow, socket_to, source_for
 from rrdns.model.settings import Endpoint
 
 
@@ -18,7 +18,7 @@ def test_the_source_is_ours(address: str, source: str | None, own: str) -> None:
 
 
 def test_a_slow_secondary_is_notified_of_fewer_zones_at_a_time() -> None:
-    width = Width()
+    width = NotifyWindow()
     assert width.zones == 25
     for _ in range(300):
         width.note(0.1, 5.0)

@@ -189,7 +189,7 @@ def test_a_client_at_its_transfer_limit_gets_no_long_transfer(
     _, messages = ask(world(), axfr(), busy=True)
     assert rcode(messages) == "NOERROR"
     assert len(messages[0].answer) > 2
-    monkeypatch.setattr(streams, "MESSAGE_OCTETS", 200)
+    monkeypatch.setattr(streams, "MESSAGE_BYTES", 200)
     found, messages = ask(world(), axfr(), busy=True)
     assert rcode(messages) == "SERVFAIL"
     assert found.report == Report("axfr", "busy", APEX, key=FLEET)

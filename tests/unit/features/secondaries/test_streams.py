@@ -8,7 +8,7 @@ from rrdns.dns.message import opt_record
 from rrdns.dns.query import Query, scan
 from rrdns.features.secondaries.model import Change
 from rrdns.features.secondaries.streams import (
-    MESSAGE_OCTETS,
+    MESSAGE_BYTES,
     apex_reference,
     encode,
     incremental,
@@ -52,7 +52,7 @@ def test_a_zone_stands_between_its_soa_twice(asked: str) -> None:
     ]
     wires = list(messages(query, whole(SOA, rows, apex), b""))
     assert len(wires) > 1
-    assert all(len(wire) <= MESSAGE_OCTETS for wire in wires)
+    assert all(len(wire) <= MESSAGE_BYTES for wire in wires)
     records = read(wires)
     assert len(records) == 2002
     assert records[0] == records[-1]

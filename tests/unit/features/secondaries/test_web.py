@@ -2,14 +2,19 @@
 
 from support.worlds.views import make_view
 
-from rrdns.features.secondaries.model import Notified, SecondaryState, Transferred
+from rrdns.features.secondaries.model import LastNotify, LastTransfer, SecondaryState
 from rrdns.features.secondaries.web import FAMILIES, secondaries, table
 from rrdns.model.names import from_text
 from rrdns.web.metric_family import Scrape
 
 NEW = SecondaryState("2001:db8::1", 53, 2)
 KNOWN = SecondaryState(
-    "192.0.2.1", 53, 0, {"ok": 4}, Notified(90.0, "ok"), Transferred(95.0, from_text("a.test."), 7)
+    "192.0.2.1",
+    53,
+    0,
+    {"ok": 4},
+    LastNotify(90.0, "ok"),
+    LastTransfer(95.0, from_text("a.test."), 7),
 )
 VIEW = make_view(secondaries=(NEW, KNOWN))
 

@@ -10,7 +10,7 @@ from support.worlds.configurations import OF_FILES
 
 from rrdns.config.files.loader import load
 from rrdns.features.whole_zones import config as wholezones
-from rrdns.features.whole_zones.overlay import Overlaid, Sets
+from rrdns.features.whole_zones.overlay import OverlayResult, Sets
 from rrdns.model.errors import ConfigError, Severity
 from rrdns.model.names import from_text, to_text
 from rrdns.model.rrtypes import CNAME, DNAME, DNSKEY, DS, MX, NS, A
@@ -123,7 +123,7 @@ def test_an_unexpected_error_in_one_file_harms_no_other(
     _write(path, "blog.test")
     make = wholezones.overlaid
 
-    def overlaid(sets: Sets, *others: Any) -> Overlaid:
+    def overlaid(sets: Sets, *others: Any) -> OverlayResult:
         if b"\3www" in sets:
             raise OverflowError("too much")
         return make(sets, *others)

@@ -8,7 +8,7 @@ import pytest
 from support.machines.programs import missing
 from support.zones.shapes import MAKERS, changed
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.features.whole_zones import fast_reader as plainzones
 from rrdns.features.whole_zones.fast_reader import cover_of, pack_plain
 from rrdns.model.names import Name
@@ -60,7 +60,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
     return found
 
 
-def _both(path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Loaded, Loaded]:
+def _both(path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[LoadResult, LoadResult]:
     """Load a configuration twice: with the compiled reader, and with the Python reader."""
     one = load(path, tolerant=True)
     monkeypatch.setattr(plainzones, "_pack_plain", pack_plain)
@@ -75,7 +75,7 @@ def _write(directory: Path, more: str = "", **zones: str) -> Path:
     return path
 
 
-def _assert_same(one: Loaded, other: Loaded) -> None:
+def _assert_same(one: LoadResult, other: LoadResult) -> None:
     quick, long = packed_zones(one.config.zones), packed_zones(other.config.zones)
     assert quick.keys() == long.keys()
     assert [apex for apex in quick if quick[apex] != long[apex]] == []

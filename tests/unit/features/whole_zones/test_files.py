@@ -8,11 +8,11 @@ from support.stages.executors import require_native
 from support.worlds.configurations import OF_FILES
 
 from rrdns.config.files import reading
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.config.files.reading import Reader, stamp
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones.files import read_changed, read_whole_file
-from rrdns.features.whole_zones.model import WholeFile
+from rrdns.features.whole_zones.model import HostedZoneFile
 from rrdns.model.names import from_text
 from rrdns.model.zone_map import packed_zones
 
@@ -52,7 +52,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Return a list of the zone files that were read."""
     names: list[str] = []
 
-    def note(shown: str, read: Callable[[Path], bytes]) -> WholeFile:
+    def note(shown: str, read: Callable[[Path], bytes]) -> HostedZoneFile:
         names.append(Path(shown).name)
         return read_whole_file(shown, read)
 
@@ -60,7 +60,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return names
 
 
-def _octets(loaded: Loaded, name: str) -> bytes:
+def _octets(loaded: LoadResult, name: str) -> bytes:
     return packed_zones(loaded.config.zones)[from_text(name)]
 
 

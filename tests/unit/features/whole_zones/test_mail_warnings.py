@@ -7,7 +7,7 @@ from support.worlds.snapshots import contents
 from rrdns.features.whole_zones.mail_warnings import remarks
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX, TXT
-from rrdns.model.zones import RRset, Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, RRset, Zone
 
 APEX = from_text("shop.test.")
 REPLACED = RRset(
@@ -17,7 +17,7 @@ REPLACED = RRset(
 
 def _zone(text: str) -> Zone:
     replaced = {(b"", MX): REPLACED, (b"", TXT): RRset(TXT, 60, (b"\1x",))}
-    return Zone(APEX, contents(text, "shop.test."), Whole("default", "panel", replaced))
+    return Zone(APEX, contents(text, "shop.test."), HostedZoneInfo("default", "panel", replaced))
 
 
 def test_the_old_mail_server_and_the_spf_record_are_remarked_on() -> None:

@@ -13,7 +13,7 @@ from rrdns.features.whole_zones.packed_overlay import change_of, under_changes
 from rrdns.model.names import from_text
 from rrdns.model.packed_zones import pack
 from rrdns.model.shards import Shards
-from rrdns.model.zones import Profile, Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Profile, Zone
 
 APEX = from_text("shop.test")
 MX = "@ MX 10 mx1.filter.test.\n"
@@ -42,7 +42,7 @@ def policy_of(made):
 def zone(text, profile, parts=DEFAULT):
     own = source(text)
     made = overlaid(own.rrsets, own.soa, profile, parts)
-    return Zone(APEX, made.contents, Whole("p", "shop.test", made.covered))
+    return Zone(APEX, made.contents, HostedZoneInfo("p", "shop.test", made.covered))
 
 
 @pytest.mark.parametrize("profile", [WITH_POLICY, BY_HAND])

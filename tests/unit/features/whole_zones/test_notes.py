@@ -1,6 +1,6 @@
 """Tests the notes and warnings about hosted zones."""
 
-from rrdns.config.lists.domains import MAX_TOLD
+from rrdns.config.lists.domains import MAX_REPORTED
 from rrdns.features.whole_zones.notes import first_remarks, replaced_note
 from rrdns.model.errors import Problem, Severity
 from rrdns.model.names import from_text
@@ -19,9 +19,9 @@ def test_a_note_names_what_is_replaced() -> None:
 
 
 def test_of_many_remarks_the_gravest_are_reported() -> None:
-    notes = [Problem("f", 1, 1, "", "left out", Severity.INFO)] * MAX_TOLD
+    notes = [Problem("f", 1, 1, "", "left out", Severity.INFO)] * MAX_REPORTED
     assert first_remarks(notes) == notes
     grave = Problem("f", 2, 1, "", "broken")
     first, *_, last = first_remarks([*notes, grave])
     assert first is grave
-    assert last.message.startswith(f"{MAX_TOLD + 1} messages")
+    assert last.message.startswith(f"{MAX_REPORTED + 1} messages")

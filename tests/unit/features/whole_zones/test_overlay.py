@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from rrdns.features.whole_zones.overlay import Overlaid, overlaid, remaining
+from rrdns.features.whole_zones.overlay import OverlayResult, overlaid, remaining
 from rrdns.features.whole_zones.schema import PARTS
 from rrdns.model.names import ROOT, Prefix, from_text
 from rrdns.model.rrtypes import CNAME, DNAME, MX, NS, TXT, A
@@ -47,7 +47,7 @@ ZONE = _sets(
 )
 
 
-def _rdata(found: Overlaid, owner: str, rrtype: int) -> bytes:
+def _rdata(found: OverlayResult, owner: str, rrtype: int) -> bytes:
     return found.contents.rrsets[_prefix(owner)][rrtype].rdatas[0]
 
 

@@ -79,9 +79,9 @@ def _made(version: Version, profile: Profile, parts: tuple[str, ...]) -> tuple[b
     return pack(zone.contents, zone.whole), bool(told)
 
 
-def _changed(change: Change, before: bytes, is_told: bool = False) -> bytes | None:
+def _changed(change: Change, before: bytes, gets_notify: bool = False) -> bytes | None:
     """Return a packed zone patched for a profile change; None if it needs a full rebuild."""
-    told = {APEX} if is_told else ()
+    told = {APEX} if gets_notify else ()
     made, left = recovered({APEX: before}, {change.new.profile: change}, told)
     assert list(made) == [APEX]
     if left:
@@ -94,9 +94,9 @@ def test_new_records_of_a_profile_take_the_place_of_its_old_ones() -> None:
     for version, old, new in product(ZONES, PROFILES, PROFILES):
         change = change_of(cover_of(*old), cover_of(*new))
         assert change is not None
-        (before, was_told), (after, is_told) = _made(version, *old), _made(version, *new)
+        (before, was_told), (after, gets_notify) = _made(version, *old), _made(version, *new)
         made = _changed(change, before, was_told)
-        assert made == after or (made is None and (was_told or is_told))
+        assert made == after or (made is None and (was_told or gets_notify))
 
 
 def test_unsupported_changes_need_a_full_rebuild() -> None:

@@ -11,7 +11,7 @@ from support.stages.service import Stage
 from support.worlds.configurations import OF_FILES
 from support.zones.shapes import MAKERS
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.features.whole_zones import packed_overlay as recover
 from rrdns.features.whole_zones.profile_reload import load_without_files
 from rrdns.model.names import from_text
@@ -84,7 +84,7 @@ async def test_answers_do_not_wait_for_the_files(
         first = packed_zones(service.publisher.config.zones)
         seen = []
 
-        def look(*arguments: Any, **options: Any) -> Loaded:
+        def look(*arguments: Any, **options: Any) -> LoadResult:
             seen.append(packed_zones(service.publisher.config.zones))
             return load(*arguments, **options)
 

@@ -6,7 +6,7 @@ import pytest
 from support.machines.programs import require_extension
 from support.worlds.configurations import OF_FILES
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.features.whole_zones.profile_update import with_known_zones
 from rrdns.model.names import from_text
 from rrdns.model.rrtypes import MX
@@ -24,20 +24,20 @@ domains:
 
 
 @pytest.fixture
-def before(tmp_path: Path) -> Loaded:
+def before(tmp_path: Path) -> LoadResult:
     """Return a configuration with hosted zones under two profiles; one file has an error."""
     for name, more in (("own.test.zone", ""), ("broken.test.zone", "x\n"), ("more.test.other", "")):
         (tmp_path / name).write_text(f"$ORIGIN {name[:-5].rstrip('.')}.\n{HEAD}{more}")
     return _load(tmp_path, PROFILES)
 
 
-def _load(directory: Path, text: str) -> Loaded:
+def _load(directory: Path, text: str) -> LoadResult:
     directory.mkdir(exist_ok=True)
     (directory / "rrdns.yaml").write_text(text)
     return load(directory / "rrdns.yaml", tolerant=True)
 
 
-def test_each_has_the_new_records_of_its_profile(before: Loaded, tmp_path: Path) -> None:
+def test_each_has_the_new_records_of_its_profile(before: LoadResult, tmp_path: Path) -> None:
     # Without the extension this shortcut changes no zone, and the full reload does.
     require_extension("rrdns.features.whole_zones._fast_reader")
     new = _load(tmp_path / "empty", PROFILES.replace("mx: 10", "mx: 20"))
@@ -67,7 +67,7 @@ def test_each_has_the_new_records_of_its_profile(before: Loaded, tmp_path: Path)
     ],
 )
 def test_more_than_other_records_needs_the_files(
-    before: Loaded, tmp_path: Path, old: str, new: str
+    before: LoadResult, tmp_path: Path, old: str, new: str
 ) -> None:
     text = PROFILES.replace(old, new)
     if old.endswith("\n"):
@@ -77,7 +77,7 @@ def test_more_than_other_records_needs_the_files(
     assert with_known_zones(made.config, made.known.earlier, before.config, earlier) is None
 
 
-def test_a_zone_of_our_own_takes_the_name(before: Loaded, tmp_path: Path) -> None:
+def test_a_zone_of_our_own_takes_the_name(before: LoadResult, tmp_path: Path) -> None:
     text = PROFILES.replace("mx: 10", "mx: 20").replace(
         "zones:\n", "zones:\n  own.test: {nameservers: {ns1: 198.51.100.53, ns2: 203.0.113.53}}\n"
     )

@@ -8,10 +8,10 @@ from support.machines.ports import free_port
 from support.stages.service import Stage
 from support.waiting import until
 
-from rrdns.config.files.loader import Loaded, load
+from rrdns.config.files.loader import LoadResult, load
 from rrdns.features.whole_zones import files as zonefiles
 from rrdns.features.whole_zones import service as zonecache
-from rrdns.features.whole_zones.model import WholeFile
+from rrdns.features.whole_zones.model import HostedZoneFile
 from rrdns.features.whole_zones.service import kept_zones
 from rrdns.features.whole_zones.store import ZoneCacheFile
 from rrdns.model.names import Name, from_text
@@ -56,7 +56,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     names: list[str] = []
     real = zonefiles.ZoneFiles._file
 
-    def note(files: zonefiles.ZoneFiles, shown: str) -> WholeFile:
+    def note(files: zonefiles.ZoneFiles, shown: str) -> HostedZoneFile:
         names.append(Path(shown).name.partition(".")[0])
         return real(files, shown)
 
@@ -64,7 +64,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return names
 
 
-def _octets(loaded: Loaded) -> dict[Name, bytes]:
+def _octets(loaded: LoadResult) -> dict[Name, bytes]:
     return dict(packed_zones(loaded.config.zones))
 
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from rrdns.features.whole_zones.store import MadeZone, ZoneCacheFile
+from rrdns.features.whole_zones.store import CachedZone, ZoneCacheFile
 
-SHOP = MadeZone("zones/shop.zone", b"\4shop\4test\0", b"octets", b"digest", "1 2 3 /shop", "")
+SHOP = CachedZone("zones/shop.zone", b"\4shop\4test\0", b"octets", b"digest", "1 2 3 /shop", "")
 BANK = SHOP._replace(file="zones/bank.zone", apex=b"\4bank\4test\0", warnings="[]")
 
 

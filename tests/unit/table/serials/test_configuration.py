@@ -13,7 +13,7 @@ from rrdns.model.snapshot import Snapshot
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.serials.configuration import continued, is_ahead, renumbered
 from rrdns.table.serials.membership import Membership
-from rrdns.table.serials.numbering import Numbered, digest
+from rrdns.table.serials.numbering import SerialState, digest
 
 NOW = 1_798_000_000
 FILES = "\ndomains:\n  - {zone_files: '*.zone'}\n"
@@ -49,10 +49,10 @@ def test_without_a_state_everything_of_ours_is_new() -> None:
 def test_a_start_continues_what_was_served() -> None:
     config = made()
     zones = {
-        name: Numbered(serial, digest(config.zones[from_text(name)].contents))
+        name: SerialState(serial, digest(config.zones[from_text(name)].contents))
         for name, serial in (("example.com.", 100), ("shop.test.", 9))
     }
-    profiles = {"default": Numbered(200, digest(config.profiles["default"].contents))}
+    profiles = {"default": SerialState(200, digest(config.profiles["default"].contents))}
     found = continued(config, zones, profiles, NOTHING, NOW, in_doubt=False)
     assert serials(found) == [100, 9, 200]
     copied = continued(config, zones, profiles, NOTHING, NOW, in_doubt=True)

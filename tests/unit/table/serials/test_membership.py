@@ -11,7 +11,7 @@ from rrdns.model.domains import DomainMap
 from rrdns.model.names import ROOT, from_text
 from rrdns.model.settings import Config
 from rrdns.model.snapshot import Snapshot
-from rrdns.model.zones import Whole, Zone
+from rrdns.model.zones import HostedZoneInfo, Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.serials import membership as module
 from rrdns.table.serials.membership import Membership, membership, overtaken, since_start, with_held
@@ -68,7 +68,7 @@ def test_a_domain_may_also_have_a_zone_from_a_catalog() -> None:
     feed = PrimarySource("panel", "wild", (), (), (), from_text("catalog.test"))
     intake = PrimarySettings((feed,))
     other = next(iter(CONFIG.zones.values()))
-    whole = Zone(WILD, with_serial(other.contents, 77), Whole("wild", "panel", {}))
+    whole = Zone(WILD, with_serial(other.contents, 77), HostedZoneInfo("wild", "panel", {}))
     listed = replace(CONFIG, intake=intake)
     both = replace(listed, zones={**CONFIG.zones, WILD: whole})
     alone = replace(
@@ -117,7 +117,7 @@ def test_names_that_moved_while_the_server_was_down() -> None:
 
 
 def test_only_so_many_names_are_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "MOST_GONE", 1)
+    monkeypatch.setattr(module, "MAX_GONE", 1)
     found = since_start(CONFIG, {}, {from_text(f"n{n}.test"): n for n in (1, 3, 2)}, None)
     assert found.gone == {from_text("n2.test"): 2, ROOT: 3}
     # A newly added domain may be one whose last serial was forgotten, so it must exceed the highest

@@ -22,14 +22,14 @@ from rrdns.model.zones import Contents, Zone
 from rrdns.selection.snapshot import make_snapshot
 from rrdns.table.serials.configuration import above
 from rrdns.table.serials.numbering import (
-    Numbered,
+    SerialState,
     addresses,
     caught_up,
     digest,
     moved,
     renewed,
-    renewed_octets,
     renewed_packed,
+    renewed_packed_zone,
     resigned,
     restored,
     resumed,
@@ -125,7 +125,7 @@ def test_a_given_serial_is_the_lowest_one() -> None:
     ids=["same", "a copy", "changed", "given"],
 )
 def test_a_restart_continues_where_it_was(new: Contents, in_doubt: bool, serial: int) -> None:
-    known = Numbered(100, digest(OLD))
+    known = SerialState(100, digest(OLD))
     assert restored(new, known, NOW, in_doubt=in_doubt).soa.serial == serial
 
 
@@ -180,13 +180,13 @@ def test_the_first_answers_after_a_start_keep_the_serial_of_the_same_addresses()
     assert shown != addresses(zone, served(down="192.0.2.11").answers)
     assert addresses(snapshot.zones[OTHER].contents, snapshot.answers) == ""
     assert addresses(zone, {}) == ""
-    known = {to_text(APEX): Numbered(100, digest(zone), shown)}
+    known = {to_text(APEX): SerialState(100, digest(zone), shown)}
     now = 1_900_000_000
     assert resumed(snapshot, known, now, in_doubt=False) is snapshot.zones
     assert serial_of(snapshot, resumed(snapshot, known, now, in_doubt=True)) == now
     # A new zone keeps its serial, because no secondary has a copy of it yet.
     assert resumed(snapshot, {}, now, in_doubt=False) is snapshot.zones
-    other = {to_text(APEX): Numbered(100, digest(zone), "other")}
+    other = {to_text(APEX): SerialState(100, digest(zone), "other")}
     assert serial_of(snapshot, resumed(snapshot, other, now, in_doubt=False)) == now
     # A zone whose records changed too already has a newer serial, which is not raised again.
     newer = replace(snapshot, zones={APEX: Zone(APEX, with_serial(zone, now + 5))})
@@ -235,7 +235,7 @@ def test_a_key_that_was_copied_here_is_a_change_whatever_its_times_are() -> None
     # After a restart, the keys are compared with those saved by the previous run.
     assert resigned(other, None, serial + 50) is other.zones
     zone = now.zones[APEX].contents
-    kept = partial(Numbered, serial, digest(zone), addresses(zone, now.answers), 0)
+    kept = partial(SerialState, serial, digest(zone), addresses(zone, now.answers), 0)
     known = {to_text(APEX): kept(signing(now.signed[APEX], APEX))}
     assert resumed(now, known, serial + 50, in_doubt=False) is now.zones
     assert serial_of(other, resumed(other, known, serial + 50, in_doubt=False)) == serial + 50
@@ -271,17 +271,17 @@ def test_a_zone_that_is_back_keeps_its_serial() -> None:
     assert renewed(contents(serial=100), expired, NOW).soa.serial == 100
     assert renewed(contents(serial=200), expired, NOW).soa.serial == 200
     assert renewed(contents(serial=99), expired, NOW).soa.serial == NOW
-    known = Numbered(100, digest(whole))
+    known = SerialState(100, digest(whole))
     assert restored(waiting, known, 5000, in_doubt=True).soa.serial == 100
 
 
 def test_a_packed_zone_is_numbered_like_any_other() -> None:
     old = contents_of(pack(with_serial(PLAIN, 100), WHOLE))
     changed = replace(PLAIN, rrsets={b"": PLAIN.rrsets[b""]})
-    renumbered = contents_of(renewed_octets(pack(with_serial(changed, 7), WHOLE), old, NOW))
+    renumbered = contents_of(renewed_packed_zone(pack(with_serial(changed, 7), WHOLE), old, NOW))
     assert (renumbered, renumbered.soa.serial) == (with_serial(changed, NOW), NOW)
     # The serial from the hosted zone's source is used if it is newer than the served one.
-    raised = contents_of(renewed_octets(pack(with_serial(changed, 107), WHOLE), old, NOW))
+    raised = contents_of(renewed_packed_zone(pack(with_serial(changed, 107), WHOLE), old, NOW))
     assert raised.soa.serial == 107
     assert digest(old) == digest(contents_of(pack(with_serial(PLAIN, 200), WHOLE)))
     assert digest(old) != digest(renumbered)
@@ -296,7 +296,7 @@ def test_two_packed_zones_are_numbered_without_reading_their_records() -> None:
         for is_partial in (False, True)
     ]
     for new, old, unix_now in product(versions, versions, (None, NOW)):
-        expected = renewed_octets(new, contents_of(old), unix_now)
+        expected = renewed_packed_zone(new, contents_of(old), unix_now)
         served = {APEX: Zone(APEX, contents_of(old))}
         for packed in ({APEX: old}, {}):
             # The previous version may not be packed, because signed zones are stored as objects.
